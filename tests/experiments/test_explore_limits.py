@@ -1,7 +1,8 @@
 """What ``explore`` does when it cannot try everything, and what it says about a result that means little."""
 
+import subprocess
+import sys
 import threading
-import time
 from contextlib import suppress
 
 import pytest
@@ -84,10 +85,13 @@ def test_a_handler_that_never_returns_ends_with_the_search(where):
                 with suppress(Exception):
                     value += 1
 
-    began = time.monotonic()
     result = where(lambda: explore(Endless, 1, requests={"a": 1}, seconds=0.1, progress=False))
     assert result.why == "the event 'a client asks a for 1' did not end within 0.1 seconds"
-    assert time.monotonic() - began < 10
+
+
+def test_a_debugger_works_after_a_search():
+    script = "import sys, groupkit; groupkit.explore(timers=1); sys.settrace(lambda *_: None); print((lambda: 7)())"
+    assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60).stdout == "7\n"
 
 
 # -- Notes

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from contextlib import suppress
 from types import TracebackType
 from typing import Final
 
@@ -27,27 +28,19 @@ class Deadline:
         self._over = False
 
     def _raise(self) -> None:
+        import ctypes  # a browser may lack it
+
         with self._lock:
             if not self._over:
-                _interrupt(self._thread, TooLate)
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread), ctypes.py_object(TooLate))
 
     def __enter__(self) -> None:
-        try:
+        with suppress(RuntimeError):  # there are no threads
             self._timer.start()
-        except RuntimeError:  # there are no threads
-            self._over = True
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
-        if self._over:
-            return
+        # An exception that was set a moment ago arrives in the call of ``cancel`` at the latest. Do not take it back:
+        # after that, Python 3.11 hangs in the next function that a debugger or a profiler traces.
         with self._lock:
             self._over = True
-            _interrupt(self._thread, None)  # one that was raised a moment ago would come too late
         self._timer.cancel()
-
-
-def _interrupt(thread: int, error: type[BaseException] | None) -> None:
-    """Raise ``error`` in another thread at its next step; None takes it back."""
-    import ctypes  # a browser may lack it
-
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), error and ctypes.py_object(error))
