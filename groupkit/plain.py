@@ -173,9 +173,12 @@ def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any
     """
     if type(value) in FIXED:
         return value
-    if _scan(value, where):
-        return value
-    return Packed(value)
+    try:
+        return value if _scan(value, where) else Packed(value)
+    except RecursionError:
+        raise TypeError(
+            f"{where()} is a {type(value).__name__} that contains itself, or is nested too deeply: use flatter data"
+        ) from None
 
 
 def opened(command: Any) -> Any:

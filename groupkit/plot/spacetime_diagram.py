@@ -11,6 +11,7 @@ from matplotlib.collections import LineCollection
 from matplotlib.lines import Line2D
 from matplotlib.patches import FancyArrowPatch, Patch
 
+from groupkit.checks import is_whole
 from groupkit.plot.axes import (
     add_legend,
     add_title,
@@ -66,7 +67,7 @@ def spacetime(
     at the line of their peer.
     """
     check_run(timeline, ax, start=start, end=end, around=around)
-    if messages < 1:
+    if not is_whole(messages) or messages < 1:
         raise ValueError(f"messages is how many to show, 1 or more, not {messages!r}")
     if around is not None:
         first, last = window(timeline, start, end, around)

@@ -79,7 +79,7 @@ def _ordered(values: Any) -> Any:
 
 
 def _nanoseconds(time: float) -> int:
-    return int(time * 1e9 + 0.5)
+    return int(min(time, 1e290) * 1e9 + 0.5)  # the product must stay finite
 
 
 class World:

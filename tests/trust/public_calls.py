@@ -134,7 +134,8 @@ WELCOME: dict[str, Callable[[Bench], Any]] = {
     "seconds": lambda b: 0.2, "shrink": lambda b: False, "progress": lambda b: False,
     "row": lambda b: groupkit.sweep(scenario, {}, 1, progress=False).iloc[0],
 }  # fmt: skip
-ALSO = {"storm": ("seconds", "shrink"), "sweep": ("progress",), "rerun": ("scenario",)}  # so that it stays short
+# So that these calls stay short:
+ALSO = {"explore": ("seconds",), "storm": ("seconds", "shrink"), "sweep": ("progress",), "rerun": ("scenario",)}
 SPECIAL: dict[str, Callable[[Bench], Any]] = {
     "Timeline.diff.other": lambda b: b.cluster.timeline,
     "Group.add_voter.peer": lambda b: "d",

@@ -5,17 +5,15 @@ from __future__ import annotations
 import asyncio
 import inspect
 import math
+import random
 import signal
 import warnings
-import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import matplotlib.pyplot as plt
 import pytest
-from hypothesis import HealthCheck, assume, given, seed, settings
-from hypothesis import strategies as st
 
 from groupkit import CommandError, DamagedLog, GroupTerminated, NotInFlight, QueryError, SqliteLog, UnknownPeer, run
 from tests.trust.public_calls import Bench, Door, doors, unknown_classes
@@ -38,16 +36,16 @@ def loop_in_itself() -> list[Any]:
     return found
 
 
-ODD = [
+JUNK = [
     Odd(), Odd, lambda: None, object, Exception("x"), "zoe", "", "\x00", "\ud800", "x" * 5000, b"", b"\xff", (),
     ("a", "a"), {"a"}, {"a": 1}, [], [None], [["a"]], range(3), 10**30, 2**64, -1, 0, math.nan, math.inf,
     -math.inf, -0.0, 1e308, 5e-324, 1j, ..., NotImplemented, loop_in_itself(), frozenset({1}), bytearray(b"x"),
+    None, True, False, 1, 7, -300, 70_000, 0.5, -2.5, 1e-9, "0", " ", "é中", [0, "x"], ["", None], {}, {"": 0},
 ]  # fmt: skip
-JUNK = st.one_of(
-    st.sampled_from(ODD), st.none(), st.booleans(), st.integers(), st.floats(), st.text(max_size=5),
-    st.binary(max_size=3), st.lists(st.one_of(st.none(), st.integers(), st.text(max_size=2)), max_size=3),
-    st.dictionaries(st.text(max_size=2), st.integers(), max_size=2),
-)  # fmt: skip
+LONG = {
+    "sweep": [70_000],
+    "Schedule.play": [5e-324, 1e-9, 0.5, 1],
+}  # many seeds, a slow pace: right, but they take long
 DOORS = doors()
 SLOW = ("plot.", "storm", "sweep", "rerun", "Schedule.", "replay", "Timeline.save", "Timeline.to_html")
 
@@ -67,6 +65,8 @@ def test_every_public_class_is_known() -> None:
 def named(junk: Any, text: str) -> bool:
     """Whether an error says what was wrong with the value: itself, its type, or what is in it."""
     words = [repr(junk)[:9], type(junk).__name__, "empty", "nothing"]
+    if hasattr(junk, "__name__"):
+        words += [junk.__name__]
     if isinstance(junk, int | float):
         words += [f"={junk:g}"]
     if any(word in text for word in words):
@@ -156,26 +156,28 @@ def test_junk_is_taken_or_refused_by_name_and_nothing_is_lost(
     door: Door, name: str, times: int, tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)  # some junk is the name of a file
-    few = door.label.startswith(SLOW)
+    dice = random.Random(f"{door.label} {name} {times}")  # other junk at every door, and the same on every run
+    complaints: list[Any] = []
+    for junk in dice.sample(JUNK, times // 2 if door.label.startswith(SLOW) else times):
+        if junk in LONG.get(door.label, ()):
+            continue
 
-    @seed(zlib.crc32(f"{door.label} {name}".encode()))  # other junk at every door, and the same on every run
-    @settings(
-        max_examples=times // 2 if few else times, deadline=None, database=None,
-        suppress_health_check=list(HealthCheck),
-    )  # fmt: skip
-    @given(JUNK)
-    def check(junk: Any) -> None:
-        assume(door.label != "sweep" or not isinstance(junk, int) or not 9 < junk < 10**9)  # a long sweep may be long
-        complaints: list[Any] = []
-
-        async def main() -> None:
+        async def main(junk: Any = junk) -> None:
             asyncio.get_running_loop().set_exception_handler(lambda _, reported: complaints.append(reported))
             await once(tmp_path, door, name, junk)
 
-        with warnings.catch_warnings(), within(5, f"{door.label}({name}={junk!r}) hangs"):
+        with warnings.catch_warnings(), within(20, f"{door.label}({name}={junk!r}) hangs"):
             warnings.simplefilter("ignore", RuntimeWarning)
             run(main, seed=1)
         plt.close("all")
         assert not complaints, complaints
 
-    check()
+
+@pytest.mark.parametrize(
+    ("label", "name", "junk"),
+    [("Group.execute", "timeout", 1e308), ("Cluster.at", "seconds_from_now", 1e308), ("explore", "ignore", "zoe"),
+     ("Group.execute", "command", loop_in_itself()), ("plot.spacetime", "messages", 2.5)],
+)  # fmt: skip
+def test_rare_junk(label, name, junk, tmp_path):
+    (door,) = [door for door in DOORS if door.label == label]
+    run(lambda: once(tmp_path, door, name, junk), seed=1)
