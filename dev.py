@@ -34,8 +34,6 @@ LESSONS = ROOT / "notebooks"
 COPIES = ROOT / "my-lessons"
 FIRST = "01_first_group.ipynb"
 SITE = ROOT / "build" / "site"
-# jsonschema works without rfc3987_syntax, which takes 2 seconds to load.
-START_LAB = "import sys; sys.modules['rfc3987_syntax'] = None; from jupyterlab.labapp import main; sys.exit(main())"
 
 
 def say(text: str) -> None:
@@ -140,7 +138,9 @@ def install() -> None:
 
 
 def configure_lab() -> None:
-    """Turn off two defaults of JupyterLab here: the question about news, and the search for new releases."""
+    """Let JupyterLab start quickly here, without the question about news and the search for new releases."""
+    # An optional package of jsonschema: it adds 2 seconds to the start of every program that reads a notebook.
+    subprocess.run([venv_python(), "-m", "pip", "uninstall", "--yes", "rfc3987-syntax"], capture_output=True)
     notification = {"fetchNews": "false", "checkForUpdates": False}
     file = VENV / "share" / "jupyter" / "lab" / "settings" / "overrides.json"
     file.parent.mkdir(parents=True, exist_ok=True)
@@ -221,7 +221,7 @@ def lab(arguments: "list[str]") -> int:
     fixed.append(f"--LabApp.default_url=/lab/tree/{FIRST}")
     if hasattr(os, "geteuid") and os.geteuid() == 0:
         fixed.append("--allow-root")
-    return run_python("-c", START_LAB, *fixed, *(word for word in arguments if word != "--edit"))
+    return run_python("-m", "jupyterlab", *fixed, *(word for word in arguments if word != "--edit"))
 
 
 def test(arguments: "list[str]") -> int:

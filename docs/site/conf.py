@@ -29,8 +29,8 @@ from groupkit import __version__
 project, release = "groupkit", __version__
 extensions = ["myst_nb", "sphinx.ext.autodoc", "sphinx.ext.githubpages"]
 root_doc = "README"
-include_patterns = ["*.md", "docs/*.md", "docs/site/*.rst", "notebooks/*.md", "notebooks/*.ipynb"]
-exclude_patterns = [".*", "build", "dist", "tests", "benchmarks", "groupkit", "widgets"]
+include_patterns = ["*.md", "docs/*.md", "docs/site/*.rst", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"]
+exclude_patterns = [".*", "build", "dist", "tests", "groupkit", "widgets"]
 
 html_theme = "furo"
 html_title = "groupkit"
@@ -85,6 +85,7 @@ docs/site/reference
 notebooks/README
 ARCHITECTURE
 CONTRIBUTING
+benchmarks/README
 docs/releasing
 CHANGELOG
 ```

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Playwright, sync_playwright
+from playwright.sync_api import Browser, Page, Playwright, sync_playwright
 
-from tests.browser.lab import Lab, find_chromium
-from tests.browser.notebook import SCREENS, Notebook
+from tests.browser.lab import CHROMIUM_FLAGS, VIEWPORT, Lab, find_chromium
+from tests.browser.notebook import SCREENS, WAIT_SECONDS, Notebook
 
 # Errors that JupyterLab itself prints in a normal run. The second one comes when a test ends a kernel that has not yet
 # answered the debugger, the third one when a notebook is opened without the kernel of its widgets.
@@ -26,7 +26,8 @@ NOT_THE_FIRST_VISIT = """() => {
   localStorage.setItem("groupkit.side", "false");
 }"""
 
-Opener = Callable[[Sequence[str] | Path], Notebook]
+Opener = Callable[..., Notebook]
+PASSED = pytest.StashKey[bool]()
 
 
 @pytest.fixture(scope="session")
@@ -42,6 +43,24 @@ def playwright() -> Iterator[Playwright]:
 
 
 @pytest.fixture(scope="session")
+def chromium(playwright: Playwright) -> Iterator[Browser]:
+    """A browser for pages without JupyterLab."""
+    quick = (
+        "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup"  # or each window loads a page for its address bar
+    )
+    with playwright.chromium.launch(executable_path=find_chromium(), args=[*CHROMIUM_FLAGS, quick]) as browser:
+        yield browser
+
+
+@pytest.fixture
+def page(chromium: Browser) -> Iterator[Page]:
+    """An empty page."""
+    with chromium.new_page(viewport={"width": 1100, "height": 800}) as page:
+        page.set_default_timeout(WAIT_SECONDS * 1000)
+        yield page
+
+
+@pytest.fixture(scope="session")
 def lab(playwright: Playwright, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     """One JupyterLab and one browser for all tests of a process: to start them takes longer than most tests."""
     with Lab(tmp_path_factory.mktemp("lab"), playwright) as lab:
@@ -50,26 +69,39 @@ def lab(playwright: Playwright, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 @pytest.fixture
 def notebook(lab: Lab, request: pytest.FixtureRequest) -> Iterator[Opener]:
-    """Opens a notebook: call it with a list of code cells, or with the path of a notebook (it opens a copy)."""
+    """Opens a notebook: call it with a list of code cells, or with the path of a notebook (it opens a copy).
+
+    With ``shared=True`` the cells go into the emptied notebook of the test before, if that has passed and shared it,
+    too: a new notebook with its kernel takes as long as most tests."""
     lab.console.clear()
     lab.requests_outside.clear()
-    opened = 0
+    opened: list[tuple[Notebook, bool]] = []
 
-    def open_notebook(what: Sequence[str] | Path) -> Notebook:
-        nonlocal opened
-        opened += 1
-        name = f"{re.sub(r'[^a-zA-Z0-9_]+', '-', request.node.name)}-{opened}.ipynb"
-        if isinstance(what, Path):
-            shutil.copyfile(what, lab.root / name)
+    def open_notebook(what: Sequence[str] | Path, shared: bool = False) -> Notebook:
+        nb, lab.emptied = lab.emptied, None
+        if nb and shared:
+            nb.set_cells(what)
         else:
-            lab.write(name, what)
-        opened_notebook = lab.open(name)
+            if nb:
+                lab.shut()
+            name = f"{re.sub(r'[^a-zA-Z0-9_]+', '-', request.node.name)}-{len(opened)}.ipynb"
+            if isinstance(what, Path):
+                shutil.copyfile(what, lab.root / name)
+            else:
+                lab.write(name, what)
+            nb = lab.open(name)
+        opened.append((nb, shared))
+        lab.theme("light")  # the test before may have changed these
+        lab.page.set_viewport_size(VIEWPORT)
         lab.page.evaluate(NOT_THE_FIRST_VISIT)
-        return opened_notebook
+        return nb
 
     yield open_notebook
-    if opened:
-        lab.shut()
+    match opened:
+        case [(nb, True)] if request.node.stash.get(PASSED, False) and nb.empty():
+            lab.emptied = nb
+        case [_, *_]:
+            lab.shut()
     assert not lab.requests_outside, "the page requested addresses outside this computer"
     assert not [line for line in lab.console if not HARMLESS.search(line)], "the page printed errors"
 
@@ -78,6 +110,8 @@ def notebook(lab: Lab, request: pytest.FixtureRequest) -> Iterator[Opener]:
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Iterator[None]:
     """After a failure, save a screenshot, the errors of the page and the log of the server."""
     report = yield
+    if report.when == "call":
+        item.stash[PASSED] = report.passed
     lab = item.funcargs.get("lab") if isinstance(item, pytest.Function) else None
     if report.when == "call" and report.failed and isinstance(lab, Lab):
         SCREENS.mkdir(exist_ok=True)

@@ -39,6 +39,7 @@ HERE = re.compile(r"^(data:|blob:|about:|(https?|wss?)://127\.0\.0\.1[:/])")
 OPEN = """name => window.jupyterapp.commands.execute("docmanager:open", { path: name, factory: "Notebook" })
   .then(() => null)"""
 CLOSE_ALL = "() => { for (const widget of [...(window.jupyterapp?.shell.widgets('main') ?? [])]) widget.dispose(); }"
+VIEWPORT = {"width": 1280, "height": 900}
 KERNELSPEC = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
 
 
@@ -57,6 +58,7 @@ class Lab:
 
     def __init__(self, root: Path, playwright: Playwright):
         self.root = root
+        self.emptied: Notebook | None = None  # still open, for the next test
         self.console: list[str] = []  # errors the page printed or raised
         self.requests_outside: list[str] = []  # addresses that are not on this computer
         self._home = Path(tempfile.mkdtemp(prefix="groupkit-lab-"))
@@ -70,7 +72,7 @@ class Lab:
                 self._home / "profile",
                 executable_path=find_chromium(),
                 args=CHROMIUM_FLAGS,
-                viewport={"width": 1280, "height": 900},
+                viewport=VIEWPORT,
             )
             self.page = context.pages[0]
             self.page.set_default_timeout(WAIT_SECONDS * 1000)
@@ -116,7 +118,6 @@ class Lab:
             self.page.goto(f"{self.server.url}/lab/tree/{name}?token={self.server.token}&reset")
         notebook = Notebook(self, name)
         notebook.wait_open()
-        self.theme("light")  # the test before may have changed it
         return notebook
 
     def shut(self) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -29,6 +30,12 @@ DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
     return /[\\r\\b]/.test(whole) || plain(drawn[place].innerText) === plain(whole);
   }});
 }})"""
+FORGET = """
+import gc, groupkit, ipywidgets
+for one in [one for one in gc.get_objects() if issubclass(type(one), groupkit.Network)]: one.close()
+ipywidgets.Widget.close_all()
+%reset -f
+"""
 
 
 class Notebook:
@@ -47,6 +54,23 @@ class Notebook:
             f"() => {PANEL}?.sessionContext?.session?.kernel?.connectionStatus === 'connected'",
             timeout=2 * WAIT_SECONDS * 1000,
         )
+
+    def set_cells(self, cells: Sequence[str]) -> None:
+        """Replace all cells by these code cells."""
+        self.page.evaluate(
+            f"cells => {{ const model = {PANEL}.content.model.sharedModel;"
+            " model.insertCells(0, cells.map(source => ({ cell_type: 'code', source, metadata: { trusted: true } })));"
+            " model.deleteCellRange(cells.length, model.cells.length); }",
+            [source.strip("\n") for source in cells],
+        )
+
+    def empty(self) -> bool:
+        """Remove all cells, variables, widgets and clusters. False if the kernel is gone, or a cell still runs."""
+        if not self.page.evaluate(f"() => !{PANEL}.running && !!{PANEL}.sessionContext.session?.kernel"):
+            return False
+        self.set_cells([FORGET])
+        self.run_cell(0)
+        return True
 
     # ------------------------------------------------------------------------------------------------- running
 

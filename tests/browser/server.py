@@ -12,16 +12,15 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from dev import START_LAB
-
 START_SECONDS = 180
 
-# All cells are in the page; there is no question about news, no search for releases, no automatic saving.
-# Everything else has its default, as for users.
+# All cells are in the page; there is no question about news, no search for releases, no automatic saving,
+# no blinking cursor. Everything else has its default, as for users.
 SETTINGS = {
     "@jupyterlab/notebook-extension/tracker": {"windowingMode": "none"},
     "@jupyterlab/apputils-extension/notification": {"fetchNews": "false", "checkForUpdates": False},
     "@jupyterlab/docmanager-extension/plugin": {"autosave": False},
+    "@jupyterlab/codemirror-extension/plugin": {"defaultConfig": {"cursorBlinkRate": 0}},
 }
 
 
@@ -111,7 +110,7 @@ class Server:
         return {**inherited, **folders, "JUPYTER_TOKEN": self.token, "PYTHONUNBUFFERED": "1"}
 
     def _command(self) -> list[str]:
-        command = [sys.executable, "-c", START_LAB, "--no-browser", "--allow-root"]
+        command = [sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root"]
         command += ["--ServerApp.ip=127.0.0.1", f"--ServerApp.port={self.port}", "--ServerApp.port_retries=0"]
         command += [f"--ServerApp.root_dir={self.root}", "--LabApp.news_url=None"]
         return [*command, "--LabApp.expose_app_in_browser=True"]

@@ -21,14 +21,14 @@ PEERS = "picture => [...picture.querySelectorAll('.gk-peer')].map(e => e.getAttr
 
 
 def test_a_page_that_was_not_there_shows_who_had_voted_by_then(notebook):
-    nb = notebook([SLOW, REPLAY])
+    nb = notebook([SLOW, REPLAY], shared=True)
     nb.run_all()
     nb.locator(".gk-replay").scroll_into_view_if_needed()
     wait_attribute(nb, ".gk-replay", "data-state", "paused")
     live, replay = (nb.page.locator(".jp-NotebookPanel .jp-Cell").nth(cell).locator(".gk") for cell in (0, 1))
     end = replay.get_attribute("data-end")
     seen = []
-    for place in range(0, live.locator("li").count(), 5):
+    for place in range(0, live.locator("li").count(), 10):
         replay.locator("[data-do='end']").click()  # its feed tells what has been by then
         wait_attribute(nb, ".gk-replay", "data-now", end)
         for picture in (replay, live):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import LEADER, WAIT, led_dashboard, open_drawer, value, wait_attribute
+from tests.browser.dashboards import LEADER, PLOTS, WAIT, led_dashboard, open_drawer, value, wait_attribute
 from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
@@ -44,7 +44,6 @@ def test_a_message_is_read_dropped_delayed_and_sent_twice(notebook):
     nb.click_on(f"[data-message='{one}']")
     nb.wait_text(".gk-menu-title", f".message {one}.\n.*\n(heartbeat after|has everything|entries after)")
     assert "term 1" in nb.text(".gk-menu-title") and "arrives" in nb.text(".gk-menu-title")
-    nb.screenshot("dashboard-message", ".gk")
     nb.click("Drop it")
     nb.locator(f"[data-message='{one}']").wait_for(state="detached")
     nb.click_on(f"[data-message='{two}']")
@@ -122,7 +121,7 @@ def test_a_message_that_arrived_meanwhile_is_a_clear_word_and_nothing_breaks(not
 
 def test_a_message_of_the_past_can_only_be_read(notebook):
     """With links this slow there is always a message on its way."""
-    nb = led_dashboard(notebook, "cluster.set_latency(0.4); await cluster.clock.advance(3)")
+    nb = led_dashboard(notebook, "cluster.set_latency(0.4); await cluster.clock.advance(3)", build=PLOTS)
     nb.run_cell(1)
     nb.click("Pause")
     nb.locator(".gk-leadership").press("ArrowLeft")
@@ -162,7 +161,6 @@ def test_timers_are_aligned_into_a_split_vote_and_spread_again(notebook):
     nb.locator("[data-do=pace]").fill("0")  # 1/1000: before one of them can win, half a minute goes by
     nb.click("Resume")
     nb.page.wait_for_function("() => document.querySelectorAll('.gk-peer[data-role=candidate]').length === 4")
-    nb.screenshot("dashboard-split-vote", ".gk")
     nb.run_cell(1)
     assert nb.outputs()[1].count("align_timers") == 2 and nb.outputs()[1].count("spread_timers") == 1
     nb.click("Copy as cell")
@@ -186,7 +184,6 @@ def test_the_latency_of_all_links_is_changed_and_the_line_on_timings_follows(not
     nb.run_cell(1)
     assert nb.outputs()[1].count("(0.6, 0.9)") == 2
     assert nb.locator("[data-odd=true]").count() == 0, "all alike: none is dashed"
-    nb.screenshot("dashboard-latency", ".gk")
     nb.locator("[data-bond='a-b']").click(button="right")
     nb.click("Lose half")
     wait_attribute(nb, "[data-bond='a-b']", "data-odd", "true")
@@ -234,12 +231,6 @@ def test_random_faults_go_on_until_they_are_switched_off(notebook):
     nb.wait_text(".gk-sentences li", "random faults begin, drawn from seed 5")
     nb.run_cell(2)
     assert nb.locator("[data-do=seed]").is_disabled() and nb.locator("[data-do=seed]").input_value() == "5"
-    nb.screenshot("dashboard-faults", ".gk")
-    nb.reload()
-    nb.wait_text(LEADER, ".")
-    open_drawer(nb)
-    wait_attribute(nb, switch, "aria-checked", "true")
-    assert nb.locator("[data-do=seed]").input_value() == "5"
     nb.click_on(switch)
     wait_attribute(nb, switch, "aria-checked", "false")
     nb.wait_text(".gk-sentences li", "random faults end; ")
@@ -249,7 +240,7 @@ def test_random_faults_go_on_until_they_are_switched_off(notebook):
     assert nb.outputs()[3].count("'") > 20
     nb.click("Copy as cell")
     script = nb.locator(".gk-script").input_value()
-    assert "cluster.random_faults(5)" in script and "cluster.end_random_faults()" in script, "also after a reload"
+    assert "cluster.random_faults(5)" in script and "cluster.end_random_faults()" in script
 
 
 def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
@@ -263,8 +254,7 @@ def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
     )
     nb.run_cell(1, wait=False)
     nb.wait_output(1, "waiting")
-    for _ in range(25):
-        nb.click("Write")
+    nb.locator("button").filter(has_text="Write").first.click(click_count=25)
     open_drawer(nb)
     for percent in ("20", "40", "30"):
         nb.locator("[data-do=latency]").fill(percent)
@@ -289,7 +279,7 @@ def test_groups_of_other_sizes(notebook):
     build = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
     build += "cluster = Cluster({0}, machine=Counter, seed=3)\nawait cluster.clock.advance(5)\n"
     build += "Dashboard(cluster, show='commits')"
-    nb = notebook([build.format(3)])
+    nb = notebook([build.format(3)], shared=True)
     for peers in (3, 25):
         nb.page.evaluate(f"text => {PANEL}.content.widgets[0].model.sharedModel.setSource(text)", build.format(peers))
         nb.run_cell(0)

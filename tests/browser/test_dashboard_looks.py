@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import BUILD, led_dashboard, let_go, wait_attribute
+from tests.browser.dashboards import BUILD, PLOTS, led_dashboard, let_go, wait_attribute
 
 pytestmark = pytest.mark.browser
 
@@ -11,6 +11,7 @@ from groupkit import Cluster, Rules
 from groupkit_widgets import CommitPlot, Dashboard
 names = ["frankfurt-datacenter-1", "frankfurt-datacenter-2", "singapore-replica-of-the-west", "b", "x" * 40]
 cluster = Cluster(names, seed=7, rules=Rules().without("one_vote_a_term"))
+await cluster.clock.advance(2.5)
 Dashboard(cluster, show=("logs", "commits", "feed"))
 """
 FREEZE = """
@@ -42,7 +43,7 @@ def place(nb):
 
 
 def test_what_comes_and_goes_moves_nothing(notebook):
-    nb = led_dashboard(notebook)
+    nb = led_dashboard(notebook, build=PLOTS)
     size = nb.page.viewport_size
     nb.command("application:toggle-left-area")
     try:

@@ -21,7 +21,6 @@ def test_a_peer_is_added_and_gets_a_vote(notebook):
     wait_attribute(nb, "[data-peer='f']", "data-role", "observer")
     nb.run_cell(1)
     nb.wait_text(".gk-hint", "needs a majority of abcde and of abcdf")
-    nb.screenshot("dashboard-joint", ".gk")
     nb.run_cell(2)
     nb.wait_text(".gk-sentences li", "the voters are a b c d f now")
     wait_attribute(nb, "[data-peer='e']", "data-role", "observer")

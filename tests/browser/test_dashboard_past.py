@@ -3,7 +3,7 @@
 import pytest
 
 from groupkit.timeline import html
-from tests.browser.dashboards import BUILD, BUSY, LEADER, keep_busy, led_dashboard, let_go, value, wait_attribute
+from tests.browser.dashboards import BUSY, LEADER, PLOTS, keep_busy, led_dashboard, let_go, value, wait_attribute
 from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
@@ -36,13 +36,12 @@ TWICE = """(source) => {
 }"""
 
 
-def test_older_rows_are_asked_for_again_when_everything_is_sent_again(lab):
-    lab.page.goto("about:blank")
-    assert lab.page.evaluate(TWICE, html.source(*html.PICTURES)) == [[[0, 5], [0, 20]], 0]
+def test_older_rows_are_asked_for_again_when_everything_is_sent_again(page):
+    assert page.evaluate(TWICE, html.source(*html.PICTURES)) == [[[0, 5], [0, 20]], 0]
 
 
 def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_time(notebook):
-    nb = led_dashboard(notebook, LONG, BUSY)
+    nb = led_dashboard(notebook, LONG, BUSY, build=PLOTS)
     nb.run_cell(1)
     nb.locator(".gk-leadership").press("Home")
     wait_attribute(nb, ".gk", "data-now", "0.000000")
@@ -63,7 +62,7 @@ def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_t
 
 
 def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
-    build = BUILD.replace("cluster", "group")  # the name of the variable is in the copied code
+    build = PLOTS.replace("cluster", "group")  # the name of the variable is in the copied code
     nb = led_dashboard(
         notebook, "Dashboard(group)", "print(*(peer.id for peer in group if not peer.alive))", build=build
     )

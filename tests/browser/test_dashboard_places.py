@@ -12,6 +12,7 @@ from groupkit_widgets import Dashboard
 places = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}
 latency = {("east", "west"): 0.040, ("east", "north"): 0.020, ("west", "north"): (0.050, 0.060)}
 cluster = Cluster(5, machine=Counter, seed=7, places=places, latency=latency)
+await cluster.clock.advance(3)
 Dashboard(cluster)
 """
 
@@ -22,7 +23,6 @@ def test_peers_of_one_place_stand_together(notebook):
     nb.locator("[data-peer=a][aria-label*='in east']").wait_for()
     for link, latency in {"a-b": "up, 10–15 ms.", "a-c": "up, 40 ms.", "d-e": "up, 50–60 ms."}.items():
         nb.locator(f"[data-bond='{link}'][data-odd=false][aria-label*='{latency}']").wait_for()
-    nb.screenshot("dashboard-places", ".gk")
 
     open_drawer(nb)
     nb.locator("[data-do=latency]").fill("75")
@@ -37,4 +37,3 @@ def test_peers_of_one_place_stand_together(notebook):
     nb.run_cell(1)
     wait_attribute(nb, ".gk-ring", "data-sides", "a b e | c d f")
     wait_attribute(nb, ".gk-ring", "data-places", "a b | e | c d f")
-    nb.screenshot("dashboard-places-partition", ".gk")

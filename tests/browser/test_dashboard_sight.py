@@ -12,7 +12,7 @@ def test_nothing_is_sent_while_time_stands_still_or_the_page_is_hidden(notebook)
     nb = led_dashboard(
         notebook,
         "import asyncio, gc\nfrom groupkit_widgets.live import Live\n"
-        "picture = next(o for o in gc.get_objects() if isinstance(o, Live))",
+        "picture = next(o for o in gc.get_objects() if isinstance(o, Live) and o.comm)",
         "\n".join(f"# {n}" for n in range(120)),
         "before = picture._sequence\nawait asyncio.sleep(1)\nprint(picture._sequence - before)",
         # When a page sees itself in sight or not, only it knows; then it tells the kernel.
@@ -32,8 +32,10 @@ def test_nothing_is_sent_while_time_stands_still_or_the_page_is_hidden(notebook)
     nb.page.wait_for_function(f"() => {{ document.querySelector('.gk')?.scrollIntoView(); return !{PANEL}.running; }}")
     nb.wait_done()
     nb.page.set_viewport_size({"width": 1280, "height": 900})
-    nb.page.locator(".jp-Cell").nth(3).evaluate("cell => cell.scrollIntoView({block: 'end'})")
-    nb.page.wait_for_function("() => document.querySelector('.gk').getBoundingClientRect().bottom < 0")
+    nb.page.wait_for_function(  # again and again: the notebook gets its new size later than the page
+        "() => { document.querySelectorAll('.jp-Cell')[3].scrollIntoView({block: 'end'});"
+        " return document.querySelector('.gk').getBoundingClientRect().bottom < 0; }"
+    )
     nb.run_cell(5)  # the kernel knows that nobody looks
     assert sent_in_a_second(nb) == 0
 
@@ -47,8 +49,8 @@ HELD_UP = """
 import asyncio, pathlib, time
 print("held up", flush=True)
 while not pathlib.Path("go").exists():
-    time.sleep(0.25)
-    await asyncio.sleep(0.15)
+    time.sleep(0.32)  # longer than the pump ever sleeps, so each time is a stall
+    await asyncio.sleep(0.08)
 pathlib.Path("go").unlink()
 print(sum(row[1] == "stall" for row in cluster.recorder.rows))
 """
@@ -63,7 +65,7 @@ def test_reduced_motion_is_respected(notebook):
         assert any(min(gaps(nb, 8)) > 190 for _ in range(50))
         nb.run_cell(1, wait=False)
         nb.wait_output(1, "held up")
-        assert min(gaps(nb, 8)) > 190
+        assert min(gaps(nb, 10)) > 190
         let_go(nb)
         nb.wait_done()
         assert int(nb.outputs()[1].split()[-1]) > 3

@@ -13,6 +13,7 @@ from tests.browser.server import Server
 
 pytestmark = [
     pytest.mark.browser,
+    pytest.mark.slow,
     pytest.mark.skipif(
         importlib.util.find_spec("notebook") is None, reason="Notebook 7 is not here: pip install notebook"
     ),
@@ -78,7 +79,6 @@ def test_clicks_menus_reload_and_themes_in_notebook_7(lab):
     wait_attribute(nb, ".gk", "data-state", "paused")
     nb.theme("dark")
     wait_attribute(nb, ".gk", "data-theme", "dark")
-    nb.screenshot("notebook-7-dark")
     nb.reload()
     nb.wait_text(LEADER, "term [2-9]")
     wait_attribute(nb, ".gk", "data-state", "live")

@@ -43,7 +43,7 @@ print("b is suspected")
 
 
 def test_a_click_kills_a_peer_that_the_others_then_suspect(notebook):
-    nb = notebook([HEARTBEAT])
+    nb = notebook([HEARTBEAT], shared=True)
     nb.run_cell(0, wait=False)
     nb.wait_output(0, "waiting")
     peer = nb.locator("[data-peer=b]")
@@ -62,4 +62,3 @@ def test_a_click_kills_a_peer_that_the_others_then_suspect(notebook):
         if nb.locator(f".gk-{name}-panel").is_visible()
     ]
     assert panels == ["spacetime", "feed"]
-    nb.screenshot("own-protocol", ".gk")

@@ -7,7 +7,6 @@ import pytest
 from groupkit import Cluster, run
 from groupkit.timeline import html
 from groupkit_widgets import Dashboard
-from tests.browser.lab import CHROMIUM_FLAGS, find_chromium
 
 pytestmark = pytest.mark.browser
 
@@ -51,14 +50,12 @@ TEXTS = """() => [document.body.innerText, ...[...document.querySelectorAll("[ar
 
 
 @pytest.fixture
-def page(playwright):
-    browser = playwright.chromium.launch(executable_path=find_chromium(), args=CHROMIUM_FLAGS)
-    page, errors = browser.new_page(viewport={"width": 1100, "height": 800}), []
+def page(page):
+    errors = []
     page.on("pageerror", lambda error: errors.append(str(error)))
     page.on("console", lambda message: errors.append(message.text))
     page.set_content("<!DOCTYPE html><html><body></body></html>")
     yield page
-    browser.close()
     assert not errors
 
 

@@ -5,7 +5,6 @@ import itertools
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Rules, Timeline, run
-from tests.browser.lab import CHROMIUM_FLAGS, find_chromium
 from tests.browser.notebook import WAIT_SECONDS
 
 pytestmark = pytest.mark.browser
@@ -77,14 +76,13 @@ class Shown:
 
 
 @pytest.fixture
-def show(playwright, tmp_path):
-    browser = playwright.chromium.launch(executable_path=find_chromium(), args=CHROMIUM_FLAGS)
+def show(chromium, tmp_path):
     console, asked, number = [], [], itertools.count()
 
     def show(timeline, **look):
         path = tmp_path / f"run-{next(number)}.html"
         timeline.to_html(path)
-        page = browser.new_context(**{"viewport": {"width": 1280, "height": 900}, **look}).new_page()
+        page = chromium.new_context(**{"viewport": {"width": 1280, "height": 900}, **look}).new_page()
         page.set_default_timeout(WAIT_SECONDS * 1000)
         page.on("console", lambda message: console.append(message.text))
         page.on("pageerror", lambda error: console.append(f"uncaught: {error}"))
@@ -96,7 +94,8 @@ def show(playwright, tmp_path):
         return shown
 
     yield show
-    browser.close()
+    for context in chromium.contexts:
+        context.close()
     assert not console, "the page printed something"
     assert all(url.startswith("file:") for url in asked) and len(asked) == next(number)
 

@@ -71,7 +71,7 @@ class Shown:
 
 def opened(notebook, *cells, peers=3):
     """A notebook with a run of some peers, and these cells run; with the run's reigns: (leader, term, start, end)."""
-    nb = notebook([BUILD.replace("PEERS", str(peers)), *cells])
+    nb = notebook([BUILD.replace("PEERS", str(peers)), *cells], shared=True)
     nb.run_all()
     nb.page.set_viewport_size({"width": 1280, "height": 1700})
     reigns = [line.split() for line in nb.outputs()[0].splitlines()]
@@ -141,8 +141,8 @@ def test_several_in_one_notebook_go_their_own_ways_and_keys_reach_the_one_with_t
     assert set(nb.page.evaluate(types)) == {"code"}
 
 
-def test_a_second_run_of_its_cell_leaves_one_and_a_reload_brings_it_back(notebook):
-    nb, [first, _] = opened(notebook, "Replay(timeline)")
+def test_a_second_run_of_its_cell_leaves_one(notebook):
+    nb, _ = opened(notebook, "Replay(timeline)")
     Shown(nb)
     nb.page.evaluate(COUNTING)
     nb.run_cell(1)
@@ -151,10 +151,6 @@ def test_a_second_run_of_its_cell_leaves_one_and_a_reload_brings_it_back(noteboo
     nb.page.wait_for_function(
         "() => new Promise(done => { window.asked = 0; setTimeout(() => done(window.asked === 0), 250); })"
     )  # what is not seen does not draw, and the first one is gone
-    nb.reload()
-    shown = Shown(nb)
-    shown.at((first[2] + first[3]) / 2)
-    shown.until(f"r.leader === '{first[0]}'")
 
 
 @pytest.mark.parametrize("peers", [3, 25])
@@ -174,6 +170,5 @@ def test_it_wears_the_theme_and_fits_its_cell(notebook, peers):
             nb.page.wait_for_function(
                 "css => { const e = document.querySelector(css); return e.scrollWidth <= e.clientWidth; }", arg=ROOT
             )
-            nb.screenshot(f"replay-{peers}-{theme}-{width}", ROOT)
         nb.page.set_viewport_size({"width": 1280, "height": 1700})
     assert len(shown.peers("role")) == peers

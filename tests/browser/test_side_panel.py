@@ -2,12 +2,12 @@
 
 import pytest
 
-from tests.browser.dashboards import BUILD, LEADER, value, wait_attribute
+from tests.browser.dashboards import BUILD, LEADER, PLOTS, value, wait_attribute
 from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
 
-PICTURES = BUILD.replace("import Dashboard", "import Dashboard, Logs, Replay")
+PICTURES = BUILD.replace('"feed"', '"logs"').replace("import Dashboard", "import Dashboard, Logs, Replay")
 # Where each dashboard stands, and whether its cluster runs.
 PLACES = """() => [...document.querySelectorAll(".gk")].map((one) =>
   `${one.closest(".gk-side") ? "side" : "cell"} ${one.dataset.state}`).join(", ")"""
@@ -32,7 +32,7 @@ def active_cell(nb):
 
 
 def test_the_panel_from_its_first_cell_to_its_last(notebook):
-    nb = beside(notebook, "Dashboard(cluster, show='ring')", "await cluster.close()")
+    nb = beside(notebook, "Dashboard(cluster, show='ring')", "await cluster.close()", build=PLOTS)
     stands(nb, "side live")
     nb.run_cell(0)
     stands(nb, "side live")

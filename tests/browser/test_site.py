@@ -12,7 +12,8 @@ from pathlib import Path
 import browser  # docs/site/browser.py
 import pytest
 
-from tests.browser.lab import CHROMIUM_FLAGS, HERE, find_chromium
+from tests.browser.lab import HERE
+from tests.notebooks.hurry import hurry
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
@@ -42,17 +43,16 @@ class Quiet(http.server.SimpleHTTPRequestHandler):
 
 
 @pytest.fixture
-def page(playwright):
+def page(page):
     """A page that reaches nothing outside this computer."""
-    chromium = playwright.chromium.launch(executable_path=find_chromium(), args=CHROMIUM_FLAGS)
-    context = chromium.new_context(viewport={"width": 1100, "height": 900})
-    context.route(lambda url: not HERE.match(url), lambda route: route.abort())
-    yield context.new_page()
-    chromium.close()
+    page.context.route(re.compile(f"^(?!{HERE.pattern})"), lambda route: route.abort())
+    return page
 
 
-def test_the_site_and_groupkit_in_the_browser(page, tmp_path):
+def test_the_site_and_groupkit_in_the_browser(page, tmp_path, monkeypatch):
     """One test, since building takes longest."""
+    monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
+    hurry(tmp_path / "ipython")
     reason = browser.why_no_pyodide()
     site = build(tmp_path, *([] if reason else ["--tag=lite"]))
     check_pages(site)
@@ -62,6 +62,7 @@ def test_the_site_and_groupkit_in_the_browser(page, tmp_path):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         address = f"http://127.0.0.1:{server.server_port}"
+        check_search(page, address)
         check_first_page(page, address)
         check_jupyterlite(page, address, site)
         server.shutdown()
@@ -73,6 +74,12 @@ def check_pages(site):
     for path in site.rglob("*.html"):
         loaded = re.findall(r'<(?:script|link|img)[^>]+(?:src|href)="(https?:[^"]+)', path.read_text(encoding="utf-8"))
         assert not loaded, f"{path.name} loads {loaded} from elsewhere"
+
+
+def check_search(page, address):
+    for words, where in {"leader_changed": "reference", "network partition": "guide", "split brain": "07_"}.items():
+        page.goto(f"{address}/search.html?q={words}")
+        page.locator(f"#search-results a[href*='{where}']").first.wait_for()
 
 
 def check_first_page(page, address):
@@ -97,8 +104,8 @@ def check_jupyterlite(page, address, site):
     page.locator("#jp-main-statusbar", has_text="Idle").wait_for(timeout=LOADING)  # cells run before that may be lost
     for _ in CELLS:
         page.keyboard.press("Shift+Enter")
-    leader = page.locator(f".jp-OutputArea {LED}").first
+    leader = page.locator(f".gk-side {LED}").first
     leader.wait_for(timeout=LOADING)
     name = leader.get_attribute("data-leader")
-    page.locator(f".jp-OutputArea .gk [data-peer={name}]").first.click()
+    page.locator(f".gk-side .gk [data-peer={name}]").first.click()
     page.locator(".jp-OutputArea pre", has_text=f"{name} then ").wait_for(timeout=LOADING)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import cProfile
 import math
-import time
 from typing import Any
 
 import pytest
@@ -550,10 +550,14 @@ async def test_pace_record_and_latency_mean_the_same_as_for_raft() -> None:
         cluster.timeline
 
 
-# -- speed, in seconds of this process, the best of three: other programs must not fail a test
+# -- speed, in calls of functions: seconds would depend on the computer
 
 
-def test_30_000_messages_a_second() -> None:
+def calls(profile: cProfile.Profile) -> int:
+    return sum(entry.callcount for entry in profile.getstats())
+
+
+def test_a_message_takes_few_calls() -> None:
     class Ping(Node):
         def on_start(self):
             self.broadcast("ping", count=1)
@@ -563,23 +567,23 @@ def test_30_000_messages_a_second() -> None:
 
     async def main() -> float:
         cluster = Cluster(5, node=Ping)
-        began = time.process_time()
-        await cluster.clock.advance(5)
-        return len(cluster.recorder.sent) / (time.process_time() - began)
+        with cProfile.Profile() as profile:
+            await cluster.clock.advance(1)
+        return calls(profile) / len(cluster.recorder.sent)
 
-    assert any(run(main) > 30_000 for _ in range(3))
+    assert 1 < run(main) < 60
 
 
 def test_a_long_log_does_not_slow_textbook_raft_down() -> None:
     async def main() -> float:
         cluster = Cluster(5, node=Raft, seed=1)
         leader = await cluster.when().leader_elected()
-        times = []
+        work = []
         for _ in range(10):
-            began = time.process_time()
-            for number in range(50):
-                await cluster[leader].request(("set", number, "x"))
-            times.append(time.process_time() - began)
-        return min(times[-3:]) / min(times[:3])
+            with cProfile.Profile() as profile:
+                for number in range(50):
+                    await cluster[leader].request(("set", number, "x"))
+            work.append(calls(profile))
+        return work[-1] / work[0]
 
-    assert any(run(main) < 2 for _ in range(3))
+    assert run(main) < 1.5

@@ -12,6 +12,7 @@ import pytest
 from nbformat.v4 import new_code_cell, new_notebook
 
 from tests.repository import tree
+from tests.repository.environments import uv
 
 # Installed beside JupyterLab, nbgrader would add menus and seconds to each start of it. So it gets a folder of its own,
 # with those packages that it needs and the environment does not have.
@@ -40,8 +41,7 @@ def nbgrader(tmp_path):
     packages, course = tmp_path / "packages", tmp_path / "course"
     course.mkdir()
     (course / "nbgrader_config.py").write_text('get_config().CourseDirectory.course_id = "raft"\n', encoding="utf-8")
-    install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(packages), *PACKAGES]
-    done = subprocess.run(install, capture_output=True, text=True, timeout=600)
+    done = uv("pip", "install", "--python", sys.executable, "--no-deps", "--target", packages, *PACKAGES)
     if done.returncode and not os.environ.get("CI"):
         pytest.skip(f"nbgrader cannot be installed here: {done.stderr}")
     assert done.returncode == 0, done.stderr

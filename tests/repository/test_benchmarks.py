@@ -102,10 +102,12 @@ def test_the_command_prints_its_tables_and_writes_its_file(monkeypatch, capsys, 
     few = [case for case in SMALL if case.name in (cases.TRIAL, cases.ONE) and case.peers == 5]
     monkeypatch.setattr(command, "every_case", lambda: few)
     monkeypatch.setattr(command, "QUICK", (1, 0.0))
+    monkeypatch.setattr(search, "table", lambda quick, note: "beside TLC")  # it would download and run TLC
     file = tmp_path / "figures.json"
     assert command.main(["--quick", "--json", str(file)]) == 0
     printed = capsys.readouterr().out
     assert printed.count(tables.CAVEAT) == 5
+    assert "== explore ==\nbeside TLC" in printed
     assert "one at a time" in printed and "≥ 1.50 × PySyncObj" in printed
     written = json.loads(file.read_text(encoding="utf-8"))
     taken = [len(figures) for case in written["cases"] for figures in case["figures"].values()]

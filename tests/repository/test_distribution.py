@@ -75,15 +75,15 @@ print(run(main))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["whl", "tar.gz"])
-def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tmp_path, kind):
+def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tmp_path):
     environment = Environment(tmp_path / "venv")
-    assert environment.install(*built.glob(f"*.{kind}")) == ""
-    command = [environment.python, "-c", FIRST_USE]
-    used = subprocess.run(
-        command, capture_output=True, text=True, env=environment.variables(), cwd=tmp_path, timeout=600
-    )
-    assert used.stdout == "(PeerId('a'), True, True)\n", used.stderr
+    for kind in ("whl", "tar.gz"):
+        assert environment.install("--reinstall-package=groupkit", *built.glob(f"*.{kind}")) == ""
+        command = [environment.python, "-c", FIRST_USE]
+        used = subprocess.run(
+            command, capture_output=True, text=True, env=environment.variables(), cwd=tmp_path, timeout=600
+        )
+        assert used.stdout == "(PeerId('a'), True, True)\n", used.stderr
     assert not environment.versions().keys() & {"ipykernel", "jupyterlab", "notebook", "jupyter-server"}
 
 

@@ -23,8 +23,9 @@ from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard
 cluster = Cluster(5, machine=Counter, seed=7)
 dashboard = Dashboard(cluster)
+await cluster.clock.advance(3)
+cluster.clock.pace = 10
 leader = await cluster.when().leader_elected()
-cluster.timeline.committed().plot()
 print(json.dumps([dashboard.model_id, leader]))
 """
 WAITING_CELL = """
@@ -73,7 +74,8 @@ def test_the_wheel_replaces_nothing_and_a_click_reaches_a_cell_that_awaits(tmp_p
 
     try:
         client.wait_for_ready(120)
-        for cell in (FIRST_CELL, WAITING_CELL):
+        plot = "cluster.timeline.committed().plot()" if packages is COLAB else ""  # with older pandas and matplotlib
+        for cell in (FIRST_CELL + plot, WAITING_CELL):
             reply = client.execute_interactive(cell, timeout=120, output_hook=click)
             assert reply["content"]["status"] == "ok", reply["content"]
         assert printed[1:] == ["waiting", "True"]

@@ -11,16 +11,16 @@ SEEDS = range(60)
 BATCH = 10
 
 
-@pytest.mark.parametrize("first", SEEDS[::BATCH])
+@pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in SEEDS[BATCH::BATCH])])
 def test_the_books_agree_after_every_storm(first: int) -> None:
     acknowledged = 0
     for seed in range(first, first + BATCH):
-        weather = groupkit.run(lambda seed=seed: storm(seed), seed=seed)  # type: ignore[misc]
-        acknowledged += len(weather.acknowledged)
-    assert acknowledged > 20 * BATCH, "in such weather nothing was tested"
+        played = groupkit.run(lambda seed=seed: storm(seed), seed=seed)  # type: ignore[misc]
+        acknowledged += len(played.acknowledged)
+    assert acknowledged > 20 * BATCH, "too few commands were committed to test anything"
 
 
-def test_the_same_storm_rages_the_same_way_twice() -> None:
+def test_the_same_storm_runs_the_same_way_twice() -> None:
     one, two = (groupkit.run(lambda: storm(5, 10.0), seed=5) for _ in range(2))
     assert str(one) == str(two) and one.acknowledged == two.acknowledged
 

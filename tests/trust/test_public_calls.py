@@ -168,6 +168,7 @@ def test_junk_is_taken_or_refused_by_name_and_nothing_is_lost(
 
         with warnings.catch_warnings(), within(20, f"{door.label}({name}={junk!r}) hangs"):
             warnings.simplefilter("ignore", RuntimeWarning)
+            warnings.filterwarnings("ignore", "NotImplemented should not be used")  # Python's own, in `if value`
             run(main, seed=1)
         plt.close("all")
         assert not complaints, complaints
