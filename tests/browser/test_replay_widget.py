@@ -25,6 +25,7 @@ print(*[f"{r.leader} {r.term} {r.start:.6f} {r.end:.6f}" for r in timeline.leade
 ROOT = ".gk-replay"
 WAIT = f"""([nth, condition]) => {{
   const root = document.querySelectorAll(".jp-OutputArea-output {ROOT}")[nth];
+  root?.scrollIntoView({{ block: "nearest" }}); // a picture that is out of view stands still
   const r = root?.dataset ?? {{}};
   return Function("r", `return ${{condition}}`)(r);
 }}"""
