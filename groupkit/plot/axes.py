@@ -23,7 +23,8 @@ from groupkit.checks import is_number
 from groupkit.sim.places import Latencies
 from groupkit.timeline.colours import theme
 from groupkit.timeline.history import DOWN, Band, history_of
-from groupkit.timeline.state import CUTTING, attributes_of, faults
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.state import CUTTING, faults
 from groupkit.timeline.still import rules_off
 from groupkit.timeline.timeline import Timeline
 

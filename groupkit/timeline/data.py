@@ -24,26 +24,18 @@ from typing import TYPE_CHECKING, Any
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import carried, delays, kind_of
 from groupkit.timeline import still
+from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.history import history_of
-from groupkit.timeline.state import (
-    ATTRIBUTES,
-    RunState,
-    attributes_of,
-    is_raft,
-    newest_timers_from,
-    only_changes,
-    with_ballots,
-    with_commands,
-    with_requests,
-    with_timers,
-)
+from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, recorded
+from groupkit.timeline.state import RunState, only_changes, with_commands, with_requests
 from groupkit.timeline.text import ENTRIES_SENT, SENT, entry_of, said, value_text, worth_saying
+from groupkit.timeline.timers import newest_timers_from, with_timers
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row, Sent
     from groupkit.timeline.history import History
+    from groupkit.timeline.recording import Recording
     from groupkit.timeline.state import Links, PeerState
-    from groupkit.timeline.timeline import Timeline
 
 Frame = dict[str, Any]
 
@@ -54,7 +46,7 @@ SENTENCES = 6_000
 DETAILS_SENT = {"bond": 5, "fault": 4, "violation": 4}  # kind of a row -> values of it that are used
 
 
-def whole_run(timeline: Timeline) -> Frame:
+def whole_run(timeline: Recording) -> Frame:
     """The run up to this moment. ``note`` says what was left out to keep it small."""
     recorder, peers, end = timeline.recorder, timeline.peers, timeline.end
     cut = max(0, len(recorder.rows) - ROWS)
@@ -87,7 +79,7 @@ def whole_run(timeline: Timeline) -> Frame:
         "since": round(start, 6),
         "rows": list(rows_as_json([row for row in shown if row[1] != "timer" or row[0] >= timed], state.links)),
         "found": found_since(history_of(recorder), start),
-        "msgs": [message_as_json(one, is_raft(recorder.meta), True) for one in sent],
+        "msgs": [message_as_json(one, recorder, True) for one in sent],
         "late": [late for late in late_as_json(rows) if late[0] in numbers],
         "fates": fates_as_json(sent, recorder),
         "says": [sentence_as_json(row) for row in sentences[-SENTENCES:]],
@@ -131,14 +123,17 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
 
 def peers_as_json(state: RunState, recorder: Recorder) -> Frame:
     """Every peer at one time, as ``ClusterState`` in ``js/store.js`` has it."""
-    has, raft = attributes_of(recorder), is_raft(recorder.meta)
-    names = set(state.peers) if raft else set()  # other protocols have no bonds that could be lost
-    return {name: _peer_as_json(name, peer, has, raft, names - {name}) for name, peer in state.peers.items()}
+    has, protocol = attributes_of(recorder), recorded(recorder)
+    bonded = set(state.peers) if "bond" in protocol.certain else set()
+    return {
+        name: _peer_as_json(name, peer, has, peer.role or protocol.first_role, bonded - {name})
+        for name, peer in state.peers.items()
+    }
 
 
-def _peer_as_json(name: str, peer: PeerState, has: frozenset[str], raft: bool, others: set[str]) -> Frame:
+def _peer_as_json(name: str, peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
     """What the protocol does not have is left out."""
-    role, term, leader = state_facts(name, peer.role or ("follower" if raft else "peer"), peer.term, peer.leader)
+    role, term, leader = state_facts(name, role, peer.term, peer.leader)
     found: Frame = {
         "role": role,
         "term": term if "term" in has else None,
@@ -218,19 +213,13 @@ def sentence_as_json(row: Row) -> list[Any]:
 # Messages
 
 
-def message_as_json(one: Sent, raft: bool, brief: bool) -> list[Any]:
+def message_as_json(one: Sent, recorder: Recorder, brief: bool) -> list[Any]:
     """[number, sent, arrival, source, destination, kind, term, answer, entries, its text (if ``brief``)]. The answer is
     yes or no; of a message of a user's protocol, it is the only field that is true or false."""
     number, sent, arrival, source, destination, message = one
-    kind, term = kind_of(message), int(message.term)
-    text = message.brief() if brief else ""
-    if raft:
-        answer = getattr(message, "granted", getattr(message, "ok", None))
-    else:
-        answers = [value for value in message.payload.values() if type(value) is bool]
-        answer, text = answers[0] if len(answers) == 1 else None, f"{kind}({text})" if brief else ""
+    term, answer, text = recorded(recorder).outline(message, brief)
     way = [number, round(sent, 6), None if arrival is None else round(arrival, 6), source, destination]
-    return [*way, kind, term if raft else term or None, answer, carried(message), text]
+    return [*way, kind_of(message), term, answer, carried(message), text]
 
 
 def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:

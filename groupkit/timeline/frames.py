@@ -3,6 +3,7 @@ columns."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import repeat
 from operator import attrgetter
@@ -14,10 +15,11 @@ import pandas as pd
 
 from groupkit.plain import short_repr
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import carried, kind_of, said
+from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline import spans, state
 from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
-from groupkit.timeline.state import Steps, committed_steps, is_raft, log_steps
+from groupkit.timeline.protocols import recorded
+from groupkit.timeline.state import Steps, committed_steps, log_steps
 from groupkit.timeline.text import SAY, reason_code, reason_text, sentence, split
 
 if TYPE_CHECKING:
@@ -50,7 +52,9 @@ class View(NamedTuple):
     def without(self, frame: pd.DataFrame, *names: str) -> pd.DataFrame:
         """The frame without these columns, if the protocol of the run has no terms."""
         recorder = self.recorder
-        terms = is_raft(recorder.meta) or any(row[1] == "state" and row[4] is not None for row in recorder.rows)
+        terms = "term" in recorded(recorder).certain or any(
+            row[1] == "state" and row[4] is not None for row in recorder.rows
+        )
         return frame if terms else frame.drop(columns=list(names))
 
 
@@ -205,24 +209,19 @@ def messages(view: View, details: bool) -> pd.DataFrame:
             "fate": coded(fate, names),
         }
     )
-    if not is_raft(view.recorder.meta):
-        frame["text"] = texts([one.brief() for one in message])
+    for name, column in recorded(view.recorder).text_columns(message).items():
+        frame[name] = texts(column)
     frame = view.without(frame, "term", "entries")
     return pd.concat([frame, _fields(view, frame)], axis=1) if details else frame
 
 
 def _fields(view: View, frame: pd.DataFrame) -> pd.DataFrame:
     """A column for each field of the messages; missing where a message has no such field."""
-    raft = is_raft(view.recorder.meta)
-    found: dict[str, list[Any]] = {}
+    fields = recorded(view.recorder).fields
+    found: dict[str, list[Any]] = defaultdict(lambda: [None] * len(frame))
     for place, (*_, message) in enumerate(view.recorder.messages):
-        for name, value in said(message).items():
-            if raft and name == "reason":
-                found.setdefault("why", [None] * len(frame))[place] = reason_text(value)
-                value = reason_code(value)
-            found.setdefault(name, [None] * len(frame))[place] = value
-    if raft:
-        found.pop("entries", None)  # the frame has their number; the log has the entries
+        for name, value in fields(message).items():
+            found[name][place] = value
     taken = {name: f"{name}_" if name in frame else name for name in found}
     columns = {taken[name]: pd.Series(found[name], dtype=object) for name in sorted(found)}
     return pd.DataFrame(columns, index=frame.index).convert_dtypes()

@@ -17,7 +17,7 @@ from groupkit.timeline import still
 from groupkit.timeline.data import whole_run
 
 if TYPE_CHECKING:
-    from groupkit.timeline.timeline import Timeline
+    from groupkit.timeline.recording import Recording
 
 JS: Final = Path(__file__).parent / "js"
 PICTURES: Final = (
@@ -35,7 +35,7 @@ SCRIPTS: Final = (*PICTURES, "replay.js")
 STYLES: Final = ("pictures.css", "replay.css")
 
 
-def write(timeline: Timeline, path: str | os.PathLike[str], at: float | None = None) -> None:
+def write(timeline: Recording, path: str | os.PathLike[str], at: float | None = None) -> None:
     """Write the page to ``path``. What was there before is replaced only when the new file is complete."""
     target = Path(path)
     partial = target.with_name(target.name + ".part")
@@ -46,7 +46,7 @@ def write(timeline: Timeline, path: str | os.PathLike[str], at: float | None = N
         partial.unlink(missing_ok=True)
 
 
-def page(timeline: Timeline, at: float | None = None) -> str:
+def page(timeline: Recording, at: float | None = None) -> str:
     """The whole page. Its content security policy allows its own scripts only, and no requests. Text that users chose
     is escaped. Without JavaScript it shows the still picture.
 
@@ -92,13 +92,13 @@ def _packed(text: str) -> str:
     return base64.b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
 
 
-def _title(timeline: Timeline) -> str:
+def _title(timeline: Recording) -> str:
     names = timeline.peers
     who = ", ".join(names) if len(names) <= 7 else f"{len(names)} peers"
     return f"A run of {who}: {timeline.end - timeline.start:.4g} s"
 
 
-def _without_script(timeline: Timeline) -> str:
+def _without_script(timeline: Recording) -> str:
     """What the page shows until its script has started, or without JavaScript."""
     off = ", ".join(still.rules_off(timeline.meta))
     rules = f'<p class="off">rules off: {html.escape(off)}</p>\n' if off else ""
@@ -115,7 +115,7 @@ def source(*names: str) -> str:
     return "\n".join((JS / name).read_text(encoding="utf-8") for name in names)
 
 
-def data(timeline: Timeline) -> str:
+def data(timeline: Recording) -> str:
     """The run as JSON: plain ASCII, and safe inside a ``<script>`` whatever its peers and commands are called."""
     text = json.dumps(whole_run(timeline), separators=(",", ":"), allow_nan=False)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

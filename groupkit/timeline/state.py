@@ -1,12 +1,12 @@
-"""The state of a run at one time, folded from its recorded rows: peers, logs, links, faults, timers and ballots."""
+"""The state of a run at one time, folded from its recorded rows: peers, logs, links and faults."""
 
 from __future__ import annotations
 
 import math
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from heapq import heappop, heappush, merge
+from heapq import merge
 from itertools import combinations, permutations
 from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from groupkit.sim.places import Latencies
 
 if TYPE_CHECKING:
-    from groupkit.sim.recorder import Input, Recorder, Row
+    from groupkit.sim.recorder import Input, Row
 
 Pair = tuple[str, str]  # one direction of a link: source, destination
 UNKNOWN = Latencies((0.0, 0.0))  # where only changes matter
@@ -93,27 +93,6 @@ def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Ro
     return RunState.after(rows, peers).rows(time)
 
 
-ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
-
-
-def attributes_of(recorder: Recorder) -> frozenset[str]:
-    """Which of ``ATTRIBUTES`` the protocol of a run has, and pictures can show. groupkit's Raft has all of them."""
-    rows, known = recorder.rows, recorder.meta.get("attributes")
-    if known is not None:
-        leads = "role" in known and any(row[1] == "state" and row[3] == "leader" for row in rows)
-        return frozenset([*known, *["leader"] * leads])
-    if recorder.meta.get("quorum") or not any(row[1] == "state" for row in rows):
-        return frozenset(ATTRIBUTES)
-    found = {row[1] for row in rows} & {"log", "committed", "election"}
-    for _, kind, _, *details in rows:
-        if kind == "state":
-            role, term, leader = details
-            found |= {"role"} if role not in ("peer", "down") else set()
-            found |= {"term"} if term is not None else set()
-            found |= {"leader"} if leader is not None or role == "leader" else set()
-    return frozenset(found)
-
-
 def only_changes(rows: Iterable[Row], before: dict[str, dict[str, Any]]) -> Iterator[Row]:
     """``rows``, but those about a node's attributes name only what has changed. ``before``: the attributes of each peer
     so far, which are brought up to date. The first values of a peer are no change."""
@@ -150,12 +129,6 @@ def with_requests(rows: Iterable[Row], inputs: Iterable[Input]) -> Iterator[Row]
     protocol."""
     asked = ((entry[1], "request", entry[3], entry[4]) for entry in inputs if entry[2] == "request")
     return merge(asked, rows, key=itemgetter(0))  # at one moment the request comes first
-
-
-def is_raft(meta: dict[str, Any]) -> bool:
-    """Whether the run is one of groupkit's own Raft. Then it has terms, leaders, logs and bonds, though there may be no
-    rows about them yet; what a user's protocol has is known from the rows only."""
-    return "quorum" in meta
 
 
 class PeerState:
@@ -467,172 +440,3 @@ def _steps(
             peer.take(row)
             lines[row[2]].put(row[0], int(value(peer)))
     return lines
-
-
-# Election timers
-
-WITHOUT_TIMER = frozenset({"leader", "observer", "down"})  # roles
-
-
-class _Timer:
-    """The election timer of one peer. ``due``: when it runs out, in virtual seconds."""
-
-    __slots__ = ("due", "peer")
-
-    def __init__(self) -> None:
-        self.peer = PeerState()
-        self.due: float | None = None
-
-    @property
-    def runs(self) -> bool:
-        """Whether its peer stands for election when it runs out."""
-        return self.due is not None and self.peer.role not in WITHOUT_TIMER and bool(self.peer.role)
-
-
-def with_timers(
-    rows: Iterable[Row], recorder: Recorder, start: float, end: float, before: RunState | None = None
-) -> Iterator[Row]:
-    """``rows`` (in order, from ``start`` to ``end``, virtual seconds), and between them
-    ``(time, "timer", peer, (due, longest))`` where an election timer was reset or began to count: when it runs out, and
-    how long it can be at most, in seconds. ``before``: the state before the first row."""
-    timers = {peer: _Timer() for peer in recorder.waits}
-    for name, (_, times) in recorder.waits.items():
-        timer, place = timers[name], bisect_right(times[::2], start)
-        timer.due = times[2 * place - 1] if place else None
-        if before is not None and name in before.peers:
-            timer.peer.role, timer.peer.rate = before.peers[name].role, before.peers[name].rate
-        if timer.runs:
-            yield _timer_row(recorder, start, name, timer)
-    resets = [_resets(recorder, peer, start, end) for peer in recorder.waits]
-    for row in merge(*resets, rows, key=lambda row: row[0]):  # at one moment the timers come first, as it happened
-        time, kind, name = row[:3]
-        if kind == "reset":
-            timers[name].due = row[3]
-            if timers[name].runs:
-                yield _timer_row(recorder, time, name, timers[name])
-            continue
-        yield row
-        if name in timers and (kind == "state" or (kind == "fault" and row[3] == "drift")):
-            timer = timers[name]
-            ran = timer.runs
-            timer.peer.take(row)
-            if timer.runs and (kind == "fault" or not ran):
-                yield _timer_row(recorder, time, name, timer)
-
-
-def _resets(recorder: Recorder, peer: str, start: float, end: float) -> Iterator[Row]:
-    times = recorder.waits[peer].times
-    began, dues = times[::2], times[1::2]
-    for place in range(bisect_right(began, start), bisect_right(began, end)):
-        yield began[place], "reset", peer, dues[place]
-
-
-def _timer_row(recorder: Recorder, time: float, peer: str, timer: _Timer) -> Row:
-    config: dict[str, Any] = recorder.meta["config"]
-    longest = config["election_timeout"] + config["election_timeout_jitter"]
-    return time, "timer", peer, (timer.due, longest * recorder.waits[peer].factor / timer.peer.rate)
-
-
-def newest_timers_from(recorder: Recorder, end: float, most: int) -> float:
-    """The time from which on at most ``most`` election timers were reset up to ``end`` (virtual seconds)."""
-    found: list[float] = []
-    for waits in recorder.waits.values():
-        began = waits.times[::2]
-        place = bisect_right(began, end)
-        found += began[max(0, place - most - 1) : place]
-    found.sort()
-    return found[-most] if len(found) > most else 0.0
-
-
-# Ballots: the answers that candidates have received
-
-
-class Ballot(NamedTuple):
-    """An election as its candidate sees it."""
-
-    term: int
-    pre: bool
-    granted: set[str]
-    refused: set[str]
-
-    def counts(self, reply: Any) -> bool:
-        """Whether the candidate counts this answer: a refusal carries the term in which the voter is."""
-        asked = self.term if reply.granted or not self.pre else self.term - 1
-        return bool(reply.pre == self.pre and reply.term == asked and not reply.abstains)
-
-    def as_list(self) -> list[Any]:
-        """[pre-vote?, who granted, who refused]"""
-        return [self.pre, sorted(self.granted), sorted(self.refused)]
-
-
-def with_ballots(rows: Iterable[Row], recorder: Recorder, end: float) -> Iterator[Row]:
-    """``rows`` (in order, up to ``end``, virtual seconds), and between them ``(time, "ballot", peer, answers)`` where a
-    candidate stood for election or received an answer: see ``Ballot.as_list``.
-
-    An election whose answers the recorder may have dropped is left out.
-    """
-    count = _BallotCount(recorder)
-    for row in rows:
-        yield from count.up_to(row[0])
-        yield row
-        yield from count.take(row)
-    yield from count.up_to(end)
-
-
-class _BallotCount:
-    """The open ballots, and the answers on their way to them. Messages are read only while a ballot is open."""
-
-    def __init__(self, recorder: Recorder) -> None:
-        self._recorder = recorder
-        self._open: dict[str, Ballot] = {}
-        self._coming: list[tuple[float, int, str, str, Any]] = []  # a heap: arrival, number, voter, candidate, answer
-        self._frozen: dict[str, list[tuple[str, Any]]] = {}  # answers that wait for the thaw
-        self._place = 0  # in the recorder's messages: those before it have been looked at
-
-    def take(self, row: Row) -> Iterator[Row]:
-        """Apply the next row."""
-        time, kind, peer = row[:3]
-        if kind == "election" and self._known(time):
-            if not self._open:
-                self._place = bisect_left(self._recorder.messages, time, lo=self._place, key=lambda one: one[1])
-            ballot = self._open[peer] = Ballot(int(row[3]), row[4], {str(peer)}, set())
-            yield time, "ballot", peer, ballot.as_list()
-        elif kind == "state" and row[3] != "candidate":
-            self._open.pop(peer, None)
-        elif kind == "fault" and row[3] == "freeze":
-            self._frozen[peer] = []
-        elif kind == "fault" and row[3] in ("thaw", "kill"):
-            held = self._frozen.pop(peer, ())
-            for voter, reply in held if row[3] == "thaw" else ():
-                yield from self._receive(time, voter, peer, reply)
-
-    def up_to(self, time: float) -> Iterator[Row]:
-        """The answers that arrived up to and at ``time``."""
-        if self._open:
-            self._read(time)
-        while self._coming and self._coming[0][0] <= time:
-            arrival, _, voter, candidate, reply = heappop(self._coming)
-            if candidate in self._frozen:
-                self._frozen[candidate].append((voter, reply))
-            else:
-                yield from self._receive(arrival, voter, candidate, reply)
-
-    def _receive(self, time: float, voter: str, candidate: str, reply: Any) -> Iterator[Row]:
-        ballot = self._open.get(candidate)
-        if ballot is not None and ballot.counts(reply):
-            (ballot.granted if reply.granted else ballot.refused).add(str(voter))
-            yield time, "ballot", candidate, ballot.as_list()
-
-    def _read(self, time: float) -> None:
-        sent, fates = self._recorder.messages, self._recorder.fates
-        while self._place < len(sent) and sent[self._place][1] <= time:
-            number, _, arrival, voter, candidate, message = sent[self._place]
-            self._place += 1
-            if message.kind != "vote_reply" or arrival is None or candidate not in self._open:
-                continue
-            if fates.get(number, ("duplicate",))[0] == "duplicate":  # a copy arrives like any other
-                heappush(self._coming, (arrival, number, voter, candidate, message))
-
-    def _known(self, time: float) -> bool:
-        recorder = self._recorder
-        return not recorder.dropped_messages or any(one[1] <= time for one in recorder.messages[:1])

@@ -3,33 +3,28 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from html import escape
 from typing import TYPE_CHECKING, Any
 
 from groupkit.timeline import spans
 from groupkit.timeline.colours import DARK, LIGHT
 from groupkit.timeline.history import CUT, DOWN, FAILED, history_of
-from groupkit.timeline.state import (
-    RunState,
-    Steps,
-    attributes_of,
-    committed_steps,
-    is_raft,
-)
+from groupkit.timeline.protocols import attributes_of, recorded
+from groupkit.timeline.state import RunState, Steps, committed_steps
 from groupkit.timeline.text import QUIET_ROLES, value_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.colours import Theme
     from groupkit.timeline.history import Band
+    from groupkit.timeline.recording import Recording
     from groupkit.timeline.state import PeerState
-    from groupkit.timeline.timeline import Timeline
 
 
-def headline(timeline: Timeline) -> str:
+def headline(timeline: Recording) -> str:
     """The run in one line: ``5 peers, 0 to 12.5 s, 3 terms led by 2 peers, 40 committed, …, seed 7``. What its protocol
     does not have is left out."""
-    rows, meta = timeline.recorder.rows, timeline.meta
+    rows, meta, certain = timeline.recorder.rows, timeline.meta, recorded(timeline.recorder).certain
     led = history_of(timeline.recorder).leaderships(timeline.end)
     committed = max((row[3] for row in rows if row[1] == "committed"), default=0)
     parts = [_count(len(timeline.peers), "peer"), f"{timeline.start:.4g} to {timeline.end:.4g} s"]
@@ -37,9 +32,9 @@ def headline(timeline: Timeline) -> str:
         terms = len({one.term for one in led if one.term})
         leaders = _count(len({one.leader for one in led}), "peer")
         parts.append(f"{_count(terms, 'term')} led by {leaders}" if terms else f"led by {leaders}")
-    elif is_raft(meta):
+    elif "leader" in certain:
         parts.append("no leader")
-    if committed or is_raft(meta):
+    if committed or "committed" in certain:
         parts.append(f"{committed:,} committed")
     parts += [_count(len(timeline.recorder.sent) + timeline.dropped.messages, "message"), f"seed {meta.get('seed')}"]
     if meta.get("quorum") == "bonded":
@@ -66,10 +61,8 @@ MOST_MESSAGES = 400  # of more messages the newest
 MOST_LINKS = 30  # peers: between more of them links are not drawn
 NAME = 12  # characters of a peer's name
 
-Scale = Callable[[float], float]
 
-
-def still(timeline: Timeline, *, ring: bool = False, plot: bool = True, since: float = 0.0) -> str:
+def still(timeline: Recording, *, ring: bool = False, plot: bool = True, since: float = 0.0) -> str:
     """The still picture of a run, as one SVG: for saved notebooks, ``_repr_html_`` and pages without JavaScript.
 
     ``plot``: over virtual time, from ``since`` (seconds) on, committed indexes and who led; if its protocol commits
@@ -134,7 +127,7 @@ def _term_class(term: int | None) -> str:
 class _Plot:
     """One plot: the stretches of the run that it shows, and its scales."""
 
-    def __init__(self, timeline: Timeline, left: int, since: float) -> None:
+    def __init__(self, timeline: Recording, left: int, since: float) -> None:
         rows, peers = timeline.recorder.rows, timeline.peers
         self.peers, self.recorder = peers, timeline.recorder
         self.start, self.end = max(timeline.start, min(since, timeline.end)), timeline.end
@@ -322,7 +315,7 @@ def _short(name: str) -> str:
 # The ring of peers
 
 
-def _ring(timeline: Timeline) -> list[str]:
+def _ring(timeline: Recording) -> list[str]:
     """The peers at the end of the run: colour is term, a crown marks leaders, squares are observers."""
     state = RunState.after(timeline.recorder.rows, timeline.peers)
     far = 84.0 if len(state.peers) > 1 else 0.0

@@ -7,12 +7,13 @@ import warnings
 from bisect import bisect_right
 from collections.abc import Sequence
 from html import escape
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from typing import TYPE_CHECKING, Self
 
 from groupkit.checks import require, seconds
 from groupkit.sim.recorder import Recorder, Waits, delays
 from groupkit.timeline import files, still
-from groupkit.timeline.compare import digest
+from groupkit.timeline.compare import difference, digest
+from groupkit.timeline.recording import Recording
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -26,14 +27,7 @@ class RowsLetGo(UserWarning):
     """The recorder's memory is bounded, so a frame does not contain the beginning of this run."""
 
 
-class Dropped(NamedTuple):
-    """How many rows and messages the recorder dropped."""
-
-    rows: int
-    messages: int
-
-
-class Timeline:
+class Timeline(Recording):
     """What happened in a group, as pandas frames.
 
     Each call makes a new frame of what is recorded until now. All times are virtual seconds (float64), all indexes,
@@ -56,81 +50,30 @@ class Timeline:
     ['a']
     """
 
-    def __init__(self, recorder: Recorder) -> None:
-        self._recorder = recorder
-
-    @property
-    def recorder(self) -> Recorder:
-        """The recorder that this timeline reads: rows and messages as plain tuples."""
-        return self._recorder
-
-    @property
-    def meta(self) -> dict[str, Any]:
-        """What the run was: seed, peers, configuration, rules, quorum, machine. Plain data."""
-        return self._recorder.meta
-
-    @property
-    def peers(self) -> tuple[str, ...]:
-        """The peers in id order."""
-        named = [str(peer) for peer in self.meta.get("peers", ())]
-        seen = {row[2] for row in self._recorder.rows}
-        return (*named, *sorted(str(peer) for peer in seen.difference(named) if peer is not None))
-
-    @property
-    def start(self) -> float:
-        """Where the frames begin, in virtual seconds: 0, or later if the recorder has dropped rows."""
-        rows = self._recorder.rows
-        return float(rows[0][0]) if rows and self._recorder.dropped_rows else 0.0
-
-    @property
-    def end(self) -> float:
-        """Where the frames end, in virtual seconds: now, or the end of a run that was loaded."""
-        return float(self._recorder.now())
-
-    @property
-    def dropped(self) -> Dropped:
-        """How many ``rows`` and ``messages`` the recorder has dropped, oldest first, to keep its memory bounded."""
-        return Dropped(self._recorder.dropped_rows, self._recorder.dropped_messages)
-
-    @property
-    def note(self) -> str:
-        """A sentence about what the recorder has dropped; empty if nothing."""
-        rows, messages = self.dropped
-        parts = []
-        if rows:
-            parts.append(f"{rows:,} rows, so frames begin at {self.start:.4g} s")
-        if messages:
-            kept = self._recorder.sent
-            since = f", so messages begin at {kept[0][1]:.4g} s" if kept else ""
-            parts.append(f"{messages:,} messages{since}")
-        return f"The recorder dropped the oldest {' and '.join(parts)}." if parts else ""
-
     def digest(self) -> str:
         """SHA-256 over everything recorded, 64 hex digits: equal for equal runs, in any process, under any hash seed.
 
         Rows about wall time (stalls, changes of pace) do not count. A loaded run has the digest of the run saved.
         """
-        return digest(self._recorder)
+        return digest(self.recorder)
 
     def diff(self, other: Timeline) -> Difference:
         """The first difference between this run and ``other``; it is false if there is none."""
-        from groupkit.timeline.compare import difference
-
         if not isinstance(other, Timeline):
             raise TypeError(f"diff takes another Timeline, not {other!r}")
 
-        return difference(self._recorder, other.recorder)
+        return difference(self.recorder, other.recorder)
 
     @property
     def violations(self) -> list[Violation]:
         """Every violation of a safety property, in order of time, each with the events that led to it."""
         from groupkit.timeline.violation import violations
 
-        return violations(self._recorder)
+        return violations(self.recorder)
 
     def until(self, time: float) -> Timeline:
         """The run up to and at ``time`` (virtual seconds), as a new timeline that does not grow."""
-        return Timeline(until(self._recorder, seconds(time, "until(seconds)", zero=True)))
+        return Timeline(until(self.recorder, seconds(time, "until(seconds)", zero=True)))
 
     def events(self) -> pd.DataFrame:
         """Everything that happened, in order: ``time`` (s), ``kind``, ``peer`` (missing: the whole network) and
@@ -234,7 +177,7 @@ class Timeline:
         require("pandas")
         from groupkit.timeline import frames
 
-        view = frames.View(self._recorder, self.peers, self.start, self.end)
+        view = frames.View(self.recorder, self.peers, self.start, self.end)
         frame: pd.DataFrame = getattr(frames, name)(view, *options)
         frame.attrs = {
             "seed": self.meta.get("seed"),
@@ -248,7 +191,7 @@ class Timeline:
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write the run to ``path``, as compressed JSON lines (see ``groupkit/timeline/files.py``)."""
-        files.save(self._recorder, path)
+        files.save(self.recorder, path)
 
     def to_html(self, path: str | os.PathLike[str], *, at: float | None = None) -> None:
         """Write the run to ``path`` as one HTML page that plays it in any browser, without a kernel or a network.

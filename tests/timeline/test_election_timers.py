@@ -11,7 +11,7 @@ import pytest
 from groupkit import OBSERVER, Cluster, ConsensusConfig, Counter, Timeline, reluctant, run
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline import data
-from groupkit.timeline.state import newest_timers_from, with_timers
+from groupkit.timeline.timers import newest_timers_from, with_timers
 
 Moment = tuple[float, dict[str, tuple[float, float] | None]]
 

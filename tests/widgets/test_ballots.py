@@ -6,8 +6,8 @@ import json
 import pytest
 
 from groupkit import Cluster, Counter, run
+from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.data import whole_run
-from groupkit.timeline.state import with_ballots
 from groupkit_widgets import messages
 from tests.widgets.test_live import wired
 

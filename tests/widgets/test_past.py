@@ -6,7 +6,7 @@ import json
 import pytest
 
 from groupkit import Cluster, Counter, run
-from groupkit.timeline.state import with_timers
+from groupkit.timeline.timers import with_timers
 from groupkit_widgets import messages
 from groupkit_widgets.messages import FrameWriter
 from tests.page import Page

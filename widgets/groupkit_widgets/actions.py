@@ -7,14 +7,14 @@ import math
 import sys
 from bisect import bisect_left
 from itertools import count
-from string import ascii_lowercase
 from typing import TYPE_CHECKING, Any
 
 from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, NoOp, Register
 from groupkit.cluster.actions import as_python, do
+from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import CARRYING, kind_of
-from groupkit.timeline.state import is_raft
+from groupkit.sim.recorder import kind_of
+from groupkit.timeline.protocols import recorded
 from groupkit.timeline.text import entry_of
 
 if TYPE_CHECKING:
@@ -191,9 +191,10 @@ def message(network: Network, number: int) -> dict[str, Any]:
 
 def _content(recorder: Recorder, what: Any, src: str, sent: float) -> list[str]:
     """The commands or log entries in a message. Of entries it has only the indexes: the sender's log has the rest."""
-    if what.kind not in CARRYING or not is_raft(recorder.meta):
+    field = recorded(recorder).carrying.get(what.kind)
+    if field is None:
         return []
-    content = getattr(what, CARRYING[what.kind])
+    content = getattr(what, field)
     if what.kind == "forward":
         return [f"carries {entry_of(one)[1]}" for one in content]
     wanted = dict.fromkeys(list(content)[: ENTRIES_READ + 1], "")
@@ -257,9 +258,7 @@ def continuation(network: Network, time: float) -> str:
 
 def _peers(names: list[str]) -> str:
     """A count, if the peers have the default names."""
-    names, size = [str(name) for name in names], len(names)
-    default = list(ascii_lowercase[:size]) if size <= 26 else [f"n{place + 1:03d}" for place in range(size)]
-    return str(size) if names == default else repr(names)
+    return str(len(names)) if names == peer_names(len(names)) else repr([str(name) for name in names])
 
 
 def _latencies(network: Network) -> dict[str, Any]:

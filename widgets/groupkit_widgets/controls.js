@@ -176,7 +176,7 @@ const makeRow = (label, ...inside) => h("div", { class: "gk-row", role: "group",
 
 // Whether the election timeout suits the latency of the links, in words.
 function timingSummary(meta, cluster) {
-  if (!isRaft(meta)) return "";
+  if (!hasElections(meta)) return "";
   const { config, peers } = meta;
   if (peers.length < 2) return "a single peer needs no other votes";
   const oneWay = (src, dst) => latencyOf(cluster, meta, src, dst)[1];
@@ -217,7 +217,7 @@ class Timings {
     this.summary = h("span", { class: "gk-stable" });
     this.fixed = h("span", { class: "gk-fixed" });
     this.latencyRow = makeRow("latency", this.slider, this.low, "–", this.high, "ms", this.reset, this.summary);
-    this.raftRows = [
+    this.timerRows = [
       makeRow("election timers",
         makeButton("align", "Align", () => store.call("align_timers"),
           "All election timers run out at the same time. Then every peer votes for itself and nobody wins. " +
@@ -228,7 +228,7 @@ class Timings {
         makeButton("recipe", "Cell with other times", () => store.query({ do: "recipe" }, ({ text }) => showText(text)),
           "The id of a group depends on these times, so a running group cannot change them. This cell makes another group")),
     ];
-    this.rows = [this.latencyRow, ...this.raftRows];
+    this.rows = [this.latencyRow, ...this.timerRows];
   }
 
   sliderMoved() {
@@ -270,7 +270,7 @@ class Timings {
     setAttribute(this.slider, "aria-valuetext", `${formatDuration(low)} to ${formatDuration(high)}`);
     this.reset.hidden = usualSettings(store.latest, meta) === null;
     setText(this.summary, timingSummary(meta, store.latest));
-    for (const row of this.raftRows) row.hidden = !isRaft(meta);
-    if (isRaft(meta)) setText(this.fixed, `heartbeat ${formatDuration(meta.config.heartbeat_interval)}, election timeout ${timeoutText(meta.config)}`);
+    for (const row of this.timerRows) row.hidden = !hasElections(meta);
+    if (hasElections(meta)) setText(this.fixed, `heartbeat ${formatDuration(meta.config.heartbeat_interval)}, election timeout ${timeoutText(meta.config)}`);
   }
 }

@@ -19,7 +19,7 @@ import traitlets
 
 from groupkit import Network
 from groupkit.timeline import html
-from groupkit_widgets import actions, clicks, messages, still
+from groupkit_widgets import actions, messages, old_kernels, still
 from groupkit_widgets.actions import Actions
 from groupkit_widgets.holds import MenuPauses, pauses_of
 from groupkit_widgets.messages import FrameWriter
@@ -95,9 +95,9 @@ class Live(SavedWidget):
         self._sequence = 0
         self._sent_at = -math.inf
         self._last: Frame | None = None  # the last state of a cluster that has ended
-        super().__init__(_parts=list(self.parts), _channel=clicks.needs_channel())
+        super().__init__(_parts=list(self.parts), _channel=old_kernels.needs_channel())
         self.on_msg(_receive)
-        clicks.connect(self, self._uid, _receive)
+        old_kernels.connect(self, self._uid, _receive)
 
     # -- from the page -------------------------------------------------------------------------------------------
 
@@ -187,7 +187,9 @@ class Live(SavedWidget):
         if "meta" in frame:
             frame["script"] = list(self._actions.lines)
             if self._writer is not None:
-                frame["meta"].update(writes=frame["meta"]["machine"] in actions.MACHINES, note=clicks.kernel_note())
+                frame["meta"].update(
+                    writes=frame["meta"]["machine"] in actions.MACHINES, note=old_kernels.kernel_note()
+                )
         if self._writer is not None:
             self._writer.sent(frame)
         self._sent_at = time.monotonic()

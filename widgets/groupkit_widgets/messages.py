@@ -10,6 +10,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.places import Latencies
+from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.data import (
     fate_as_json,
     fates_as_json,
@@ -22,18 +23,9 @@ from groupkit.timeline.data import (
     sentence_as_json,
 )
 from groupkit.timeline.history import History, history_of
-from groupkit.timeline.state import (
-    Links,
-    RunState,
-    is_raft,
-    newest_timers_from,
-    only_changes,
-    with_ballots,
-    with_commands,
-    with_requests,
-    with_timers,
-)
+from groupkit.timeline.state import Links, RunState, only_changes, with_commands, with_requests
 from groupkit.timeline.text import SENT, worth_saying
+from groupkit.timeline.timers import newest_timers_from, with_timers
 
 if TYPE_CHECKING:
     from groupkit import Network
@@ -149,13 +141,13 @@ class FrameWriter:
     ) -> Frame:
         rows = list(rows)
         pace = view["pace"]
-        told = with_commands(only_changes(rows, self._values), self._submitted)
-        told = with_requests(told, recorder.inputs[self._input_mark :])
+        feed = with_commands(only_changes(rows, self._values), self._submitted)
+        feed = with_requests(feed, recorder.inputs[self._input_mark :])
         self._input_mark = len(recorder.inputs)
         history = self._history = history_of(recorder)
         found = dict.fromkeys(history.changes[self._found_mark :])
         self._found_mark = len(history.changes)
-        sentences = [row for row in told if worth_saying(row)] if self._says else []
+        sentences = [row for row in feed if worth_saying(row)] if self._says else []
         return {
             "k": "delta",
             "t": round(view["now"], 6),
@@ -188,11 +180,11 @@ class FrameWriter:
         return found
 
     def _new_messages(self, recorder: Recorder, sent: Iterable[Any], now: float, pace: float) -> list[Any]:
-        found, raft = [], is_raft(recorder.meta)
+        found = []
         for one in sent:
             number, time, arrival = one[:3]
             fate = recorder.fates.get(number)
-            found.append(message_as_json(one, raft, arrival is None or (arrival - time) / pace > SLOW))
+            found.append(message_as_json(one, recorder, arrival is None or (arrival - time) / pace > SLOW))
             if (fate is None or fate[0] == "duplicate") and arrival is not None and arrival > now:
                 self._flying[number] = arrival
             elif fate is not None:
@@ -287,7 +279,7 @@ def messages_around(network: Network, wanted: float) -> Frame:
         "k": "mail",
         "from": round(chosen[0][1], 6) if chosen and (first or recorder.dropped_messages) else 0.0,
         "to": round(sent[last][1], 6) if last < len(sent) else None,
-        "msgs": [message_as_json(one, is_raft(recorder.meta), False) for one in chosen],
+        "msgs": [message_as_json(one, recorder, False) for one in chosen],
         "fates": fates_as_json(chosen, recorder),
         "late": [late for late in late_as_json(recorder.rows) if late[0] in numbers],
     }

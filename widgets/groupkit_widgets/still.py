@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from groupkit.timeline import still
-from groupkit.timeline.state import RunState, is_raft
+from groupkit.timeline.protocols import recorded
+from groupkit.timeline.state import RunState
 from groupkit.timeline.text import value_text
 
 if TYPE_CHECKING:
@@ -26,14 +27,14 @@ def picture(network: Network, parts: tuple[str, ...]) -> str:
 def text(network: Network) -> str:
     """A few lines for where no picture can be shown. What the protocol does not have is left out."""
     timeline, ended = network.timeline, network.view(wires=False)["ended"]
-    raft, off = is_raft(timeline.meta), still.rules_off(timeline.meta)
+    certain, off = recorded(timeline.recorder).certain, still.rules_off(timeline.meta)
     peers = RunState.after(timeline.recorder.rows, timeline.peers).peers
     leaders = [f"{name} leads{_term(peer)}" for name, peer in peers.items() if peer.role == "leader"]
     facts = [f"{len(peers)} peer{'s'[: len(peers) != 1]} at {timeline.end:.2f} s"]
-    facts += [", ".join(leaders) or "no leader"] if leaders or raft else []
+    facts += [", ".join(leaders) or "no leader"] if leaders or "leader" in certain else []
     lines = [": ".join(facts) + (f"; ended: {ended}" if ended else "")]
     for name, peer in list(peers.items())[:MOST]:
-        facts = [f"committed {peer.committed}, log {peer.log.last}"] if raft or peer.log.last else []
+        facts = [f"committed {peer.committed}, log {peer.log.last}"] if "log" in certain or peer.log.last else []
         if peer.role != "down":
             facts += [f"{name} {value_text(value)}" for name, value in peer.values if name not in ("role", "term")]
         role = "up" if peer.role == "peer" else peer.role or "follower"

@@ -57,7 +57,7 @@ class FeedPanel {
     const { sentences, meta } = this.store;
     if (this.peer.options.length !== meta.peers.length + 1) {
       this.peer.replaceChildren(h("option", { value: "" }, "all peers"), ...meta.peers.map((name) => h("option", { value: name }, name)));
-      const filters = Object.entries(isRaft(meta) ? FILTERS : OWN_FILTERS);
+      const filters = Object.entries(hasElections(meta) ? FILTERS : OWN_FILTERS);
       this.kind.replaceChildren(...filters.map(([value, text]) => h("option", { value }, text)));
     }
     const newest = sentences.at(-1);

@@ -60,7 +60,7 @@ class RingPanel {
       const held = peer.role === "observer" ? heldPart(peer, cluster.leader()) : 1;
       drawPeer(context, this.ring, theme, peer, { time, highlighted, facts: facts.get(peer.name), votes, held });
     }
-    if (!isRaft(store.meta)) this.drawKinds(context, theme);
+    if (!hasElections(store.meta)) this.drawKinds(context, theme);
     if (this.lasso) this.drawLasso(context, theme);
     this.drawHoveredMessage(context, theme);
     this.updateTargets(cluster, names);
@@ -358,7 +358,7 @@ function peerItems(panel, name) {
   return [
     call("Kill", "kill", name),
     peer.frozen ? call("Thaw", "thaw", name) : call("Freeze", "freeze", name),
-    ...(isRaft(store.meta) ? [call("Let its election timer run out", "timeout_now", name)] : []),
+    ...(hasElections(store.meta) ? [call("Let its election timer run out", "timeout_now", name)] : []),
     rate === 1 ? call("Slow its clock to half the speed", "drift", name, 0.5) : call("Let its clock run at normal speed", "drift", name, 1),
     null,
     call("Isolate", "isolate", name),
@@ -429,12 +429,12 @@ function messageItems(store, message) {
   const { number } = message;
   const { election_timeout: timeout, election_timeout_jitter: jitter } = store.meta.config ?? {};
   const short = Number((usualLatency(store.latest, store.meta, message.src, message.dst)[1] * 4).toPrecision(1));
-  const long = isRaft(store.meta) ? Number((timeout + jitter).toPrecision(3)) : short * 10;
+  const long = timeout ? Number((timeout + jitter).toPrecision(3)) : short * 10;
   const call = (text, ...args) => [text, () => store.call(...args)];
   return [
     call("Drop it", "drop_message", number),
     call(`Delay it by ${formatDuration(short)}`, "delay_message", number, short),
-    call(`Delay it by ${formatDuration(long)}${isRaft(store.meta) ? ", the longest election timeout" : ""}`, "delay_message", number, long),
+    call(`Delay it by ${formatDuration(long)}${timeout ? ", the longest election timeout" : ""}`, "delay_message", number, long),
     null,
     call("Send it twice", "duplicate_message", number),
     call(`Send a copy ${formatDuration(long)} later`, "duplicate_message", number, long),

@@ -6,18 +6,18 @@ import types
 import pytest
 
 from groupkit import Cluster, run
-from groupkit_widgets import Dashboard, clicks
+from groupkit_widgets import Dashboard, old_kernels
 
 
 @pytest.mark.parametrize("version", [(6, 17, 1), (6, 31, 0), (7, 4, 0), (8, 0, 0)])
 def test_nothing_is_said_where_clicks_arrive(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", types.SimpleNamespace(version_info=version))
-    assert clicks.kernel_note() == ""
+    assert old_kernels.kernel_note() == ""
 
 
 def test_where_they_wait_the_dashboard_says_what_to_do(monkeypatch):
     monkeypatch.setitem(sys.modules, "ipykernel", types.SimpleNamespace(version_info=(7, 2, 0)))
-    assert clicks.kernel_note() == (
+    assert old_kernels.kernel_note() == (
         "ipykernel 7.2: a click waits until the cell has ended. Install ipykernel>=7.4, or plan faults in the cell: "
         'cluster.at(2.0, "kill", "a")'
     )
@@ -41,7 +41,7 @@ class BroadcastChannel:
 
 
 def test_in_jupyterlite_pages_use_a_channel_of_the_browser(monkeypatch):
-    monkeypatch.setattr(clicks, "needs_channel", lambda: True)
+    monkeypatch.setattr(old_kernels, "needs_channel", lambda: True)
     monkeypatch.setitem(sys.modules, "js", types.SimpleNamespace(BroadcastChannel=BroadcastChannel))
     monkeypatch.setitem(sys.modules, "pyodide", types.ModuleType("pyodide"))
     monkeypatch.setitem(sys.modules, "pyodide.ffi", types.SimpleNamespace(create_proxy=lambda function: function))

@@ -12,16 +12,15 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+from anywidget import AnyWidget
 
 from groupkit.runtime.interrupts import jupyter_shell
 
-if TYPE_CHECKING:
-    from groupkit_widgets.live import Live
+Receive = Callable[[Any, dict[str, Any], Any], None]
 
-Receive = Callable[["Live", dict[str, Any], Any], None]
-
-_widgets: weakref.WeakValueDictionary[str, Live] = weakref.WeakValueDictionary()  # by the id of their comm
+_widgets: weakref.WeakValueDictionary[str, AnyWidget] = weakref.WeakValueDictionary()  # by the id of their comm
 
 
 def needs_channel() -> bool:
@@ -29,7 +28,7 @@ def needs_channel() -> bool:
     return sys.platform == "emscripten" and jupyter_shell() is not None
 
 
-def connect(widget: Live, uid: str, receive: Receive) -> None:
+def connect(widget: AnyWidget, uid: str, receive: Receive) -> None:
     """Where it is possible, let ``receive(widget, content, None)`` be called for a click also while a cell awaits."""
     if needs_channel():
         _open_channel(widget, uid, receive)
@@ -55,7 +54,7 @@ def _version() -> tuple[int, ...]:
     return getattr(sys.modules.get("ipykernel"), "version_info", (7, 4))[:2]
 
 
-def _open_channel(widget: Live, uid: str, receive: Receive) -> None:
+def _open_channel(widget: AnyWidget, uid: str, receive: Receive) -> None:
     from js import BroadcastChannel
     from pyodide.ffi import create_proxy
 

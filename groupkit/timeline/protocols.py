@@ -1,0 +1,78 @@
+"""What a recorded run of groupkit's Raft has, and one of a user's nodes. Frames and pictures ask these classes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from groupkit.sim.recorder import CARRYING, Recorder, kind_of, said
+from groupkit.timeline.text import reason_code, reason_text
+
+ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
+
+
+class RecordedNodes:
+    """The run of a user's protocol."""
+
+    certain: frozenset[str] = frozenset()  # what it has even before the first row about it
+    first_role = "peer"
+    carrying: Mapping[str, str] = {}  # kind of a message -> its field with entries or commands
+
+    def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
+        """The term of a message, whether it says yes or no, and (if ``brief``) its text."""
+        answers = [value for value in message.payload.values() if type(value) is bool]
+        text = f"{kind_of(message)}({message.brief()})" if brief else ""
+        return int(message.term) or None, answers[0] if len(answers) == 1 else None, text
+
+    def text_columns(self, messages: Sequence[Any]) -> dict[str, list[str]]:
+        """More columns for the frame of these messages."""
+        return {"text": [one.brief() for one in messages]}
+
+    def fields(self, message: Any) -> dict[str, Any]:
+        """The fields of a message, for the frame with details."""
+        return said(message)
+
+
+class RecordedRaft:
+    """The run of groupkit's Raft. See ``RecordedNodes``."""
+
+    certain = frozenset([*ATTRIBUTES, "bond"])
+    first_role = "follower"
+    carrying = CARRYING
+
+    def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
+        answer = getattr(message, "granted", getattr(message, "ok", None))
+        return int(message.term), answer, message.brief() if brief else ""
+
+    def text_columns(self, messages: Sequence[Any]) -> dict[str, list[str]]:
+        return {}
+
+    def fields(self, message: Any) -> dict[str, Any]:
+        found = dict(said(message))
+        found.pop("entries", None)  # the frame has their number; the log has the entries
+        if "reason" in found:
+            found.update(why=reason_text(found["reason"]), reason=reason_code(found["reason"]))
+        return found
+
+
+def recorded(recorder: Recorder) -> RecordedRaft | RecordedNodes:
+    """The protocol of a run."""
+    return RecordedRaft() if recorder.meta.get("quorum") else RecordedNodes()
+
+
+def attributes_of(recorder: Recorder) -> frozenset[str]:
+    """Which of ``ATTRIBUTES`` the protocol of a run has, and pictures can show. groupkit's Raft has all of them."""
+    rows, known = recorder.rows, recorder.meta.get("attributes")
+    if known is not None:
+        leads = "role" in known and any(row[1] == "state" and row[3] == "leader" for row in rows)
+        return frozenset([*known, *["leader"] * leads])
+    if recorded(recorder).certain or not any(row[1] == "state" for row in rows):
+        return frozenset(ATTRIBUTES)
+    found = {row[1] for row in rows} & {"log", "committed", "election"}
+    for _, kind, _, *details in rows:
+        if kind == "state":
+            role, term, leader = details
+            found |= {"role"} if role not in ("peer", "down") else set()
+            found |= {"term"} if term is not None else set()
+            found |= {"leader"} if leader is not None or role == "leader" else set()
+    return frozenset(found)

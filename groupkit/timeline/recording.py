@@ -1,0 +1,67 @@
+"""The facts of a recorded run that every picture needs: its peers, its beginning and its end."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from groupkit.sim.recorder import Recorder
+
+
+class Dropped(NamedTuple):
+    """How many rows and messages the recorder dropped."""
+
+    rows: int
+    messages: int
+
+
+class Recording:
+    """A recorded run. ``Timeline`` adds frames, pictures and files."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self._recorder = recorder
+
+    @property
+    def recorder(self) -> Recorder:
+        """The recorder that this timeline reads: rows and messages as plain tuples."""
+        return self._recorder
+
+    @property
+    def meta(self) -> dict[str, Any]:
+        """What the run was: seed, peers, configuration, rules, quorum, machine. Plain data."""
+        return self._recorder.meta
+
+    @property
+    def peers(self) -> tuple[str, ...]:
+        """The peers in id order."""
+        named = [str(peer) for peer in self.meta.get("peers", ())]
+        seen = {row[2] for row in self._recorder.rows}
+        return (*named, *sorted(str(peer) for peer in seen.difference(named) if peer is not None))
+
+    @property
+    def start(self) -> float:
+        """Where the frames begin, in virtual seconds: 0, or later if the recorder has dropped rows."""
+        rows = self._recorder.rows
+        return float(rows[0][0]) if rows and self._recorder.dropped_rows else 0.0
+
+    @property
+    def end(self) -> float:
+        """Where the frames end, in virtual seconds: now, or the end of a run that was loaded."""
+        return float(self._recorder.now())
+
+    @property
+    def dropped(self) -> Dropped:
+        """How many ``rows`` and ``messages`` the recorder has dropped, oldest first, to keep its memory bounded."""
+        return Dropped(self._recorder.dropped_rows, self._recorder.dropped_messages)
+
+    @property
+    def note(self) -> str:
+        """A sentence about what the recorder has dropped; empty if nothing."""
+        rows, messages = self.dropped
+        parts = []
+        if rows:
+            parts.append(f"{rows:,} rows, so frames begin at {self.start:.4g} s")
+        if messages:
+            kept = self._recorder.sent
+            since = f", so messages begin at {kept[0][1]:.4g} s" if kept else ""
+            parts.append(f"{messages:,} messages{since}")
+        return f"The recorder dropped the oldest {' and '.join(parts)}." if parts else ""
