@@ -84,7 +84,7 @@ class Member:
         """A request has failed, or (which says more) the peer is no longer in the group."""
         wait.fail(GroupTerminated(self.ended) if self.ended else error)
 
-    def obstacle(self, outcome: str) -> str:
+    def obstacle(self, outcome: str = NO_COMMIT) -> str:
         """Why what a future waits for cannot happen at this peer. See ``obstacles.of_group``."""
         return "" if self.run.changes_later() else obstacles.of_peer(self.host, self.group(), outcome)
 

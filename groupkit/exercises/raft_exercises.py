@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from types import FunctionType
 from typing import Any
 
 from groupkit.exercises import raft_runs as runs
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.textbook import Raft
-
-ALL_METHODS = tuple([name for name, value in vars(Raft).items() if isinstance(value, FunctionType)])
 
 
 class VoteStart(Raft):

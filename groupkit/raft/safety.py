@@ -7,7 +7,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterable, Sequence
 from operator import is_
 from types import BuiltinFunctionType, FunctionType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.plain import short_repr
 from groupkit.raft.log import Entry
@@ -15,8 +15,10 @@ from groupkit.raft.protocol import LEADER
 from groupkit.sim.recorder import BrokenProperty
 
 if TYPE_CHECKING:
-    from groupkit.raft.host import RaftHost
     from groupkit.raft.log import Ident
+    from groupkit.raft.machine import Replica
+    from groupkit.raft.protocol import Raft
+    from groupkit.sim.world import World
 
 NEVER: Final = 1 << 64  # as ``Watchdog.every``: no index is a multiple of it
 CHEAP: Final = 128  # so long a text (in characters) may be made for each index; larger machines are compared less often
@@ -25,6 +27,17 @@ STRIDE: Final = 16
 KEPT: Final = 4096  # indexes whose fingerprint is remembered
 Hard = tuple[int, str | None]  # term and vote
 Appended = tuple[int, list[Entry]]  # by the leader of a term: the first index, and all entries from there
+
+
+class Watched(Protocol):
+    """What the checks see of a peer."""
+
+    id: str
+    node: Raft
+    replica: Replica
+    world: World
+
+    def tell(self, kind: str, *details: Any) -> None: ...
 
 
 class Watchdog:
@@ -49,7 +62,7 @@ class Watchdog:
         self._hard: dict[str, tuple[Hard, ...]] = {}  # peer -> what its disk holds; several after a write that failed
         self._leaders: dict[int, str] = {}  # term -> its leader
         self._highest = 0  # the highest term anybody led in
-        self._led: list[RaftHost] = []  # the last few who led
+        self._led: list[Watched] = []  # the last few who led
         self._terms: dict[int, Appended] = {}  # term -> what its leader appended
         self._committed: list[Entry] = []  # everything ever committed by anybody, by index
         self._by_term: list[tuple[int, int]] = []  # (last index of those committed in a term, that term)
@@ -59,7 +72,7 @@ class Watchdog:
         self.report = _ignore
         self._led.clear()
 
-    def led(self, host: RaftHost) -> None:
+    def led(self, host: Watched) -> None:
         """``host`` has won an election: Election Safety (5.2) and Leader Completeness (5.4)."""
         node = host.node
         before = self._leaders.setdefault(node.term, host.id)
@@ -77,7 +90,7 @@ class Watchdog:
             index = base + missing + 1
             self._add(host, "Leader Completeness", (host.id,), index, "committed_entry_missing", node.term, index)
 
-    def logged(self, host: RaftHost, first: int, entries: Sequence[Entry], cut: bool) -> None:
+    def logged(self, host: Watched, first: int, entries: Sequence[Entry], cut: bool) -> None:
         """``host`` put ``entries`` at ``first`` (``cut``: in place of others): Leader Append-Only, Log Matching."""
         if self.bonded:
             return
@@ -108,7 +121,7 @@ class Watchdog:
             peers = (host.id, leader)
             self._add(host, "Log Matching", peers, first, "entries_differ_from_leader", first, leader, node.term)
 
-    def committed(self, host: RaftHost, old: int, new: int) -> None:
+    def committed(self, host: Watched, old: int, new: int) -> None:
         """``host`` committed up to ``new``: State Machine Safety (5.4.3)."""
         if self.bonded:
             return
@@ -137,13 +150,13 @@ class Watchdog:
             if host.node.term < self._highest:
                 self._known_above(host, new)
 
-    def _once(self, host: RaftHost, index: int, command: Any, ident: Ident) -> None:
+    def _once(self, host: Watched, index: int, command: Any, ident: Ident) -> None:
         """A command that was forwarded, perhaps again, is in the log once (diss. 6.3)."""
         if ident in self._idents:
             self._add(host, "Applied Once", (host.id,), index, "committed_again", short_repr(command), index)
         self._idents.add(ident)
 
-    def applied(self, host: RaftHost) -> None:
+    def applied(self, host: Watched) -> None:
         """``host`` has applied what is committed: its machine must be equal to the others' at the same index."""
         index = host.replica.applied
         found, size = fingerprint(host.replica.state())
@@ -159,19 +172,19 @@ class Watchdog:
             machine = type(host.replica.machine).__name__
             self._add(host, "Machines Equal", (host.id, other), index, "machines_differ", index, other, machine)
 
-    def wrote(self, host: RaftHost) -> None:
+    def wrote(self, host: Watched) -> None:
         """``host`` wrote its term and vote."""
         self._hard[host.id] = ((host.node.term, host.node.vote),)
 
-    def perhaps_wrote(self, host: RaftHost) -> None:
+    def perhaps_wrote(self, host: Watched) -> None:
         """The disk of ``host`` failed as it wrote: term and vote may be there, or the ones before."""
         self._hard[host.id] = (*self._hard.get(host.id, ((0, None),)), (host.node.term, host.node.vote))
 
-    def wiped(self, host: RaftHost) -> None:
+    def wiped(self, host: Watched) -> None:
         """``host`` begins with an empty disk: its former term and vote do not count."""
         self._hard.pop(host.id, None)
 
-    def booted(self, host: RaftHost) -> None:
+    def booted(self, host: Watched) -> None:
         """``host`` has read its disk: term and vote are what was written last (5.1)."""
         node = host.node
         found = (node.term, node.vote)
@@ -182,7 +195,7 @@ class Watchdog:
             term, vote = written[0]
             self._add(host, "Term and Vote Kept", (host.id,), 0, "vote_lost", term, vote, node.term, node.vote)
 
-    def _known_above(self, host: RaftHost, index: int) -> None:
+    def _known_above(self, host: Watched, index: int) -> None:
         """Committed in a lower term than somebody leads in by now: that leader must hold it too (5.4.3)."""
         entry = host.node.log.entry(index)
         for leader in self._led:
@@ -193,7 +206,7 @@ class Watchdog:
                 self._add(host, "Leader Completeness", (host.id, leader.id), index, "leader_lacks_entry", *values)
 
     def _add(
-        self, host: RaftHost, property: str, peers: tuple[str, ...], index: int, code: str, *values: object
+        self, host: Watched, property: str, peers: tuple[str, ...], index: int, code: str, *values: object
     ) -> None:
         broken = BrokenProperty(property, peers, index, host.node.term, host.world.now, (code, host.id, *values))
         host.tell("violation", property, broken.reason, peers, index, int(broken.term))

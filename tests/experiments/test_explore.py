@@ -359,7 +359,7 @@ def test_an_exception_in_a_handler():
     )
     assert result.steps == ["a client asks a for 0", "a -> b: value(value=0)"]
     assert not result.cluster["b"].alive
-    with pytest.raises(ValueError, match="start ended with an exception in a handler: mend it, and begin anew"):
+    with pytest.raises(ValueError, match="start ended with an exception in a handler: mend it, and begin again"):
         explore(start=result, progress=False)
 
     class Wrong(Node):

@@ -254,5 +254,5 @@ class RaftModel:
             self._happen(host.node, action)
             host.settle()
         for other in protocol_of(cluster).led():
-            if other._ending:
-                other._end_moment()
+            if other.ending:
+                other.end_moment()

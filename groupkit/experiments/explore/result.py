@@ -70,18 +70,6 @@ class Exploration:
 
         return plot.spacetime(self.timeline, **options)
 
-    def _continue(self, subject: Subject, limits: Limits) -> Search:
-        """The search that begins here."""
-        if self.verdict == "holds":
-            raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")
-        if self._stopped:
-            raise ValueError("start ended with an exception in a handler: mend it, and begin anew without start")
-        _check_same(subject, self._subject, Subject())
-        if self._search is None:
-            return Search(self._model, self._subject, limits, self._actions)
-        _check_same(limits, self._limits, Limits())
-        return self._search
-
     def _lines(self) -> tuple[str, list[str]]:
         """A headline, and what else there is to know."""
         text = f"{self.verdict}: {self.why} ({self.states:,} states, {self.seconds:.1f} s)"
@@ -110,3 +98,16 @@ class Exploration:
         figure.savefig(file, format="svg", metadata={"Date": None})
         data = b64encode(file.getvalue()).decode()
         return f'<img alt="space-time diagram of the steps" src="data:image/svg+xml;base64,{data}">'
+
+
+def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
+    """The search that begins at an earlier result."""
+    if start.verdict == "holds":
+        raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")
+    if start._stopped:
+        raise ValueError("start ended with an exception in a handler: mend it, and begin again without start")
+    _check_same(subject, start._subject, Subject())
+    if start._search is None:
+        return Search(start._model, start._subject, limits, start._actions)
+    _check_same(limits, start._limits, Limits())
+    return start._search
