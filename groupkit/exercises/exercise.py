@@ -27,9 +27,7 @@ class Mistake(Exception):
     """A run has shown that a solution is wrong. The text says what happened."""
 
 
-MOST: Final = (
-    100_000  # events of one run: three times as many as a correct solution had that looks at its clock all the time
-)
+MOST: Final = 100_000  # events of one run: three times what a correct solution needs that polls its clock
 
 
 class Limit:
@@ -49,7 +47,7 @@ class Limit:
 class Trial:
     """Makes the clusters of one run. Exercises have subclasses with the faults and requests that they need.
 
-    No trial looks at messages, so that every correct solution passes, however it is written."""
+    No trial depends on names or fields of messages, so that every correct solution passes, however it is written."""
 
     def __init__(self, solution: tuple[Any, ...], seed: int, variant: int = 0) -> None:
         self.solution = solution
@@ -123,7 +121,7 @@ class Exercise:
             self.Start = start
 
     def check(self, *solution: type[Node], seed: int = 1) -> Grade:
-        """Run the solution, a ``Node`` class, and return a ``Grade``. Another ``seed`` gives other runs."""
+        """Run the solution, a ``Node`` class, and return a ``Grade``. ``seed`` changes what clients send."""
         self._check_arguments(solution, seed)
         with open(os.devnull, "w") as nowhere, redirect_stdout(nowhere):  # what nodes print is in the timeline
             parts = run(self._check, solution, seed)

@@ -40,11 +40,22 @@ paxos = Exercise(
             "one value", READ, (runs.one_client, runs.one_after_another, runs.at_once, runs.cut_off, runs.lost_messages)
         ),
         Section("a majority", READ, (runs.some_down, runs.halves, runs.twice, runs.separated)),
-        Section("competing proposals", f"{READ}, phase 2", (runs.two_values, runs.old_proposal, runs.old_promise)),
+        Section(
+            "competing proposals",
+            f"{READ}, phase 2",
+            (
+                runs.two_values,
+                runs.old_proposal,
+                runs.old_promise,
+                runs.mixed_promises,
+                runs.mixed_acceptances,
+                runs.late_value,
+            ),
+        ),
         Section(
             "crashes",
             "Paxos Made Simple, sections 2.2 and 2.5",
-            (runs.restarts, runs.restarted_proposer, runs.forgotten_promise),
+            (runs.restarts, runs.restarted_proposer, runs.forgotten_promise, runs.forgotten_number),
         ),
         Section(
             "storms",

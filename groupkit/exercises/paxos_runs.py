@@ -93,6 +93,15 @@ class Peers(Trial):
                 if a.id != b.id:
                     self.cluster.link(a, b).duplicate = 1.0
 
+    def confine(self, peer: str, name: str, *receivers: str) -> Any:
+        """Messages of ``peer`` that contain this value reach only ``receivers``, until the result is removed."""
+        text = repr(self.value(name))
+
+        def unwanted_value(message: Any) -> bool:
+            return message.src == peer and message.dst not in receivers and text in repr(message.payload)
+
+        return self.cluster.drop(unwanted_value)
+
     async def wait(self, seconds: float) -> None:
         """Let so many virtual seconds pass."""
         await self.cluster.clock.advance(seconds)
@@ -259,6 +268,96 @@ async def old_promise(run: Peers) -> None:
             await run.wait(5.0)
             cluster.heal()
             await run.ask(b, "z")
+
+
+async def mixed_promises(run: Peers) -> None:
+    """Five peers. a begins a proposal, and the promise of b is slow. Meanwhile b, c and d choose the value of c. a
+    begins another proposal. The old promise of b arrives, and then a new one of e: only promises for one proposal may
+    count."""
+    cluster = run.start(5, latency=0.010)
+    cluster.partition({"a", "b"}, {"c", "d"})
+    cluster.link("b", "a").latency = cluster.link("e", "a").latency = 8.0
+    run.propose("a", "x")
+    await run.wait(0.012)
+    cluster.cut("a", "b", one_way=True)
+    for peer in "cd":
+        cluster.heal("b", peer)
+    run.propose("c", "y")
+    await run.wait(3.0)
+    cluster.heal("a", "e")
+    while cluster.clock.now < 7.0 and not any((one.src, one.dst) == ("e", "a") for one in cluster.in_flight()):
+        await run.wait(0.05)
+    for peer in cluster:
+        cluster.drift(peer, SLOW)
+    cluster.heal("a", "b")
+    await run.wait(17.0)
+
+
+async def mixed_acceptances(run: Peers) -> None:
+    """Five peers. Only a and b accept the first proposal of a. Only d accepts a newer one with another value. Only a
+    and c accept the next proposal of a: no proposal has a majority. Then a and c crash, and a client asks e."""
+    for delay in (0.010, 3.0):  # of the answer of b: it arrives during the first proposal, or during a later one
+        cluster = run.start(5, latency=0.010)
+        first, second = run.confine("a", "x", "b"), run.confine("d", "y")
+        run.propose("a", "x")
+        await run.wait(0.025)
+        cluster.link("b", "a").latency = delay
+        await run.wait(0.025)
+        cluster.partition({"a", "b"})
+        cluster.cut("a", "b", one_way=True)
+        run.propose("d", "y")
+        await run.wait(0.050)
+        cluster.kill("d")
+        first.remove()
+        run.confine("a", "x", "c")
+        for peer in "ce":
+            cluster.heal("a", peer)
+        await run.wait(4.0)
+        for peer in "ac":
+            cluster.kill(peer)
+        second.remove()
+        cluster.heal()
+        cluster.restart("d")
+        run.propose("e", "z")
+        await run.wait(5.0)
+
+
+async def late_value(run: Peers) -> None:
+    """Only a has accepted its own value. Then b proposes another one, and the promise of a arrives after others: one
+    proposal must not have two values."""
+    for peers in (3, 4):
+        cluster = run.start(peers, latency=0.010)
+        await _accept_alone(run)
+        cluster.link("a", "b").latency = 0.060
+        if peers == 4:
+            cluster.kill("d")
+        run.propose("b", "y")
+        await run.wait(1.0)
+
+
+async def _accept_alone(run: Peers) -> None:
+    """a gets its promises, but its value reaches no other peer. It does not try again."""
+    rule = run.confine("a", "x")
+    run.propose("a", "x")
+    await run.wait(0.050)
+    run.cluster.drift("a", SLOW)
+    rule.remove()
+
+
+async def forgotten_number(run: Peers) -> None:
+    """Only a has accepted its own value. b and c choose another one, in a newer proposal. b crashes, c restarts, and a
+    tries again: c must still know the number of the proposal that it has accepted."""
+    cluster = run.start(latency=0.010)
+    await _accept_alone(run)
+    cluster.isolate("a")
+    await run.ask("b", "y")
+    cluster.kill("b")
+    cluster.kill("c")
+    await run.wait(0.1)
+    cluster.restart("c")
+    cluster.heal()
+    cluster.drift("a", 1.0)
+    await run.wait(5.0)
 
 
 async def at_once(run: Peers) -> None:

@@ -216,6 +216,25 @@ async def repeated_requests(run: Servers) -> None:
     await _both_ask_c(run, cluster)
 
 
+async def loser(run: Servers) -> None:
+    """a and b are candidates in the same term, and one of them wins. Then all servers can reach each other."""
+    cluster = run.start()
+    cluster.drift("c", SLOW)
+    await _both_ask_c(run, cluster)
+    cluster.heal()
+    for peer in cluster:
+        cluster.drift(peer, 1.0)
+    await run.all_have(await run.write())
+
+    def followed(nodes: Any) -> bool:
+        leaders = [node.id for node in nodes if node.role == "leader"]
+        return all(node.id in leaders or (node.role == "follower" and node.leader in leaders) for node in nodes)
+
+    if not await run.until(followed, within=2.0):
+        seen = [f"{peer.id} has role {peer.node.role!r} and leader {peer.node.leader!r}" for peer in cluster]
+        raise Mistake(f"a server that gets entries from the leader must follow it, but {', '.join(seen)}")
+
+
 async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
     cluster.cut("a", "b")
     cluster.freeze("c")
@@ -425,6 +444,20 @@ async def cut_off_leader(run: Servers) -> None:
     await run.all_have(await run.write())
 
 
+async def far_behind(run: Servers) -> None:
+    """One server is down while the others commit 70 commands. Then it is back, and the leader has committed more than
+    it may send in one message."""
+    cluster = run.start()
+    await run.write()
+    leader = await run.leader()
+    away = run.others(leader)[0]
+    cluster.kill(away)
+    run.ask(leader, 70)
+    await run.until(lambda nodes: nodes[leader].committed > 70, within=3.0)
+    cluster.restart(away)
+    await run.wait(0.5)
+
+
 async def half_commits(run: Servers) -> None:
     """Four servers, and the leader can reach only one of them when a client sends a command."""
     cluster = run.start(4)
@@ -623,6 +656,23 @@ async def vote_and_crash(run: Servers) -> None:
     cluster.kill("c")
     cluster.restart("c")
     await run.wait(3.0)
+
+
+async def restarted_leader(run: Servers) -> None:
+    """A new leader sends entries to a server that lacks earlier ones. It crashes and restarts before the answer
+    arrives, so it no longer leads."""
+    cluster = run.start()
+    first = await run.leader()
+    away, second = run.others(first)
+    cluster.kill(away)
+    await run.write()
+    cluster.kill(first)
+    cluster.restart(away)
+    await run.leader()
+    await run.wait(0.016)  # its first message has arrived
+    cluster.kill(second)
+    cluster.restart(second)
+    await run.wait(0.1)
 
 
 async def all_crash(run: Servers) -> None:

@@ -632,3 +632,56 @@ class CampaignsAsALeader(Raft):
     def count_votes(self):
         super().count_votes()
         self.wait_for_leader()
+
+
+@fails("raft", "elections", "must follow it", "role 'candidate'")
+class StaysACandidate(raft.Server):
+    def on_append(self, sender, term, prev, entries, committed):
+        self.newer_term(term)
+        role = self.role
+        super().on_append(sender, term, prev, entries, committed)
+        self.role = role
+
+
+@fails("raft", "log", "but its log ends at", "70 commands")
+class CommitsWhatItLacks(raft.Server):
+    def on_append(self, sender, term, prev, entries, committed):
+        length = len(self.log)
+        super().on_append(sender, term, prev, entries, committed)
+        if len(self.log) > length:
+            self.committed = max(self.committed, committed)
+
+
+@fails("raft", "disk", "KeyError", "so it no longer leads")
+class TakesRefusalsAsAFollower(raft.Server):
+    def on_refused(self, sender, term, length):
+        self.newer_term(term)
+        if term == self.term:
+            self.next_index[sender] = max(self.match_index[sender], length) + 1
+
+
+@fails("paxos", "crashes", "Agreement", "must still know the number")
+class ForgetsTheAcceptedNumber(paxos.Paxos):
+    durable = ("promised", "value", "chosen")
+
+
+@fails("paxos", "competing proposals", "Agreement", "no proposal has a majority")
+class KeepsAcceptances(paxos.Paxos):
+    def propose(self):
+        votes = self.votes
+        super().propose()
+        self.votes = votes
+
+
+@fails("paxos", "competing proposals", "Agreement", "no proposal has a majority")
+class CountsLateAcceptances(paxos.Paxos):
+    def on_accepted(self, sender, number, value):
+        super().on_accepted(sender, (self.round, self.id), value)
+
+
+@fails("paxos", "competing proposals", "Agreement", "only promises for one proposal may count")
+class MixesPromises(paxos.Paxos):
+    def on_promise(self, sender, number, accepted, value):
+        now, self.round = self.round, number[0]
+        super().on_promise(sender, number, accepted, value)
+        self.round = now
