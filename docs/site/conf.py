@@ -38,6 +38,7 @@ html_static_path = ["static"]
 html_css_files = ["pictures.css", "site.css"]
 html_js_files = [(name, {"type": "module"}) for name in ("replays.js", "playground.js")]
 html_copy_source = False
+html_show_copyright = False
 
 myst_enable_extensions = ["attrs_inline", "dollarmath"]
 myst_heading_anchors = 3
@@ -51,6 +52,7 @@ if tags.has("quick"):  # only the first lesson runs
 nb_execution_in_temp = True
 nb_execution_timeout = 600
 nb_execution_raise_on_error = True
+nb_code_prompt_show = "… show the code"
 nb_output_stderr = "remove"  # progress bars
 nb_mime_priority_overrides = [("html", "application/vnd.jupyter.widget-view+json", None)]
 
@@ -111,6 +113,9 @@ def prepare(app, name, source):
     """Lessons get two hidden cells, pages their pictures for a dark theme, and the first page the table of contents."""
     if name.startswith("notebooks/") and name != "notebooks/README":
         lesson = json.loads(source[0])
+        for cell in lesson["cells"]:
+            if cell["metadata"].get("jupyter", {}).get("source_hidden"):  # a solution
+                cell["metadata"]["tags"] = ["hide-input"]
         for place, code in ((0, f"import replays  # {fingerprint()}"), (len(lesson["cells"]) + 1, "replays.show()")):
             cell = {"cell_type": "code", "id": f"hidden-{place}", "metadata": {"tags": ["remove-cell"]}, "source": code}
             lesson["cells"].insert(place, {**cell, "execution_count": None, "outputs": []})

@@ -3,6 +3,7 @@
 import comm
 from comm.base_comm import BaseComm
 from IPython.display import HTML, display
+from tqdm.notebook import TqdmHBox
 
 from groupkit_widgets import Replay
 from groupkit_widgets.live import Live, still
@@ -41,5 +42,6 @@ def show():
         place.update(page(Replay(timeline)))
 
 
+TqdmHBox._ipython_display_ = lambda bar: None  # a progress bar would stay at 0 %
 Live._ipython_display_ = show_live
 Replay._ipython_display_ = lambda replay: display(page(replay))
