@@ -27,3 +27,14 @@ def test_a_peer_is_added_and_gets_a_vote(notebook):
     nb.locator("[data-peer='e']").first.click(button="right")
     nb.click("Give it a vote")
     nb.wait_text(".gk-sentences li", "the voters are a b c d e f now")
+
+
+def test_a_click_reaches_its_peer_after_another_one_has_left(notebook):
+    nb = led_dashboard(notebook, "await cluster['b'].group.leave()", "print(*[p.id for p in cluster if not p.alive])")
+    nb.run_cell(1)
+    nb.locator("[data-peer=b], [data-bond*=b]").first.wait_for(state="detached")
+    for name, down in (("c", "c"), ("e", "c e")):
+        nb.click_on(f"[data-peer={name}]")
+        wait_attribute(nb, f"[data-peer={name}]", "data-role", "down")
+        nb.run_cell(2)
+        assert nb.outputs()[2] == down

@@ -472,11 +472,13 @@ class RingButtons {
   }
 
   update(cluster, names) {
+    this.unused = new Map(this.all); // those of messages that have arrived, and of peers that have left
     for (const [name, spot] of this.panel.ring.spots) this.updatePeer(cluster.peers.get(name), spot);
     if (names.length <= 12) {
       names.forEach((a, place) => names.slice(place + 1).forEach((b) => this.updateLink(cluster, a, b)));
     }
     this.updateMessages();
+    this.removeUnused();
   }
 
   updatePeer(peer, spot) {
@@ -510,17 +512,18 @@ class RingButtons {
   updateMessages() {
     const { panel } = this;
     const shown = panel.drawnMessages.filter(({ message }) => isClickable(message, panel.store.rate)).slice(0, MOST_MESSAGE_BUTTONS);
-    const keys = new Set();
     for (const { x, y, message } of shown) {
       const target = { message: message.number };
       const button = this.button(target, { class: "gk-message", "data-message": message.number, "data-src": message.src, "data-dst": message.dst });
       setAttribute(button, "style", `left:${x.toFixed(1)}px;top:${y.toFixed(1)}px`);
       setAttribute(button, "data-kind", message.kind);
       setAttribute(button, "aria-label", `${messageTitle(message)}, arrives at ${message.arrival.toFixed(4)} s. Enter opens its menu`);
-      keys.add(JSON.stringify(target));
     }
-    for (const [key, button] of this.all) {
-      if (!button.dataset.message || keys.has(key)) continue;
+  }
+
+  removeUnused() {
+    const { panel } = this;
+    for (const [key, button] of this.unused) {
       this.all.delete(key);
       const focused = button.getRootNode().activeElement === button;
       button.remove();
@@ -530,6 +533,7 @@ class RingButtons {
 
   button(target, attributes) {
     const key = JSON.stringify(target);
+    this.unused.delete(key);
     let button = this.all.get(key);
     if (!button) {
       button = h("button", { type: "button", "aria-keyshortcuts": "M", ...attributes });
