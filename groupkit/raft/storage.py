@@ -217,6 +217,7 @@ class SqliteLog:
         elif not self.path.parent.is_dir():
             raise FileNotFoundError(f"the folder of {self.path} does not exist: make it first")
         self._db = self._open()
+        weakref.finalize(self, self._db.close)  # or Python 3.13 warns when a cluster is dropped without close()
         hard = self._db.execute("SELECT * FROM hard").fetchone()
         self._term, self._vote, self._owner, self._last, self._lives, _ = hard
         self._identity = _identity(self.path)
@@ -325,7 +326,10 @@ class SqliteLog:
     # -- opening -------------------------------------------------------------------------------------------------------
 
     def _open(self) -> sqlite3.Connection:
-        db = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, timeout=0)
+        try:
+            db = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, timeout=0)
+        except sqlite3.Error as error:
+            raise OSError(f"{self.path} cannot be opened: {error}. Name a file that you may write") from error
         try:
             db.execute("PRAGMA locking_mode = EXCLUSIVE")
             db.execute("PRAGMA synchronous = FULL")

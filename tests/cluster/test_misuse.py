@@ -246,13 +246,16 @@ def test_an_interrupt_ends_what_run_does_beside_a_loop(monkeypatch: pytest.Monke
     begun, ended, real = threading.Event(), threading.Event(), BackgroundThread.over
     interrupts = [KeyboardInterrupt()]
 
+    async def spin(cluster: Cluster) -> None:  # apart: Python 3.14 skips a `finally` around such a loop at an interrupt
+        while True:
+            if awaits:
+                await cluster.when().leader_changed()
+
     async def endless() -> None:
         cluster = Cluster(3)
         try:
             begun.set()  # from here on it may be broken off in any line
-            while True:
-                if awaits:
-                    await cluster.when().leader_changed()
+            await spin(cluster)
         finally:
             ended.set()
 

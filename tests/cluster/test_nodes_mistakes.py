@@ -354,7 +354,7 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
 def test_refused_arguments(given: Any, named: Any, error: type[Exception], text: str) -> None:
     with pytest.raises(error) as caught:
         Cluster(*given, **named)
-    assert str(caught.value) == text
+    assert str(caught.value).removesuffix(". Did you mean 'seed'?") == text  # Python adds this from 3.13 on
 
 
 # -- seen when a handler does it

@@ -48,7 +48,7 @@ def test_numbers_of_numpy_are_plain_data(tmp_path: Path) -> None:
     plain = run(lambda: main(int))
     for kind in (np.int64, np.uint8):
         timeline = run(lambda kind=kind: main(kind))  # type: ignore[misc]
-        assert timeline.digest() == plain.digest(), "they are told as the numbers that they are"
+        assert timeline.digest() == plain.digest(), "they are recorded as the numbers that they are"
         timeline.save(tmp_path / "run.jsonl.gz")
         assert Timeline.load(tmp_path / "run.jsonl.gz").digest() == plain.digest()
         assert replay(Timeline.load(tmp_path / "run.jsonl.gz"), machine=Register).timeline.digest() == plain.digest()

@@ -68,7 +68,7 @@ async def test_leader_changed_none_never_counts() -> None:
 
 
 @virtual
-async def test_leader_changed_sees_a_reign_that_came_and_went_between_call_and_await() -> None:
+async def test_leader_changed_sees_a_leadership_that_came_and_went_between_call_and_await() -> None:
     cluster, leader = await led(5)
     watcher = cluster[others(cluster, leader)[0]].group
     second = others(cluster, leader, watcher.peer_id())[0]
