@@ -49,7 +49,8 @@ __all__ = [
 RAFT = "D. Ongaro, J. Ousterhout: In Search of an Understandable Consensus Algorithm, USENIX ATC 2014"
 DISSERTATION = "D. Ongaro: Consensus: Bridging Theory and Practice, dissertation, Stanford University, 2014"
 
-# Figure 16 of RAFT, section 9.4 of DISSERTATION: lowest and highest timeout; median, 99th percentile, largest (ms).
+# Figure 16 of the extended version of RAFT, section 9.4 of DISSERTATION:
+# lowest and highest timeout; median, 99th percentile, largest (ms).
 FIGURE_16 = (
     (150, 150, None, None, None),  # nearly always more than 10 s
     (150, 151, 1199, 6015, 8235),
@@ -99,7 +100,7 @@ def figure_16() -> pd.DataFrame:
     frame = pd.DataFrame(
         rows, index=pd.Index(names, name="timeouts"), columns=["median", "p99", "largest"], dtype=float
     )
-    frame.attrs["source"] = f"{RAFT}, Figure 16"
+    frame.attrs["source"] = f"{RAFT}, extended version, Figure 16"
     return frame
 
 
@@ -118,7 +119,7 @@ def beside(frame: pd.DataFrame, value: str = "downtime") -> pd.DataFrame:
     published = figure_16().reindex(ours.index)
     ratio = (ours / published).round(2)
     both = pd.concat({"published": published, "measured": ours.round(0), "ratio": ratio}, axis=1)
-    both.attrs["source"] = f"{RAFT}, Figure 16"
+    both.attrs["source"] = f"{RAFT}, extended version, Figure 16"
     return both
 
 
@@ -182,7 +183,7 @@ async def crash(
     asymmetry: float = 0.0,
     drift: float = 0.0,
 ) -> dict[str, Any]:
-    """The leader of five crashes, as in Figure 16 of the Raft paper.
+    """The leader of five crashes, as in Figure 16 of the extended Raft paper.
 
     Timeouts are drawn from ``low`` to ``high``. Heartbeats are sent every ``low / 2``, and the crash comes at a
     uniformly random time between two of them. ``shorter`` of the four survivors lack the last entry. The rates of the

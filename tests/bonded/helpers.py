@@ -20,7 +20,7 @@ def join(
     config: ConsensusConfig | None = None,
     storage: Any = None,
 ) -> Group:
-    """``name`` joins the group of ``key``; with a ``KeyValue`` unless told otherwise."""
+    """``name`` joins the group of ``key``; with a ``KeyValue`` by default."""
     builder = network.peer(name).groups().with_key(key).with_state_machine(machine or KeyValue())
     if config is not None:
         builder = builder.with_consensus_config(config)
@@ -61,7 +61,7 @@ def rows(group: Group, kind: str, peer: str | None = None) -> list[tuple[Any, ..
 
 
 def log_of(group: Group) -> list[tuple[int, str, Any]]:
-    """(term, whose term, command) of every entry, as told to the recorder; for groups without snapshots."""
+    """(term, whose term, command) of every entry, as recorded; for groups without snapshots."""
     entries: list[Any] = []
     for row in rows(group, "log", group.peer_id()):
         del entries[row[3] - 1 :]

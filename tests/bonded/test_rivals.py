@@ -1,4 +1,4 @@
-"""Bonded quorum when a group falls apart and meets again: one history wins everywhere, and what it cost is told."""
+"""Bonded quorum when a group falls apart and meets again: one history wins everywhere, and what it cost is reported."""
 
 from __future__ import annotations
 
@@ -227,7 +227,7 @@ async def test_given_entries_that_only_one_peer_holds_when_it_comes_back_then_th
         await cluster.clock.advance(3)
         cluster.heal()
         await assert_equal(groups)
-        assert waiting.done(), "its caller is told, though nothing else was written"
+        assert waiting.done(), "its caller has an answer, though nothing else was written"
         if quorum is Quorum.MEMBERS:
             with pytest.raises(Exception, match="is lost: a leader of term"):
                 await waiting

@@ -20,9 +20,9 @@ WAIT_SECONDS = 60  # how long tests wait for something to appear in the page; a 
 # other outputs must not be empty.
 DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
   const plain = text => text.replace(/\\u001b\\[[0-9;]*m/g, '').replace(/\\s/g, '');
-  const told = cell.model.outputs?.toJSON() ?? [];
+  const given = cell.model.outputs?.toJSON() ?? [];
   const drawn = [...cell.node.querySelectorAll('.jp-OutputArea-output')];
-  return told.length === drawn.length && told.every((one, place) => {{
+  return given.length === drawn.length && given.every((one, place) => {{
     const kinds = Object.keys(one.data ?? {{}});
     const text = one.text ?? (kinds.length === 1 ? one.data['text/plain'] : undefined);
     if (text === undefined) return drawn[place].childNodes.length > 0;

@@ -29,7 +29,7 @@ def test_a_page_that_was_not_there_shows_who_had_voted_by_then(notebook):
     end = replay.get_attribute("data-end")
     seen = []
     for place in range(0, live.locator("li").count(), 10):
-        replay.locator("[data-do='end']").click()  # its feed tells what has been by then
+        replay.locator("[data-do='end']").click()  # its feed shows what has happened by then
         wait_attribute(nb, ".gk-replay", "data-now", end)
         for picture in (replay, live):
             sentence = picture.locator("li").nth(place)

@@ -1,4 +1,4 @@
-"""How often a picture is told and drawn: only while somebody looks, and no more than is wanted."""
+"""How often a picture is updated and drawn: only while somebody looks, and no more than is wanted."""
 
 import pytest
 
@@ -15,7 +15,7 @@ def test_nothing_is_sent_while_time_stands_still_or_the_page_is_hidden(notebook)
         "picture = next(o for o in gc.get_objects() if isinstance(o, Live) and o.comm)",
         "\n".join(f"# {n}" for n in range(120)),
         "before = picture._sequence\nawait asyncio.sleep(1)\nprint(picture._sequence - before)",
-        # When a page sees itself in sight or not, only it knows; then it tells the kernel.
+        # The page reports to the kernel when the picture comes into view or leaves it.
         "while not picture._watched: await asyncio.sleep(0.01)\n"
         "before = picture._sequence\nwhile picture._sequence < before + 5: await asyncio.sleep(0.01)",
         "while picture._watched or picture._handle: await asyncio.sleep(0.01)",

@@ -19,7 +19,7 @@ pytestmark = [
     ),
 ]
 
-# What Notebook 7 itself prints on every page, also without any output: its keyboard shortcuts are told of settings
+# What Notebook 7 itself prints on every page, also without any output: its keyboard shortcuts get settings
 # before they are loaded.
 HARMLESS = re.compile(r"/lsp/status|uncaught: Cannot read properties of undefined \(reading 'schema'\)")
 

@@ -229,8 +229,8 @@ def test_both_leaders_of_a_split_group_are_named(show):
     shown.until("r.state === 'ended'")
     leaders = {name: term for name, term in shown.peers("term").items() if shown.peers("role")[name] == "leader"}
     assert len(leaders) == 2
-    told = " and ".join(f"{name} · term {term}" for name, term in sorted(leaders.items()))
-    assert shown.page.locator(".gk-player .gk-leader").inner_text() == f"♛ {told}, without a majority"
+    given = " and ".join(f"{name} · term {term}" for name, term in sorted(leaders.items()))
+    assert shown.page.locator(".gk-player .gk-leader").inner_text() == f"♛ {given}, without a majority"
 
 
 def test_a_loaded_bonded_run_of_many_plays(show, tmp_path):

@@ -51,11 +51,11 @@ def places(page, timeline, times):
 def test_what_was_dropped_or_delayed_on_its_way_is_where_it_was(page, tmp_path):
     timeline, sent, (one, two, three) = by_hand()
     timeline.save(tmp_path / "run.gz")
-    for told in (timeline, Timeline.load(tmp_path / "run.gz")):
+    for given in (timeline, Timeline.load(tmp_path / "run.gz")):
         at = [sent + 0.01, sent + 0.05, sent + 0.1, sent + 0.15, sent + 0.35, sent + 0.549]
         found = [
             {src: (round(part, 2), fate, when) for src, _, left, part, fate, when in moment if abs(left - sent) < 1e-5}
-            for moment in places(page, told, at)
+            for moment in places(page, given, at)
         ]
         assert [moment[two][0] for moment in found] == [0.1, 0.5, 0.62, 0.75, 0.87, 1.0]
         part, fate, when = found[0][one]
@@ -66,8 +66,8 @@ def test_what_was_dropped_or_delayed_on_its_way_is_where_it_was(page, tmp_path):
 def test_up_to_a_moment_nothing_is_slowed_by_what_comes_later(page):
     timeline, sent, (one, two, three) = by_hand()
     (moment,) = places(page, timeline.until(sent + 0.019), [sent + 0.019])
-    told = {src: (round(part, 2), fate) for src, _, left, part, fate, _ in moment if abs(left - sent) < 1e-5}
-    assert told == dict.fromkeys((one, two, three), (0.19, ""))
+    given = {src: (round(part, 2), fate) for src, _, left, part, fate, _ in moment if abs(left - sent) < 1e-5}
+    assert given == dict.fromkeys((one, two, three), (0.19, ""))
     (moment,) = places(page, timeline.until(sent + 0.14), [sent + 0.14])
     assert [round(part, 2) for src, _, left, part, *_ in moment if src == two and abs(left - sent) < 1e-5] == [0.72]
 
@@ -96,8 +96,8 @@ def test_election_timers_run_as_they_ran(page):
     timeline = run(main, seed=5)
     times = [time + 1e-6 for time, _ in seen]  # the page knows microseconds
     found = page.evaluate(TIMERS, [html.source(*html.SCRIPTS), json.loads(html.data(timeline)), times])
-    for (_, timers), told in zip(seen, found):
-        for name, timer in told:
+    for (_, timers), given in zip(seen, found):
+        for name, timer in given:
             expected = timers[name]
             assert (timer is None) == (expected is None)
             assert timer is None or timer[1:] == pytest.approx(expected[1:], abs=6e-5)

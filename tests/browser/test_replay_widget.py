@@ -71,12 +71,13 @@ class Shown:
 
 
 def opened(notebook, *cells, peers=3):
-    """A notebook with a run of some peers, and these cells run; with the run's reigns: (leader, term, start, end)."""
+    """A notebook with a run of some peers, and these cells run; with the run's leaderships: (leader, term, start,
+    end)."""
     nb = notebook([BUILD.replace("PEERS", str(peers)), *cells], shared=True)
     nb.run_all()
     nb.page.set_viewport_size({"width": 1280, "height": 1700})
-    reigns = [line.split() for line in nb.outputs()[0].splitlines()]
-    return nb, [(leader, term, float(start), float(end)) for leader, term, start, end in reigns]
+    leaderships = [line.split() for line in nb.outputs()[0].splitlines()]
+    return nb, [(leader, term, float(start), float(end)) for leader, term, start, end in leaderships]
 
 
 def test_it_is_played_scrubbed_and_stepped_also_without_its_kernel(notebook):

@@ -1,4 +1,4 @@
-"""Dissertation 6.3: what a client handed in is applied once, and its fate is told truly."""
+"""Dissertation 6.3: what a client handed in is applied once, and its fate is reported correctly."""
 
 from __future__ import annotations
 

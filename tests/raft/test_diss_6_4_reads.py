@@ -124,7 +124,7 @@ def test_6_4_a_single_voter_answers_at_once() -> None:
     assert nodes["a"].reads == [(1, 0)]
 
 
-def test_6_4_in_a_second_reign_reads_are_answered_too() -> None:
+def test_6_4_in_a_second_leadership_reads_are_answered_too() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     for _ in range(3):

@@ -25,7 +25,7 @@ def test_the_floor_commits_and_applies_everything_everywhere(monkeypatch):
     applied = []
     monkeypatch.setattr(floor, "nothing", applied.append)
     floor.batches(5, 10, 30)
-    assert applied.count(0) == applied.count(9) == 5  # the last batch is told to followers by the next one
+    assert applied.count(0) == applied.count(9) == 5  # the last batch is announced to followers by the next one
     assert applied.count(29) == 1
 
 

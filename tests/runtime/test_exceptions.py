@@ -33,7 +33,7 @@ STOPPED = (
 
 @pytest.mark.parametrize("pace", [math.inf, 5.0])
 def test_everybody_who_waits_gets_the_exception_and_time_stands(pace: float, caplog: pytest.LogCaptureFixture) -> None:
-    async def main(loop: WallLoop) -> None:  # which fails if the loop is told of the exception as well
+    async def main(loop: WallLoop) -> None:  # which fails if the loop gets the exception as well
         cluster, leader = await led(pace=pace)
         group = cluster[leader].group
         break_in(cluster, 1.0)

@@ -189,7 +189,7 @@ def test_another_thread_is_sent_to_post() -> None:
 def test_an_interrupted_cell_leaves_the_group_usable(pace: float) -> None:
     """The loop lives on, as a kernel's does; the cell that awaited is gone."""
     loop = asyncio.new_event_loop()
-    # Whoever was started in the background by a shell ignores interrupts, and hands that on.
+    # A process started in the background by a shell ignores interrupts, and hands that on.
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         cluster = Cluster(3, machine=Counter, pace=pace)
@@ -416,7 +416,7 @@ async def test_a_closed_cluster_is_gone_with_its_last_reference() -> None:
         await cluster.close()
         del parts, waiting, rule, cluster
         await asyncio.sleep(0)
-        await asyncio.sleep(0)  # who waited is told on the loop
+        await asyncio.sleep(0)  # waiting tasks are woken on the loop
         assert [ref() for ref in refs] == [None] * 6
     finally:
         gc.enable()

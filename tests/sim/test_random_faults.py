@@ -131,5 +131,5 @@ def test_the_draws_do_not_depend_on_what_they_find() -> None:
 
 def test_random_faults_that_ended_cause_no_more_faults() -> None:
     cluster = Cluster(3, seed=3)
-    weather = RandomFaults(cluster._world, 1, cause)
-    assert weather.end() == [] and faults(cluster) == []
+    played = RandomFaults(cluster._world, 1, cause)
+    assert played.end() == [] and faults(cluster) == []

@@ -68,7 +68,7 @@ class BadDisk(MemoryLog):
 
 
 @dataclass
-class Weather:
+class Outcome:
     """What the storm of one seed is made of; drawn from the seed, and printed when something is wrong."""
 
     seed: int
@@ -89,34 +89,34 @@ class Weather:
         )
 
 
-def forecast(seed: int, seconds: float = 30.0) -> Weather:
+def forecast(seed: int, seconds: float = 30.0) -> Outcome:
     dice = Random(f"storm {seed}")
-    return Weather(seed, dice.choice((3, 3, 4, 5, 5, 7)), seconds, dice.choice((None, None, 20, 100)))
+    return Outcome(seed, dice.choice((3, 3, 4, 5, 5, 7)), seconds, dice.choice((None, None, 20, 100)))
 
 
-async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Weather:
+async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Outcome:
     """Rage for so many virtual seconds, then heal; raises ``AssertionError`` with the line that replays it.
 
     ``without`` names a safety rule that is switched off, to see that its absence is noticed.
     """
-    weather = forecast(seed, seconds)
+    outcome = forecast(seed, seconds)
     dice = Random(f"faults {seed}")
     config = ConsensusConfig(
         heartbeat_interval=0.1, heartbeat_jitter=0.03, election_timeout=0.4, election_timeout_jitter=0.4,
-        forward_timeout=0.5, query_timeout=0.5, snapshot_every=weather.snapshot_every,
+        forward_timeout=0.5, query_timeout=0.5, snapshot_every=outcome.snapshot_every,
     )  # fmt: skip
-    asyncio.get_running_loop().set_exception_handler(lambda loop, reported: weather.errors.append(repr(reported)))
-    disks = {} if Random(f"disks {seed}").random() < 0.5 else {n: BadDisk(seed, n) for n in "abcdefg"[: weather.peers]}
+    asyncio.get_running_loop().set_exception_handler(lambda loop, reported: outcome.errors.append(repr(reported)))
+    disks = {} if Random(f"disks {seed}").random() < 0.5 else {n: BadDisk(seed, n) for n in "abcdefg"[: outcome.peers]}
     cluster = Cluster(
-        weather.peers, machine=Ledger, seed=seed, config=config, rules=Rules().without(*without.split()),
+        outcome.peers, machine=Ledger, seed=seed, config=config, rules=Rules().without(*without.split()),
         storage=(lambda name: disks[name]) if disks else None,
     )  # fmt: skip
     over = asyncio.Event()
-    clients = [asyncio.create_task(_client(cluster, weather, n, over)) for n in range(3)]
+    clients = [asyncio.create_task(_client(cluster, outcome, n, over)) for n in range(3)]
     while cluster.clock.now < seconds:
         await cluster.clock.sleep(dice.expovariate(2.0))
-        _strike(cluster, weather, dice)
-    for rule in weather.rules:
+        _strike(cluster, outcome, dice)
+    for rule in outcome.rules:
         rule.remove()
     for disk in disks.values():
         disk.good = 10**9
@@ -132,17 +132,17 @@ async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Weath
     cluster.heal()
     over.set()
     try:
-        await _calm(cluster, weather, clients)
+        await _calm(cluster, outcome, clients)
     finally:
         for client in clients:
             client.cancel()
         await asyncio.gather(*clients, return_exceptions=True)
         await cluster.close()
-    return weather
+    return outcome
 
 
-async def _calm(cluster: Cluster, weather: Weather, clients: list[asyncio.Task[None]]) -> None:
-    assert cluster.violations == [], f"{cluster.violations[0]}\n{weather}"
+async def _calm(cluster: Cluster, outcome: Outcome, clients: list[asyncio.Task[None]]) -> None:
+    assert cluster.violations == [], f"{cluster.violations[0]}\n{outcome}"
     try:
         await cluster.when().converged(timeout=30)
         for client in clients:
@@ -152,22 +152,22 @@ async def _calm(cluster: Cluster, weather: Weather, clients: list[asyncio.Task[N
         await cluster[name].group.execute("the end", timeout=30)
         await cluster.when().converged(timeout=30)
     except Exception as error:
-        raise AssertionError(f"no calm after the storm: {error!r}\n{weather}") from error
-    assert weather.errors == [], f"{weather.errors[0]}\n{weather}"
+        raise AssertionError(f"no calm after the storm: {error!r}\n{outcome}") from error
+    assert outcome.errors == [], f"{outcome.errors[0]}\n{outcome}"
     books = [peer.group._host.replica.machine.lines for peer in cluster]  # type: ignore[attr-defined]
-    assert cluster.violations == [], f"{cluster.violations[0]}\n{weather}"
-    assert all(book == books[0] for book in books), f"the books differ: {[len(b) for b in books]}\n{weather}"
-    for line in weather.acknowledged:
+    assert cluster.violations == [], f"{cluster.violations[0]}\n{outcome}"
+    assert all(book == books[0] for book in books), f"the books differ: {[len(b) for b in books]}\n{outcome}"
+    for line in outcome.acknowledged:
         assert books[0].count(line) == 1, (
-            f"{line!r} was acknowledged and is there {books[0].count(line)} times\n{weather}"
+            f"{line!r} was acknowledged and is there {books[0].count(line)} times\n{outcome}"
         )
-    for line in weather.lost:
-        assert line not in books[0], f"{line!r} was said to be lost, yet it is there\n{weather}"
-    assert len(set(books[0])) == len(books[0]), f"a line was applied twice\n{weather}"
+    for line in outcome.lost:
+        assert line not in books[0], f"{line!r} was said to be lost, yet it is there\n{outcome}"
+    assert len(set(books[0])) == len(books[0]), f"a line was applied twice\n{outcome}"
 
 
-async def _client(cluster: Cluster, weather: Weather, number: int, over: asyncio.Event) -> None:
-    dice = Random(f"client {number} of {weather.seed}")
+async def _client(cluster: Cluster, outcome: Outcome, number: int, over: asyncio.Event) -> None:
+    dice = Random(f"client {number} of {outcome.seed}")
     names = [peer.id for peer in cluster]
     serial = 0
     while not over.is_set():
@@ -176,11 +176,11 @@ async def _client(cluster: Cluster, weather: Weather, number: int, over: asyncio
         lines = [f"{number}.{serial}.{n}" for n in range(dice.choice((1, 1, 1, 3)))]
         try:
             if dice.random() < 0.2:
-                seen = len(weather.acknowledged)
-                before = list(weather.acknowledged)
+                seen = len(outcome.acknowledged)
+                before = list(outcome.acknowledged)
                 answer = await group.query("all", "strong", timeout=4)
                 missing = set(before[:seen]) - set(answer.result)
-                assert not missing, f"a strong read missed {missing}\n{weather}"
+                assert not missing, f"a strong read missed {missing}\n{outcome}"
                 continue
             where: Index | IndexRange = (
                 await group.execute(lines[0], timeout=4)
@@ -188,24 +188,24 @@ async def _client(cluster: Cluster, weather: Weather, number: int, over: asyncio
                 else await group.execute_many(lines, timeout=4)
             )
             assert len(lines) == 1 or len(where) == len(lines)  # type: ignore[arg-type]
-            weather.acknowledged += lines
+            outcome.acknowledged += lines
         except (CommandLost, Offline) as error:
-            weather.lost += error.commands
+            outcome.lost += error.commands
         except (OutcomeUnknown, QueryError):
             pass
         await cluster.clock.sleep(dice.uniform(0.02, 0.3))
 
 
-def _strike(cluster: Cluster, weather: Weather, dice: Random) -> None:
+def _strike(cluster: Cluster, outcome: Outcome, dice: Random) -> None:
     names = [peer.id for peer in cluster]
     one, other = dice.sample(names, 2)
-    if weather.rules and dice.random() < 0.3:
-        weather.rules.pop(0).remove()
+    if outcome.rules and dice.random() < 0.3:
+        outcome.rules.pop(0).remove()
     kind = dice.choice(
         ("kill", "kill", "restart", "restart", "restart", "freeze", "thaw", "thaw", "cut", "one way", "isolate",
          "partition", "heal", "heal", "heal", "link", "link", "calm link", "drift", "timeout_now", "drop")
     )  # fmt: skip
-    weather.faults.append(f"{cluster.clock.now:8.3f} {kind} {one} {other}")
+    outcome.faults.append(f"{cluster.clock.now:8.3f} {kind} {one} {other}")
     if kind in ("kill", "restart", "freeze", "thaw", "isolate", "timeout_now"):
         getattr(cluster, kind)(one)
     elif kind == "cut":
@@ -221,7 +221,7 @@ def _strike(cluster: Cluster, weather: Weather, dice: Random) -> None:
         cluster.drift(one, dice.choice((0.5, 0.9, 1.0, 1.1, 2.0)))
     elif kind == "drop":
         sort = dice.choice(("append", "append_reply", "vote_reply", "forward_reply", "commit", "heartbeat"))
-        weather.rules.append(cluster.drop(lambda m: m.kind == sort and m.src == one))
+        outcome.rules.append(cluster.drop(lambda m: m.kind == sort and m.src == one))
     else:
         link = cluster.link(one, other)
         loud = kind == "link"

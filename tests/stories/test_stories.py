@@ -1,4 +1,4 @@
-"""What a group lives through, told as stories: given, when, then."""
+"""What happens to a group, as stories: given, when, then."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ async def test_a_leader_that_receives_nothing_steps_down_although_it_can_send() 
     cluster, leader = await led(3)
     for name in others(cluster, leader):
         cluster.cut(name, leader, one_way=True)
-    # then it gives up, and the others, who can talk, elect anew
+    # then it gives up, and the others, who can talk, elect again
     new = await cluster.when().leader_changed(timeout=20)
     assert new != leader
     await cluster[new].group.execute(INC(2))
@@ -157,7 +157,7 @@ async def test_a_restarted_peer_begins_at_committed_0_and_advances_again() -> No
     cluster.restart(victim)
     group = cluster[victim].group
     assert (group.committed(), group.log_position()) == (0, Cursor(1, 5)), (
-        "the log is on its disk, the rest is learnt anew"
+        "the log is on its disk, the rest is learnt again"
     )
     assert await group.when().committed().reaches(5) == 5
     await same_everywhere(cluster, 5)

@@ -14,7 +14,7 @@ async def orphans(count: int, pre_vote: bool, verb: str, **options: Any) -> tupl
     """A leader is killed, the timers of those who are left are set: the elections that follow, until one leads."""
     cluster, leader = await led(count, rules=Rules(pre_vote=pre_vote), **options)
     await cluster.clock.advance(1.3)
-    while cluster.in_flight():  # a heartbeat that is on its way would set the timer of who hears it anew
+    while cluster.in_flight():  # a heartbeat that is on its way would set the timer of who hears it again
         await cluster.clock.advance(0.002)
     changed = cluster.when().leader_changed()
     cluster.kill(leader)
@@ -43,7 +43,7 @@ def test_aligned_timers_split_the_vote_with_and_without_pre_vote(count: int, pre
         # pre-vote helps nobody here: all are asked before any has stood, so all hear yes
         asked = first[first.pre]
         assert len(asked) == (count - 1 if pre_vote else 0) and set(asked.outcome) <= {"won"}
-        # and the next term, whose timers are drawn anew, has a leader
+        # and the next term, whose timers are drawn again, has a leader
         assert held[(held.term > held.term.min()) & ~held.pre].outcome.eq("won").sum() == 1
 
     test()

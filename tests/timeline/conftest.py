@@ -1,4 +1,4 @@
-"""Hand-made runs: a recorder that is told a story, row by row."""
+"""Hand-made runs: a recorder that is filled, row by row."""
 
 from __future__ import annotations
 

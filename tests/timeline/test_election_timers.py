@@ -1,4 +1,4 @@
-"""Election timers as they ran: told between the rows, the same as the present showed them."""
+"""Election timers as they ran: listed between the rows, the same as the present showed them."""
 
 from __future__ import annotations
 

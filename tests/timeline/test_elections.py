@@ -1,4 +1,4 @@
-"""How elections are told from bare rows."""
+"""How elections are read from bare rows."""
 
 from __future__ import annotations
 

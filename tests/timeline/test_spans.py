@@ -32,7 +32,7 @@ def test_roles_touch_and_a_change_of_leader_alone_is_no_new_stretch(story: Make)
     ]
 
 
-def test_a_reign_counts_its_followers_at_their_most(story: Make) -> None:
+def test_a_leadership_counts_its_followers_at_their_most(story: Make) -> None:
     s = story("abc").at(1.0).state("a", "leader", 1, "a").state("b", "follower", 1, "a").state("c", "follower", 1, "a")
     s.at(2.0).state("b", "down", 1).at(3.0).state("a", "follower", 2).state("c", "leader", 2, "c")
     assert history_of(s.recorder).leaderships(5.0) == [

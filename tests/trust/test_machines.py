@@ -1,4 +1,4 @@
-"""What is watched besides the five properties, and what a user gets told of a machine that does wrong."""
+"""What is watched besides the five properties, and what a user sees of a faulty machine."""
 
 from __future__ import annotations
 

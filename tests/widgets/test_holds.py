@@ -1,4 +1,4 @@
-"""Reading a message holds the group's time, and whoever is gone holds it no longer."""
+"""Reading a message holds the group's time, and a page that is gone holds it no longer."""
 
 import asyncio
 import signal
@@ -133,7 +133,7 @@ def test_a_cell_that_pauses_while_somebody_reads_has_paused():
         assert cluster.clock.paused and paces(cluster) == [0.0]
         await held(wire, cluster, number=2)
         cluster.clock.resume()
-        assert not cluster.clock.paused, "who says so lets time go on, whoever reads"
+        assert not cluster.clock.paused, "resume() works while a menu is open"
         await held(wire, cluster, "q", 3)
         await tell(wire, do="release")  # its menu has closed by itself meanwhile
         assert cluster.clock.paused, "the other one reads still"

@@ -1,4 +1,4 @@
-"""Pictures and their pages: who is told what, when nobody is, and that nothing is left behind."""
+"""Pictures and their pages: which page gets what, when none does, and that nothing is left behind."""
 
 import asyncio
 import gc

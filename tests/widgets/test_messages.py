@@ -1,4 +1,4 @@
-"""What pictures are told: everything once, then only what is new, as plain JSON."""
+"""What pictures receive: everything once, then only what is new, as plain JSON."""
 
 import asyncio
 import math
@@ -138,7 +138,7 @@ def test_faults_of_single_messages_are_sent():
         assert frame["fates"] == [[other.number, "dropped", then], [copy, "duplicate", then]]
         assert [m[:3] for m in frame["msgs"]] == [[copy, then, round(other.arrival + 0.3, 6)]]
         await cluster.clock.advance(0.01)
-        assert next_frame(writer, cluster)["fates"] == [], "told once"
+        assert next_frame(writer, cluster)["fates"] == [], "sent once"
         cluster.drop_message(copy)
         assert next_frame(writer, cluster)["fates"] == [[copy, "dropped", round(cluster.clock.now, 6)]], (
             "a copy may be lost as well"

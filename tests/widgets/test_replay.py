@@ -10,12 +10,12 @@ from groupkit.timeline import html
 from groupkit_widgets import Replay
 
 
-def a_run(peers=5, reigns=2):
+def a_run(peers=5, leaderships=2):
     async def main():
         cluster = Cluster(peers, machine=Counter)
         leader = await cluster.when().leader_elected()
         await cluster[leader].group.execute(Counter.Increment(1))
-        for _ in range(reigns - 1):
+        for _ in range(leaderships - 1):
             cluster.kill(leader)
             await cluster.when().leader_changed()
             cluster.restart(leader)
@@ -78,7 +78,7 @@ def test_it_leaves_a_still_picture_and_words():
 
 
 def test_of_many_leaderships_the_text_names_some():
-    data, _ = Replay(a_run(3, reigns=15))._repr_mimebundle_()
+    data, _ = Replay(a_run(3, leaderships=15))._repr_mimebundle_()
     lines = data["text/plain"].splitlines()
     assert len(lines) == 15 and lines[-2] == "  … and 3 more"
 
