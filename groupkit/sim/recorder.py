@@ -28,7 +28,7 @@ class BrokenProperty:
 
 # Rows and messages are bare tuples: they are written in the hot path (150 bytes and 0.1 µs each). Frames and plots are
 # made from them when somebody asks.
-Row = tuple[Any, ...]  # (time, kind, peer, *details), see ARCHITECTURE.md, "What the recorder keeps"
+Row = tuple[Any, ...]  # (time, kind, peer, *details), see docs/recording.md
 Sent = tuple[int, float, float | None, str, str, Any]  # (number, sent, arrival, source, destination, message)
 Input = tuple[Any, ...]  # (events run before it, time, verb, *arguments)
 

@@ -16,7 +16,7 @@ from tests.repository.environments import uv
 
 # Installed beside JupyterLab, nbgrader would add menus and seconds to each start of it. So it gets a folder of its own,
 # with those packages that it needs and the environment does not have.
-PACKAGES = ["nbgrader==0.9.6", "alembic", "mako", "rapidfuzz", "sqlalchemy"]
+PACKAGES = ["nbgrader==0.9.6", "alembic", "mako", "rapidfuzz", "setuptools", "sqlalchemy"]
 BEGIN = """from groupkit import exercises
 
 

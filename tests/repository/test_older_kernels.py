@@ -65,7 +65,7 @@ def test_the_wheel_replaces_nothing_and_a_click_reaches_a_cell_that_awaits(tmp_p
     def click(message):
         """Kill the leader when the cell waits."""
         if message["msg_type"] == "stream" and message["content"]["name"] == "stdout":
-            printed.append(message["content"]["text"].strip())
+            printed.extend(filter(None, message["content"]["text"].splitlines()))  # the end of a line may come later
         if printed[-1:] == ["waiting"]:
             widget, leader = json.loads(printed[0])
             asked = {"do": "verb", "verb": "kill", "args": [leader], "id": 1, "page": "p"}
