@@ -229,7 +229,7 @@ def test(arguments: "list[str]") -> int:
 
     `--long` runs many more storms in place of the tests, and `--quick` leaves out slow and browser tests.
     """
-    processes = min(4, (os.cpu_count() or 1) + 1)  # one more than cores: slow tests often wait for a kernel or a page
+    processes = min(4, os.cpu_count() or 1)
     which = "not long"
     if "--long" in arguments:
         which = "long"

@@ -77,6 +77,9 @@ def test_the_panel_from_its_first_cell_to_its_last(notebook):
 def test_after_a_click_in_a_picture_the_keys_of_the_notebook_go_to_the_selected_cell(notebook):
     nb = beside(notebook, "display(Logs(cluster), Replay(cluster.timeline))", COUNTING, "", build=PICTURES)
     nb.run_cell(1)
+    nb.page.wait_for_function(  # a picture has its size once it was in view
+        "() => { const e = document.querySelector('.jp-Cell .gk-logs'); e?.scrollIntoView(); return e?.clientHeight; }"
+    )
     spots = [".gk-side .gk-ring", ".gk-side [data-do=more]", ".jp-Cell .gk-logs", ".jp-Cell .gk-replay .gk-ring"]
     for number, spot in enumerate(spots, 1):
         nb.run_cell(2)

@@ -23,7 +23,7 @@ LOADING = 180_000  # milliseconds; a busy computer needs long to start Python in
 LED = ".gk[data-leader]:not([data-leader=''])"
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\nDashboard(cluster)",
+    "cluster = Cluster(5, machine=Counter, seed=7, pace=4)\nDashboard(cluster)",
     "first = await cluster.when().leader_elected()\nprint(first, 'then', await cluster.when().leader_changed())",
 ]
 

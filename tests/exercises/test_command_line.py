@@ -80,11 +80,11 @@ def test_a_file_that_cannot_be_graded_has_no_points(text, status, printed, solut
 
 def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
     assert command.LIMIT == 60
-    monkeypatch.setattr(command, "LIMIT", 5)
+    monkeypatch.setattr(command, "LIMIT", 2)
     endless = WRONG.replace("return term == self.term and self.vote in (None, candidate)\n", "while True: pass\n")
     assert command.main(["vote", solution(endless)]) == 1
     printed = capsys.readouterr().out
-    assert "The check was stopped after 5 s. Is there a loop in your code that never ends?" in printed
+    assert "The check was stopped after 2 s. Is there a loop in your code that never ends?" in printed
     assert printed.startswith("vote: 0 of 4 parts passed")
 
 
