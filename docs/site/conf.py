@@ -3,6 +3,7 @@
 The sources are the pages and the lessons of this repository, where they are, so that links between them work in both.
 """
 
+import gc
 import hashlib
 import json
 import os
@@ -25,6 +26,8 @@ sys.path[:0] = [str(HERE), str(ROOT), str(ROOT / "widgets")]
 import browser
 
 from groupkit import __version__
+
+gc.set_threshold(100_000)  # pages are many small objects that all stay
 
 project, release = "groupkit", __version__
 extensions = ["myst_nb", "sphinx.ext.autodoc", "sphinx.ext.githubpages"]

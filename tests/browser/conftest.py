@@ -44,11 +44,12 @@ def playwright() -> Iterator[Playwright]:
 
 @pytest.fixture(scope="session")
 def chromium(playwright: Playwright) -> Iterator[Browser]:
-    """A browser for pages without JupyterLab."""
+    """A browser for pages without JupyterLab. It reaches nothing outside this computer."""
     quick = (
         "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup"  # or each window loads a page for its address bar
     )
-    with playwright.chromium.launch(executable_path=find_chromium(), args=[*CHROMIUM_FLAGS, quick]) as browser:
+    local = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
+    with playwright.chromium.launch(executable_path=find_chromium(), args=[*CHROMIUM_FLAGS, quick, local]) as browser:
         yield browser
 
 

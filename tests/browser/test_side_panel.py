@@ -20,7 +20,7 @@ def stands(nb, *places):
 
 def beside(notebook, *cells, build=BUILD):
     """A notebook as a reader meets it: nothing is remembered but that the tour is over."""
-    nb = notebook([build, *cells])
+    nb = notebook([build, *cells], shared=True)
     nb.page.evaluate("() => localStorage.removeItem('groupkit.side')")
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")

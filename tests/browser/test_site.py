@@ -12,7 +12,6 @@ from pathlib import Path
 import browser  # docs/site/browser.py
 import pytest
 
-from tests.browser.lab import HERE
 from tests.notebooks.hurry import hurry
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
@@ -40,13 +39,6 @@ def build(folder, *tags):
 class Quiet(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *args):
         pass
-
-
-@pytest.fixture
-def page(page):
-    """A page that reaches nothing outside this computer."""
-    page.context.route(re.compile(f"^(?!{HERE.pattern})"), lambda route: route.abort())
-    return page
 
 
 def test_the_site_and_groupkit_in_the_browser(page, tmp_path, monkeypatch):
