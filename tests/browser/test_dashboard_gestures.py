@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import LEADER, PLOTS, WAIT, led_dashboard, open_drawer, value, wait_attribute
+from tests.browser.dashboards import BUILD, LEADER, PLOTS, WAIT, led_dashboard, open_drawer, value, wait_attribute
 from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
@@ -137,10 +137,10 @@ def test_timers_are_aligned_into_a_split_vote_and_spread_again(notebook):
         FAULTS,
         "dues = sorted({p['timer'][1] for p in cluster.view()['peers'].values() if p['timer']}); dues",
         "await cluster.clock.advance(dues[0] - cluster.clock.now - 0.001)",
+        build=BUILD.replace("await", "cluster.clock.pause()\nawait"),  # at a moment when no heartbeat is on its way
     )
     open_drawer(nb)
     leader = value(nb, ".gk", "data-leader")
-    nb.click("Pause")  # before the leader dies: nobody is to stand for election meanwhile
     wait_attribute(nb, ".gk", "data-state", "paused")
     nb.click_on(f"[data-peer={leader}]")
     wait_attribute(nb, f"[data-peer={leader}]", "data-role", "down")
