@@ -345,10 +345,17 @@ class _Worker(SpawnProcess):
     def start(self) -> None:
         main = sys.modules["__main__"]
         sys.modules["__main__"] = ModuleType("__main__")  # multiprocessing looks there for the path of the script
+        _hold_interrupts(True)  # the worker inherits this: Ctrl-C during its imports would print a traceback
         try:
             super().start()
         finally:
             sys.modules["__main__"] = main
+            _hold_interrupts(False)
+
+
+def _hold_interrupts(hold: bool) -> None:
+    if hasattr(signal, "pthread_sigmask"):  # not on Windows
+        signal.pthread_sigmask(signal.SIG_BLOCK if hold else signal.SIG_UNBLOCK, {signal.SIGINT})
 
 
 class _Workers(SpawnContext):
@@ -385,6 +392,7 @@ def own_processes(runs: int) -> Iterator[Executor]:
 def _prepare_worker() -> None:
     """Called in each new worker process. Ctrl-C reaches all processes of a terminal or a notebook."""
     signal.signal(signal.SIGINT, _end_chunk)
+    _hold_interrupts(False)
     threading.Thread(target=_end_with_parent, daemon=True).start()
 
 

@@ -4,7 +4,9 @@ import asyncio
 import functools
 import json
 import multiprocessing
+import os
 import shutil
+import signal
 import subprocess
 import sys
 import textwrap
@@ -17,6 +19,7 @@ import pytest
 
 import groupkit
 from groupkit import SweepWarning, sweep
+from groupkit.experiments.workers import own_processes
 from tests.experiments.scenarios import deadly, deadly_once, downtime, drawn, leader_of_three
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="kills by signal")]
@@ -86,6 +89,15 @@ def test_all_cores_from_a_plain_script_and_nothing_is_left_after_an_interrupt(tm
     assert whole[0] == quiet(leader_of_three, {}, 12)["leader"].tolist() and whole[1:] == [False, False]
     assert set(part[0]) <= set(whole[0]) and 0 < len(part[0]) < 12 and part[1:] == [True, False]
     assert left == left_after == []
+
+
+def test_a_worker_survives_an_interrupt_while_it_starts():
+    before = set(multiprocessing.active_children())
+    with own_processes(1) as pool:
+        answer = pool.submit(abs, -7)
+        (worker,) = set(multiprocessing.active_children()) - before
+        os.kill(worker.pid, signal.SIGINT)
+        assert answer.result(60) == 7
 
 
 def test_all_cores_from_a_cell():
