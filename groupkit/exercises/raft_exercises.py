@@ -279,6 +279,7 @@ raft = Exercise(
                 runs.long_old_log,
                 runs.stepped_down,
                 runs.loser,
+                runs.single_vote,
             ),
         ),
         Section(

@@ -315,6 +315,36 @@ async def slow_vote(run: Servers) -> None:
     await run.wait(9.0)
 
 
+async def single_vote(run: Servers) -> None:
+    """a begins a term, but only b gets its request. The vote of b may be slow; meanwhile a reaches c, until it begins
+    the next term. Neither a vote of an earlier term nor a pre-vote counts as a vote."""
+    for peers, delay in ((5, 0.010), (3, 3.0), (5, 3.0)):
+        await _single_vote(run, run.start(peers), delay)
+
+
+async def _single_vote(run: Servers, cluster: Cluster, delay: float) -> None:
+    for name in run.others("a"):
+        cluster.drift(name, SLOW)
+    term = cluster["a"].node.term + 1
+    if not await run.until(lambda nodes: nodes["a"].term == term, within=5.0):  # after its pre-vote, if it has one
+        return
+    cluster.partition({"a", "b"})
+    cluster.link("b", "a").latency = delay
+    await run.wait(0.016)  # b has voted
+    cluster.cut("a", "b", one_way=True)
+    cluster.heal("a", "c")
+    await run.until(lambda nodes: nodes["a"].term > term or nodes["a"].role == "leader", within=delay)
+    cluster.cut("a", "c")
+    cluster.drift("a", SLOW)
+    await run.wait(delay + 0.1)
+    node = cluster["a"].node
+    reached = [peer.id for peer in cluster if peer.node.term >= node.term]
+    if node.role == "leader" and 2 * len(reached) <= len(cluster):
+        raise Mistake(
+            f"a leads in term {node.term}, but of {len(cluster)} servers only {names_of(reached)} can have voted in it"
+        )
+
+
 async def slow_requests(run: Servers) -> None:
     """Five servers. a and c are candidates in the same term, and a wins. The requests of c are so slow that the voters
     are in a later term when they arrive: d has begun it, but its log is too short to win."""

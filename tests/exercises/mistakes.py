@@ -685,3 +685,16 @@ class MixesPromises(paxos.Paxos):
         now, self.round = self.round, number[0]
         super().on_promise(sender, number, accepted, value)
         self.round = now
+
+
+@fails("raft", "elections", "of 5 servers only a and b can have voted", "nor a pre-vote")
+class MixesVotesAndPreVotes(raft.Poller):
+    def on_opinion(self, sender, term, good, real, latest):
+        self.real = real
+        super().on_opinion(sender, term, good, real, latest)
+
+
+@fails("raft", "elections", "of 3 servers only a can have voted", "earlier term")
+class CountsOldVotesAfterAPreVote(raft.Poller):
+    def on_opinion(self, sender, term, good, real, latest):
+        super().on_opinion(sender, self.term if real else term, good, real, latest)

@@ -129,6 +129,7 @@ class Poller(Node):
         self.heard = 0.0
         self.wait = 0.0
         self.friends = {}
+        self.real = False  # whether it waits for votes, or only for opinions
         self.clients = []
 
     @property
@@ -157,7 +158,7 @@ class Poller(Node):
                 self.broadcast("log", term=self.term, log=self.log, committed=self.committed)
         elif self.now - self.heard > self.wait:
             self.rest()
-            self.role, self.leader, self.friends = "candidate", None, {}
+            self.role, self.leader, self.friends, self.real = "candidate", None, {}, False
             self.broadcast("poll", term=self.term + 1, newest=self.newest(), real=False)
 
     def newest(self):
@@ -185,7 +186,7 @@ class Poller(Node):
     def on_opinion(self, sender, term, good, real, latest):
         if latest > self.term:
             self.follow(latest, None)
-        if self.role != "candidate" or not good or term != self.term + (not real):
+        if self.role != "candidate" or not good or real != self.real or term != self.term + (not real):
             return
         self.friends[sender] = (0, self.now)
         if 2 * (len(self.friends) + 1) <= len(self.peers):
@@ -195,6 +196,7 @@ class Poller(Node):
             self.role, self.leader, self.lead_since, self.heard = "leader", self.id, self.now, 0.0
         else:
             self.disk.update(term=term, vote=self.id)
+            self.real = True
             self.broadcast("poll", term=term, newest=self.newest(), real=True)
 
     def on_log(self, sender, term, log, committed):
