@@ -85,7 +85,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline as Timeline
     from groupkit.timeline.violation import Violation as Violation
 
-__version__ = "0.2.0"
+__version__ = "0.2.1"
 
 _HOMES = {
     "groupkit.cluster.cluster": ("Cluster",),
