@@ -274,9 +274,9 @@ def _text(value: Any, levels: int) -> str:
         for key, held in value.items():
             if type(held) not in _PLAIN or type(key) not in _PLAIN:
                 break
-        else:
+        else:  # the same text as below, made faster
             return "{" + ",".join(sorted(map(repr, value.items()))) + "}"
-        return f"{{{','.join(sorted([f'{_text(k, levels)}:{_text(v, levels)}' for k, v in value.items()]))}}}"
+        return f"{{{','.join(sorted([f'({_text(k, levels)}, {_text(v, levels)})' for k, v in value.items()]))}}}"
     if kind is list or kind is tuple:
         return f"[{','.join([_text(part, levels) for part in value])}]"
     if kind is set or kind is frozenset:

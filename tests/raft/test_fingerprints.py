@@ -166,3 +166,33 @@ async def test_a_nan_in_a_command_is_no_violation(every: int | None, tmp_path: A
 @virtual
 async def test_objects_that_truly_differ_are_a_violation(tmp_path: Any) -> None:
     assert await restarted(Diary, tmp_path, 5, str) == ["Machines Equal"]
+
+
+class Stamped(StateMachine):
+    """Its snapshot has a plain number where it had an ``Index``."""
+
+    def __init__(self) -> None:
+        self.first = 0
+
+    def apply(self, command: Any, ctx: Any) -> None:
+        self.first = self.first or ctx.index
+
+    def restore(self, data: Any) -> None:
+        self.first = int(data["first"])
+
+
+@virtual
+async def test_an_index_that_is_restored_as_a_plain_number_is_no_violation() -> None:
+    cluster = Cluster(3, machine=Stamped, config=ConsensusConfig(snapshot_every=2))
+    await cluster["a"].group.execute_many(["x", "y", "z"])
+    cluster.kill("a")
+    cluster.restart("a")
+    await cluster["a"].group.execute("more")
+    await cluster.when().converged()
+    assert cluster.violations == []
+
+
+@pytest.mark.parametrize("wrap", [lambda v: {"k": v}, lambda v: {v: 0}, lambda v: [{"k": {"a": 1.5, "b": v}}]])
+@pytest.mark.parametrize(("plain", "derived"), [(1, Index(1)), ("it's", PeerId("it's"))])
+def test_indexes_and_names_in_a_dict_equal_numbers_and_text(wrap, plain, derived) -> None:
+    assert fingerprint(wrap(plain)) == fingerprint(wrap(derived)) != fingerprint(wrap(plain * 2))
