@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.machines import Counter, KeyValue, Register
@@ -44,17 +45,15 @@ def operations(rows: Iterable[Row], *, weak: bool = True) -> list[Operation]:
     return [operation for call in calls.values() if weak or not call.weak for operation in call.operations()]
 
 
+@dataclass(slots=True, eq=False)
 class _Call:
-    __slots__ = ("call", "client", "given", "happened", "output", "ret", "weak")
-
-    def __init__(self, client: str, call: float, given: Iterable[Any], *, happened: bool, weak: bool) -> None:
-        self.client = client
-        self.call = call
-        self.given = given
-        self.happened = happened  # or may have happened
-        self.weak = weak
-        self.ret: float | None = None
-        self.output: Any = None
+    client: str
+    call: float
+    given: Iterable[Any]
+    happened: bool  # or may have happened
+    weak: bool
+    ret: float | None = None
+    output: Any = None
 
     def learn(self, row: Row, now: float) -> None:
         """Take over the outcome from a later row."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -20,14 +21,12 @@ if TYPE_CHECKING:
     from groupkit.raft.host import RaftHost
 
 
+@dataclass(slots=True, eq=False)
 class Member:
     """The simulation, and what runs on one peer in one group."""
 
-    __slots__ = ("host", "run")
-
-    def __init__(self, run: Run, host: RaftHost) -> None:
-        self.run = run
-        self.host = host
+    run: Run
+    host: RaftHost
 
     @property
     def ended(self) -> str:

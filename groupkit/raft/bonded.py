@@ -62,18 +62,13 @@ class BondedRaft(Raft):
         count = sum(1 for passive in self.peers.values() if not passive) + (not self.observer)
         return outcome_of(len(self.granted), len(self.refused), count - len(self.abstained))
 
-    def become_leader(self) -> None:
+    def become_leader(self, entry_term: int) -> None:
         """As in Raft. Who voted counts, unless its first reply shows that it lacks entries."""
         self.others_needed = (len(self.granted & self.peers.keys()) + 1) // 2
-        super().become_leader()
+        super().become_leader(Stamp(entry_term, self.id))
         self.granted = NOBODY
 
     # -- Followers -----------------------------------------------------------------------------------------------------
-
-    @property
-    def entry_term(self) -> int:
-        """The term that this leader gives its entries."""
-        return Stamp(self.term, self.id)
 
     def new_progress(self, peer: str) -> Progress:
         """What a leader assumes of a follower that has not answered yet."""

@@ -12,7 +12,8 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, ClassVar
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
 
 from groupkit.plain import Reason
 from groupkit.raft.messages import Message
@@ -28,7 +29,6 @@ class Greeting(Message):
 
     fields = ("group", "nonce", "observer", "proof", "serial")
     __slots__ = fields
-    kind: ClassVar[str] = "hello"
 
     def __init__(self, serial: int, group: str, nonce: bytes = b"", proof: bytes = b"", observer: bool = False) -> None:
         self.term = 0
@@ -87,17 +87,15 @@ class Ping(Message):
 PING = Ping(0)
 
 
+@dataclass(slots=True, eq=False)
 class End:
     """One side of a bond that is up. ``host``: the peer on the other side; ``link``: the link to it; ``heard``: when
     its last heartbeat came while the bond was watched (virtual seconds)."""
 
-    __slots__ = ("heard", "host", "link", "serial")
-
-    def __init__(self, host: RaftHost, link: Link, serial: int, now: float) -> None:
-        self.host = host
-        self.link = link
-        self.serial = serial
-        self.heard = now
+    host: RaftHost
+    link: Link
+    serial: int
+    heard: float
 
 
 class Pair:
@@ -239,23 +237,15 @@ class Pair:
         host.bonds[other.id] = End(other, host.world.link(host.id, other.id), serial, host.world.now)
         host.tell("bond", other.id, True, why)
         host.node.connected(other.id, other.node.passive)
-        if host.listener is not None:
-            host.listener.bonds()
-        if host.node.news or host.node.out:
-            host.settle()
+        host.bonds_changed()
 
     def _drop(self, host: RaftHost, other: RaftHost, why: Reason) -> None:
         if host.bonds.pop(other.id, None) is None:
             return
         host.tell("bond", other.id, False, why)
-        if host.left:  # it has nothing more to decide
-            self._watch()
-            return
-        host.node.disconnected(other.id)
-        if host.listener is not None:
-            host.listener.bonds()
-        if host.node.news or host.node.out:
-            host.settle()
+        if not host.left:  # otherwise it has nothing more to decide
+            host.node.disconnected(other.id)
+            host.bonds_changed()
         self._watch()
 
     def _watch(self) -> None:

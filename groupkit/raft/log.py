@@ -47,13 +47,6 @@ class Log:
         """The entry at ``index``, which must be there."""
         return self.entries[index - self.base - 1]
 
-    def slice(self, first: int, most: int = SLICE) -> Sequence[Entry]:
-        """Up to ``most`` entries from ``first`` on, by reference."""
-        if first > self.last:
-            return ()
-        start = first - self.base - 1
-        return tuple(self.entries[start : start + most])
-
     def extend(self, entries: Sequence[Entry]) -> None:
         """Put ``entries`` behind the last one."""
         if not entries:

@@ -6,22 +6,27 @@ All receivers of a message share one object, so a message is never changed after
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, ClassVar
+from dataclasses import dataclass
+from inspect import get_annotations
+from typing import Any, ClassVar, Final
 
 from groupkit.plain import Reason, Voters, short_repr
 from groupkit.raft.log import Entry, Ident, Known, Runs
 from groupkit.timeline.text import change_text, reason_text
 
+NOT_RECORDED: Final = frozenset({"new_voters", "voters"})  # the rows of the log say the same
 
+
+@dataclass(slots=True, eq=False, repr=False)
 class Message:
     """A message has a ``kind``, the sender's ``term``, and more ``fields``."""
 
-    __slots__ = ("term",)
     kind: ClassVar[str] = ""
-    fields: ClassVar[tuple[str, ...]] = ()
+    fields: ClassVar[tuple[str, ...]] = ()  # what is shown and recorded, in the order of the names
+    term: int
 
-    def __init__(self, term: int) -> None:
-        self.term = term
+    def __init_subclass__(cls) -> None:
+        cls.fields = tuple(sorted({*cls.fields, *get_annotations(cls)} - NOT_RECORDED))
 
     @property
     def payload(self) -> dict[str, Any]:
@@ -30,7 +35,11 @@ class Message:
 
     def flat(self) -> Any:
         """What the recorder keeps. Frequent messages become tuples, which cost the garbage collector nothing."""
-        return self
+        if type(self) is Append:
+            return "append", self.term, self.prev_index, self.prev_term, len(self.entries), self.commit, self.round
+        if type(self) is AppendReply:
+            return "append_reply", self.term, self.ok, self.index, self.round, self.hint_term, self.hint_index
+        return ("commit", self.term, self.commit) if type(self) is Commit else self
 
     def brief(self) -> str:
         """The message as one line of text."""
@@ -41,18 +50,14 @@ class Message:
         return f"{type(self).__name__}(term={self.term}{', ' if said else ''}{said})"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Vote(Message):
     """RequestVote (Raft 5.2). ``forced``: leases do not count, as the leader or a user asked for it (diss. 3.10)."""
 
-    fields = ("forced", "last_index", "last_term")
-    __slots__ = fields
     kind = "vote"
-
-    def __init__(self, term: int, last_term: int, last_index: int, forced: bool = False) -> None:
-        self.term = term
-        self.last_term = last_term
-        self.last_index = last_index
-        self.forced = forced
+    last_term: int
+    last_index: int
+    forced: bool = False
 
     def brief(self) -> str:
         return f"{self.kind} request for term {self.term}: log ends at term {self.last_term}, index {self.last_index}"
@@ -65,25 +70,22 @@ class PreVote(Vote):
     kind = "prevote"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class VoteReply(Message):
     """The reply to a vote or pre-vote. ``abstains``: the voter is catching up and does not count (bonded quorum)."""
 
-    fields = ("abstains", "granted", "pre", "reason")
-    __slots__ = fields
     kind = "vote_reply"
-
-    def __init__(self, term: int, pre: bool, granted: bool, reason: Reason, abstains: bool = False) -> None:
-        self.term = term
-        self.pre = pre
-        self.granted = granted
-        self.reason = reason
-        self.abstains = abstains
+    pre: bool
+    granted: bool
+    reason: Reason
+    abstains: bool = False
 
     def brief(self) -> str:
         what = "pre-vote" if self.pre else "vote"
         return f"{what} {'granted' if self.granted else 'refused'}, term {self.term}: {reason_text(self.reason)}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Append(Message):
     """AppendEntries (Raft 5.3): ``entries`` follow the one at ``prev_index``. Without entries it is a heartbeat.
 
@@ -91,30 +93,18 @@ class Append(Message):
     ``new_voters``: a set of voters is among the entries, so that receivers need not search them all.
     """
 
-    fields = ("commit", "entries", "prev_index", "prev_term", "round")
-    __slots__ = (*fields, "new_voters")
     kind = "append"
+    prev_index: int
+    prev_term: int
+    entries: Sequence[Entry]
+    commit: int
+    round: int
+    new_voters: bool = False
 
-    def __init__(
-        self,
-        term: int,
-        prev_index: int,
-        prev_term: int,
-        entries: Sequence[Entry],
-        commit: int,
-        round: int,
-        new_voters: bool = False,
-    ) -> None:
-        self.term = term
-        self.prev_index = prev_index
-        self.prev_term = prev_term
-        self.entries = entries
-        self.commit = commit
-        self.round = round
-        self.new_voters = new_voters
-
-    def flat(self) -> Any:
-        return "append", self.term, self.prev_index, self.prev_term, len(self.entries), self.commit, self.round
+    @property
+    def label(self) -> str:
+        """Its kind for drop rules and ``in_flight()``."""
+        return "append" if self.entries else "heartbeat"
 
     def brief(self) -> str:
         what = f"{len(self.entries)} entries" if self.entries else "heartbeat"
@@ -123,6 +113,7 @@ class Append(Message):
         )
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class AppendReply(Message):
     """The reply to an append or a snapshot.
 
@@ -133,20 +124,12 @@ class AppendReply(Message):
     snapshot (bonded quorum). ``hint_term`` is the term of the conflicting entry, or 0 (end of Raft 5.3).
     """
 
-    fields = ("hint_index", "hint_term", "index", "ok", "round")
-    __slots__ = fields
     kind = "append_reply"
-
-    def __init__(self, term: int, ok: bool, index: int, round: int, hint_term: int = 0, hint_index: int = 0) -> None:
-        self.term = term
-        self.ok = ok
-        self.index = index
-        self.round = round
-        self.hint_term = hint_term
-        self.hint_index = hint_index
-
-    def flat(self) -> Any:
-        return "append_reply", self.term, self.ok, self.index, self.round, self.hint_term, self.hint_index
+    ok: bool
+    index: int
+    round: int
+    hint_term: int = 0
+    hint_index: int = 0
 
     def brief(self) -> str:
         if self.ok:
@@ -154,83 +137,61 @@ class AppendReply(Message):
         return f"does not agree at index {self.index}; from index {self.hint_index} it might, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Commit(Message):
     """The leader has committed more, and the follower lacks no entries. There is no reply."""
 
-    fields = ("commit",)
-    __slots__ = fields
     kind = "commit"
-
-    def __init__(self, term: int, commit: int) -> None:
-        self.term = term
-        self.commit = commit
-
-    def flat(self) -> Any:
-        return "commit", self.term, self.commit
+    commit: int
 
     def brief(self) -> str:
         return f"committed {self.commit}, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Forward(Message):
     """Commands of a follower's clients, with their identities, for the leader of ``term`` only (diss. 6.2, 6.3)."""
 
-    fields = ("commands",)
-    __slots__ = fields
     kind = "forward"
-
-    def __init__(self, term: int, commands: Sequence[Entry]) -> None:
-        self.term = term
-        self.commands = commands  # as entries of term 0: the leader gives them their term
+    commands: Sequence[Entry]  # as entries of term 0: the leader gives them their term
 
     def brief(self) -> str:
         return f"{len(self.commands)} commands forwarded, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class ForwardReply(Message):
     """(serial, term, index) of each forwarded command in the leader's log. Index 0: it will never be appended."""
 
-    fields = ("places",)
-    __slots__ = fields
     kind = "forward_reply"
-
-    def __init__(self, term: int, places: Sequence[tuple[int, int, int]]) -> None:
-        self.term = term
-        self.places = places
+    places: Sequence[tuple[int, int, int]]
 
     def brief(self) -> str:
         where = f"index {self.places[0][2]}" if self.places else "nothing"
         return f"{len(self.places)} commands taken from {where} on, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Read(Message):
     """A follower asks for a read index: how far it has to apply before it answers a strong query (diss. 6.4)."""
 
-    fields = ("ticket",)
-    __slots__ = fields
     kind = "read"
-
-    def __init__(self, term: int, ticket: int) -> None:
-        self.term = term
-        self.ticket = ticket
+    ticket: int
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class ReadReply(Message):
     """The confirmed read index of ``ticket``."""
 
-    fields = ("index", "ticket")
-    __slots__ = fields
     kind = "read_reply"
-
-    def __init__(self, term: int, ticket: int, index: int) -> None:
-        self.term = term
-        self.ticket = ticket
-        self.index = index
+    ticket: int
+    index: int
 
     def brief(self) -> str:
         return f"read index {self.index}, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Snapshot(Message):
     """InstallSnapshot (Raft 7): the state machine after ``index``, for a peer that needs entries that were pruned.
 
@@ -239,78 +200,51 @@ class Snapshot(Message):
     ``voters``: the newest set of voters up to ``index``, with its own index; None: that of the configuration.
     """
 
-    fields = ("data", "index", "index_term", "latest", "past", "round")
-    __slots__ = (*fields, "voters")
     kind = "snapshot"
-
-    def __init__(
-        self,
-        term: int,
-        index: int,
-        index_term: int,
-        data: bytes | None,
-        latest: dict[str, Known],
-        round: int,
-        past: Runs = (),
-        voters: tuple[int, Voters] | None = None,
-    ) -> None:
-        self.term = term
-        self.index = index
-        self.index_term = index_term
-        self.data = data
-        self.latest = latest
-        self.round = round
-        self.past = past
-        self.voters = voters
+    index: int
+    index_term: int
+    data: bytes | None
+    latest: dict[str, Known]
+    round: int
+    past: Runs = ()
+    voters: tuple[int, Voters] | None = None
 
     def brief(self) -> str:
         return f"snapshot up to index {self.index} (term {self.index_term}), term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class ChangeVoters(Message):
     """A client asks the leader to let the peers ``add`` vote, and those in ``remove`` no longer (diss. 4)."""
 
-    fields = ("add", "ident", "remove")
-    __slots__ = fields
     kind = "change_voters"
-
-    def __init__(self, term: int, ident: Ident, add: tuple[str, ...], remove: tuple[str, ...]) -> None:
-        self.term = term
-        self.ident = ident
-        self.add = add
-        self.remove = remove
+    ident: Ident
+    add: tuple[str, ...]
+    remove: tuple[str, ...]
 
     def brief(self) -> str:
         return f"voters: {change_text(self.add, self.remove)}, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Transfer(Message):
     """A client asks the leader to hand its leadership over to ``target`` (diss. 3.10)."""
 
-    fields = ("ident", "target")
-    __slots__ = fields
     kind = "transfer"
-
-    def __init__(self, term: int, ident: Ident, target: str) -> None:
-        self.term = term
-        self.ident = ident
-        self.target = target
+    ident: Ident
+    target: str
 
     def brief(self) -> str:
         return f"hand over to {self.target}, term {self.term}"
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Refusal(Message):
     """The leader could not do what a client asked for with ``ChangeVoters`` or ``Transfer``."""
 
-    fields = ("ident", "reason")
-    __slots__ = fields
     kind = "refusal"
-
-    def __init__(self, term: int, ident: Ident, reason: Reason) -> None:
-        self.term = term
-        self.ident = ident
-        self.reason = reason
+    ident: Ident
+    reason: Reason
 
     def brief(self) -> str:
         return f"refused, term {self.term}: {reason_text(self.reason)}"

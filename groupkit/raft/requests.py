@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
 from itertools import repeat
 from typing import TYPE_CHECKING, Any
 
@@ -17,69 +18,49 @@ if TYPE_CHECKING:
     from groupkit.raft.protocol import Raft
 
 
+@dataclass(slots=True, eq=False)
 class Submission:
     """Commands that were submitted together. ``report(submission, event, why)`` is called when a leader has given them
     their indexes ("indexed"), and once at the end: "committed", "lost", "unknown" or "offline"."""
 
-    __slots__ = (
-        "commands", "index", "kept", "last", "last_sent", "number", "report", "results", "sent", "serial", "term",
-    )  # fmt: skip
-
-    def __init__(self, number: int, commands: Sequence[Any], report: Callable[[Submission, str, Reason], None]) -> None:
-        self.number = number
-        self.commands = commands
-        self.report = report
-        self.serial = 0  # of the first command, among those of this client
-        self.term = 0
-        self.index = 0  # of the first command; 0: none yet
-        self.last = 0  # index of the last command
-        self.sent = 0  # in how many terms a leader may have received it
-        self.last_sent = 0  # the newest of those terms
-        self.kept = 0  # so many of its first commands are committed, although the others are lost
-        self.results: list[Any] = []  # what the machine of this peer returned for them
-
-    def indexed(self, term: int, index: int) -> None:
-        """A leader of ``term`` has appended the commands, from ``index`` on."""
-        self.term, self.index, self.last = term, index, index + len(self.commands) - 1
-        self.report(self, "indexed", ())
+    number: int
+    commands: Sequence[Any]
+    report: Callable[[Submission, str, Reason], None]
+    serial: int = 0  # of the first command, among those of this client
+    term: int = 0
+    index: int = 0  # of the first command; 0: none yet
+    last: int = 0  # index of the last command
+    sent: int = 0  # in how many terms a leader may have received it
+    last_sent: int = 0  # the newest of those terms
+    kept: int = 0  # so many of its first commands are committed, although the others are lost
+    results: list[Any] = field(default_factory=list)  # what the machine of this peer returned for them
 
 
+@dataclass(slots=True, eq=False)
 class Reading:
     """A strong query that waits for its read index (diss. 6.4). ``ready()`` is called when everything up to that index
     is applied, ``fail(why)`` if no leader has confirmed it."""
 
-    __slots__ = ("fail", "index", "number", "ready")
-
-    def __init__(self, number: int, ready: Callable[[], None], fail: Callable[[Reason], None]) -> None:
-        self.number = number
-        self.ready = ready
-        self.fail = fail
-        self.index = -1
+    number: int
+    ready: Callable[[], None]
+    fail: Callable[[Reason], None]
+    index: int = -1
 
 
+@dataclass(slots=True, eq=False)
 class AdminRequest:
     """A client wants other voters (``add``, ``remove``), or ``target`` as the leader (diss. 4, 3.10).
 
     ``report(outcome, why)`` is called once: "done", "refused" by the leader, "offline" (no leader received it) or
     "unknown"."""
 
-    __slots__ = ("add", "number", "remove", "report", "sent", "serial", "target")
-
-    def __init__(
-        self,
-        number: int,
-        add: tuple[str, ...],
-        remove: tuple[str, ...],
-        target: str | None,
-        report: Callable[[str, Reason], None],
-    ) -> None:
-        self.number = number
-        self.add = add
-        self.remove = remove
-        self.target = target
-        self.report = report
-        self.serial = 0
-        self.sent = False
+    number: int
+    add: tuple[str, ...]
+    remove: tuple[str, ...]
+    target: str | None
+    report: Callable[[str, Reason], None]
+    serial: int = 0
+    sent: bool = False
 
     def message(self, term: int, client: str) -> Message:
         """What the leader of ``term`` is asked."""
@@ -174,56 +155,51 @@ class ClientRequests:
 
     def flush(self) -> None:
         """Pass all pending commands to the leader, which may be this peer."""
-        node = self.node
-        if node.role == LEADER:
-            if not node.takes_commands():  # they wait until another peer leads, or this one goes on
-                return
-            self.busy = False
-            while self.pending:
-                if self.pending[0].sent:
-                    self._place(self.pending.pop(0))
-                else:
-                    self._propose()
-        elif self.pending and not self.busy and node.leader in node.peers:
+        node, pending = self.node, self.pending
+        if node.role != LEADER:
+            self._forward()
+            return
+        if node.reconfiguring and not node.takes_commands():  # they wait until another peer leads, or this one goes on
+            return
+        self.busy = False
+        while pending:
+            if pending[0].sent:
+                self._place(pending.pop(0))
+                continue
+            fresh: list[Submission] = []  # no other leader can have received them, so they need no identities
             entries: list[Entry] = []
-            for submission in self.pending:
-                entries += self._entries(submission)
-                if submission.last_sent != node.term:
-                    submission.sent += 1
-                    submission.last_sent = node.term
+            for submission in pending:
+                if submission.sent:
+                    break
+                fresh.append(submission)
+                entries += zip(repeat(node.entry_term), submission.commands, repeat(None))
+            del pending[: len(fresh)]
+            last = node.propose(tuple(entries)) - 1
+            for submission in fresh:
+                submission.sent, submission.last_sent = 1, node.term
+                submission.term, submission.index = node.entry_term, last + 1
+                submission.last = last = last + len(submission.commands)
+                submission.report(submission, "indexed", ())
+            if len(fresh) > 1:
+                node.steps += [submission.last for submission in fresh]
+            self.waiting += fresh
+
+    def _forward(self) -> None:
+        node = self.node
+        if self.pending and not self.busy and node.leader in node.peers:
+            entries = [entry for submission in self.pending for entry in self._hand_out(submission)]
             self.busy = True
             node.out.append((str(node.leader), Forward(node.term, entries)))
 
-    def _propose(self) -> None:
-        """Append all submissions that no other leader can have received. They need no identities."""
-        node, term, pending = self.node, self.node.entry_term, self.pending
-        fresh: list[Submission] = []
-        entries: list[Entry] = []
-        for submission in pending:
-            if submission.sent:
-                break
-            fresh.append(submission)
-            entries += zip(repeat(term), submission.commands, repeat(None))
-        del pending[: len(fresh)]
-        index = node.propose(tuple(entries))
-        for submission in fresh:
-            submission.sent, submission.last_sent = 1, node.term
-            submission.indexed(term, index)
-            index = submission.last + 1
-        if len(fresh) > 1:
-            node.steps += [submission.last for submission in fresh]
-        self.waiting += fresh
-
     def _place(self, submission: Submission) -> None:
         """Append a submission that a former leader may have received, unless the log already holds it."""
-        node = self.node
-        _, term, first = node.place(self._entries(submission))[0]
-        submission.sent += submission.last_sent != node.term
-        submission.last_sent = node.term
+        _, term, first = self.node.place(self._hand_out(submission))[0]
         self._placed_at(submission, term, first)
 
-    def _entries(self, submission: Submission) -> list[Entry]:
-        """The commands with their identities. The leader gives them their term."""
+    def _hand_out(self, submission: Submission) -> list[Entry]:
+        """The commands with their identities, for the leader of the present term. It gives them their term."""
+        submission.sent += submission.last_sent != self.node.term
+        submission.last_sent = self.node.term
         return [(0, c, (self.client, submission.serial + i)) for i, c in enumerate(submission.commands)]
 
     def _send_read(self, reading: Reading) -> None:
@@ -233,10 +209,8 @@ class ClientRequests:
         if self.pending:
             if reading not in self.held_reads:
                 self.held_reads.append(reading)
-        elif node.role == LEADER:
-            node.start_read(node.id, reading.number)
-        elif node.leader in node.peers:
-            node.out.append((str(node.leader), Read(node.term, reading.number)))
+        elif node.role == LEADER or node.leader in node.peers:
+            node.send(str(node.leader), Read(node.term, reading.number))
 
     def _send_held_reads(self) -> None:
         if self.held_reads and not self.pending:
@@ -257,11 +231,7 @@ class ClientRequests:
         if self.admin and (node.role == LEADER or node.leader in node.peers):
             request = self.admin[0]
             request.sent = True
-            message = request.message(node.term, self._admin_client)
-            if node.role == LEADER:
-                node.receive(node.id, message)
-            else:
-                node.out.append((str(node.leader), message))
+            node.send(str(node.leader), request.message(node.term, self._admin_client))
 
     def _is_done(self, request: AdminRequest) -> bool:
         node = self.node
@@ -312,15 +282,11 @@ class ClientRequests:
         """The term or the leader has changed."""
         self.busy = False
         self.cut()
-        if self.pending:
-            self.flush()
-        if self.admin:
-            self._send_admin()
-        for reading in list(self.reads.values()) if self.reads else ():
-            self._send_read(reading)
+        if self.pending or self.admin or self.reads:
+            self.resume()
 
     def resume(self) -> None:
-        """The process was frozen and continues."""
+        """Send all that is not answered: to a new leader, or after the process was frozen."""
         self.flush()
         self._send_admin()
         for reading in list(self.reads.values()):
@@ -356,8 +322,14 @@ class ClientRequests:
     def _placed_at(self, submission: Submission, term: int, index: int) -> None:
         if index == 0:
             submission.report(submission, "unknown", ("overtaken",))
+            return
+        if term == self.node.term and (not self.waiting or self.waiting[-1].last < index):
+            self.waiting.append(submission)
         else:
-            self._wait(submission, term, index)
+            self.astray.append(submission)
+        submission.term, submission.index = term, index
+        submission.last = index + len(submission.commands) - 1
+        submission.report(submission, "indexed", ())
 
     def seen(self, first: int, entries: Sequence[Entry]) -> None:
         """Entries were appended to this peer's log. They may be its own, and the leader's answer may be lost."""
@@ -366,16 +338,9 @@ class ClientRequests:
                 for submission in self.pending:
                     if submission.serial == ident[1]:
                         self.pending.remove(submission)
-                        self._wait(submission, term, index)
+                        self._placed_at(submission, term, index)
                         break
         self._send_held_reads()
-
-    def _wait(self, submission: Submission, term: int, index: int) -> None:
-        if term == self.node.term and (not self.waiting or self.waiting[-1].last < index):
-            self.waiting.append(submission)
-        else:
-            self.astray.append(submission)
-        submission.indexed(term, index)
 
     def cut(self) -> None:
         """Entries were removed from this peer's log, or may be."""
@@ -392,20 +357,19 @@ class ClientRequests:
             del self.reads[number]
             reading.ready()
 
-    def keep_results(self, first: int, results: Sequence[Any]) -> None:
-        """The entries from index ``first`` on were applied here, and this is what the machine returned."""
-        end = first + len(results)
-        for submission in (*self.waiting, *self.astray):
-            index = submission.index
-            if index < end and submission.last >= first:
-                del submission.results[max(first - index, 0) :]  # applied again, after another history was removed
-                submission.results += results[max(index - first, 0) : submission.last + 1 - first]
-
     # -- outcomes ----------------------------------------------------------------------------------------------
 
-    def applied(self, index: int) -> None:
-        """Everything up to ``index`` is applied here: end the requests whose outcome is certain now."""
+    def applied(self, index: int, results: Sequence[Any] | None = None) -> None:
+        """Everything up to ``index`` is applied here: end the requests whose outcome is certain now.
+
+        ``results``: what the machine returned for the last entries."""
         waiting, log = self.waiting, self.node.log
+        if results:
+            first = index + 1 - len(results)
+            for submission in (*waiting, *self.astray):
+                if submission.index <= index and submission.last >= first:
+                    before = first - submission.index  # later ones that it has are of a history that was removed
+                    submission.results[max(before, 0) :] = results[max(-before, 0) : submission.last + 1 - first]
         done = 0
         while done < len(waiting) and waiting[done].last <= index:
             done += 1
@@ -447,9 +411,8 @@ class ClientRequests:
         """Other entries are committed at its indexes, or at the last of them."""
         log, index = self.node.log, submission.index
         winner = int(log.known_term_at(min(submission.last, applied)))
-        while (
-            log.known_term_at(index) == submission.term
-        ):  # a long batch is sent in parts: the first ones may be committed
+        # a long batch is sent in parts: the first ones may be committed
+        while log.known_term_at(index) == submission.term:
             index += 1
         submission.kept = index - submission.index
         if submission.index <= log.base and log.known_term_at(submission.index) < 0:

@@ -70,8 +70,7 @@ class Parcel:
         self.src = src
         self.dst = dst
         self.term: int = message.term
-        heartbeat = message.kind == "append" and not getattr(message, "entries", True)  # not of a protocol of one's own
-        self.kind: str = "heartbeat" if heartbeat else message.kind
+        self.kind: str = getattr(message, "label", message.kind)
 
     @property
     def payload(self) -> dict[str, Any]:

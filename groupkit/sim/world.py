@@ -146,18 +146,6 @@ class World:
 
         Returns how many ran. The clock stays at the last event: the caller moves it on to ``until``.
         """
-        if self.after_event is None:
-            return self._run(until, most)
-        ran = 0
-        while ran < most and self._run(until, 1):
-            ran += 1
-            if self.after_event is not None:
-                self.after_event()
-            if self.woken:
-                break
-        return ran
-
-    def _run(self, until: float, most: int) -> int:
         heap, alarms, left, before = self.heap, self.alarms, most, self.events
         until += SAME
         self.woken = False
@@ -173,6 +161,10 @@ class World:
                     self.now = time
                     left -= 1
                     action(*arguments)
+                    if self.after_event is not None:
+                        self.events, self.busy = before + most - left, False
+                        self.after_event()
+                        self.busy = True
                     if self.woken or not left:
                         return most - left
                 if not left or not alarms or alarms[0][2] > until:

@@ -100,12 +100,11 @@ def test_5_4_1_up_to_date_compares_terms_then_lengths(terms: list[int], term: in
     assert log.up_to_date(term, index) == ((term, index) >= mine)
 
 
-@given(st.integers(0, 30), st.integers(1, 35), st.integers(1, 10))
-def test_slices_are_what_a_list_gives(length: int, first: int, most: int) -> None:
+@given(st.integers(0, 30))
+def test_entries_are_counted_from_1(length: int) -> None:
     log = Log()
     entries = [(1, n, None) for n in range(length)]
     log.extend(entries)
-    assert list(log.slice(first, most)) == entries[first - 1 : first - 1 + most]
     assert [log.entry(i) for i in range(1, length + 1)] == entries
 
 
