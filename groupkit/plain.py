@@ -275,10 +275,34 @@ def stable_repr(value: Any) -> str:
     kind = type(value)
     if kind in PLAIN:
         return full_repr(value)
+    if kind in (tuple, list, dict, set, frozenset):
+        return container_text(value, stable_repr)
+    if kind is Packed:
+        return stable_repr(value.open())
+    if is_dataclass(kind) and kind.__dataclass_params__.repr and "__repr__" in kind.__dict__:  # type: ignore[attr-defined]
+        inside = ", ".join(f"{f.name}={stable_repr(getattr(value, f.name))}" for f in fields(value) if f.repr)
+        return f"{kind.__qualname__}({inside})"
+    base = _base(value)
+    return full_repr(value) if base is None else full_repr(base(value))
+
+
+def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
+    """A tuple, list, dict or set as Python, with ``text_of`` each part. Sets are sorted."""
+    kind = type(value)
+    if kind is dict:
+        return f"{{{', '.join([f'{text_of(key)}: {text_of(part)}' for key, part in value.items()])}}}"
+    parts = list(map(text_of, value))
     if kind is tuple:
-        inside = ", ".join([stable_repr(v) for v in value])
-        return f"({inside},)" if len(value) == 1 else f"({inside})"
-    return _repr_of_other(value)
+        return f"({', '.join(parts)}{',' if len(parts) == 1 else ''})"
+    if kind is list:
+        return f"[{', '.join(parts)}]"
+    inside = f"{{{', '.join(sorted(parts))}}}" if parts else ""
+    return inside if inside and kind is set else f"{kind.__name__}({inside})"
+
+
+def class_name(kind: Any) -> str:
+    """The name of a class or a function, without the functions in which it was defined."""
+    return str(kind.__qualname__).rpartition("<locals>.")[2]
 
 
 def full_repr(value: Any) -> str:
@@ -289,25 +313,6 @@ def full_repr(value: Any) -> str:
         if type(value) is int:
             return hex(value)
         return f"<{type(value).__name__}, whose repr raises {type(error).__name__}>"
-
-
-def _repr_of_other(value: Any) -> str:
-    if isinstance(value, Packed):
-        return stable_repr(value.open())
-    kind = type(value)
-    if kind is list:
-        return f"[{', '.join([stable_repr(v) for v in value])}]"
-    if kind is dict:
-        return f"{{{', '.join([f'{stable_repr(k)}: {stable_repr(v)}' for k, v in value.items()])}}}"
-    if kind is set or kind is frozenset:
-        inside = ", ".join(sorted(stable_repr(v) for v in value))
-        text = f"{{{inside}}}" if inside else ""
-        return text if kind is set and inside else f"{kind.__name__}({text})"
-    if is_dataclass(kind) and kind.__dataclass_params__.repr and "__repr__" in kind.__dict__:  # type: ignore[attr-defined]
-        inside = ", ".join(f"{f.name}={stable_repr(getattr(value, f.name))}" for f in fields(value) if f.repr)
-        return f"{kind.__qualname__}({inside})"
-    base = _base(value)
-    return full_repr(value) if base is None else full_repr(base(value))
 
 
 def _base(value: Any) -> type | None:

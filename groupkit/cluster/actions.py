@@ -25,7 +25,7 @@ from operator import attrgetter
 from types import MethodType
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.plain import Packed
+from groupkit.plain import Packed, class_name, container_text, opened
 
 if TYPE_CHECKING:
     from groupkit.cluster.network import Network
@@ -85,7 +85,7 @@ def _call_of_peer(verb: str, given: Sequence[Any]) -> tuple[str, Sequence[Any], 
     if verb == "submit":
         how, commands = given
         if any(type(command) is Packed for command in commands):  # as the recorder keeps what could change
-            commands = [command.open() if type(command) is Packed else command for command in commands]
+            commands = [opened(command) for command in commands]
         return f"group.{how}", (commands if how.endswith("many") else commands[0],), {}
     if verb == "query":
         return "group.query", given[:1] if given[1:] == ("strong",) else given, {}
@@ -109,18 +109,17 @@ def _call_of_peer(verb: str, given: Sequence[Any]) -> tuple[str, Sequence[Any], 
 def written(value: Any, otherwise: str = "...") -> str:
     """``value`` as Python, which gives an equal value where its classes are known. ``otherwise``: if that fails."""
     if isinstance(value, Enum):
-        return f"{_name(type(value))}.{value.name}"
+        return f"{class_name(type(value))}.{value.name}"
     if isinstance(value, MethodType):
         return f"{written(value.__self__, otherwise)}.{value.__name__}"
-    name = getattr(value, "__qualname__", None)
-    if name is not None:  # a class or a function
-        short = str(name).rpartition("<locals>.")[2]
+    if hasattr(value, "__qualname__"):  # a class or a function
+        short = class_name(value)
         return _source(value) or otherwise if short == "<lambda>" else short
     kind = type(value)
     if kind is float:
         return repr(value) if math.isfinite(value) else f"float('{value}')"
     if kind in (list, tuple, set, frozenset, dict):
-        return _written_container(value, otherwise)
+        return container_text(value, partial(written, otherwise=otherwise))
     if is_dataclass(value):
         named = not kind.__module__.startswith("groupkit.")  # ``KeyValue.Put('x', 1)`` is clear without names
         given = [
@@ -128,7 +127,7 @@ def written(value: Any, otherwise: str = "...") -> str:
             for part in fields(value)
             if part.init
         ]
-        return f"{_name(kind)}({', '.join(given)})"
+        return f"{class_name(kind)}({', '.join(given)})"
     text = repr(value)
     name = text.partition("(")[0]
     if kind.__module__ == "builtins" or (_is_python(text) and not (name.isidentifier() and name != kind.__name__)):
@@ -137,7 +136,7 @@ def written(value: Any, otherwise: str = "...") -> str:
     if arguments is None:
         return text if _is_python(text) else otherwise
     given = [f"{name}{'=' if name else ''}{written(one, otherwise)}" for name, one in arguments]
-    return f"{_name(kind)}({', '.join(given)})"
+    return f"{class_name(kind)}({', '.join(given)})"
 
 
 def _source(function: Any) -> str:
@@ -170,22 +169,6 @@ def definitions_in(value: Any) -> Iterator[Any]:
         parts = [getattr(value, part.name) for part in fields(value)] if is_dataclass(value) else None
         for part in parts or [one for _, one in _arguments(value) or ()]:
             yield from definitions_in(part)
-
-
-def _name(kind: type) -> str:
-    return kind.__qualname__.rpartition("<locals>.")[2]
-
-
-def _written_container(value: Any, otherwise: str) -> str:
-    if isinstance(value, dict):
-        return f"{{{', '.join([f'{written(key, otherwise)}: {written(value[key], otherwise)}' for key in value])}}}"
-    parts = [written(part, otherwise) for part in value]
-    if isinstance(value, list):
-        return f"[{', '.join(parts)}]"
-    if isinstance(value, tuple):
-        return f"({', '.join(parts)}{',' if len(parts) == 1 else ''})"
-    inside = f"{{{', '.join(sorted(parts))}}}" if parts else ""
-    return inside if inside and isinstance(value, set) else f"{type(value).__name__}({inside})"
 
 
 def _arguments(value: Any) -> list[tuple[str, Any]] | None:

@@ -127,9 +127,7 @@ class ClusterChanges:
 
     def voters(self, voters: Names) -> None:
         """Another set of voters counts: another majority may follow a leader now."""
-        if self.leaders.waits:
-            self.leaders.notify(self.leader())
-        self._changed()
+        self.recheck()
 
     def _changed(self) -> None:
         self.any.notify()
@@ -160,15 +158,18 @@ class ClusterChanges:
         """Why what a future waits for cannot happen. See ``obstacles.of_group``."""
         return "" if self.run.changes_later() else str(self.protocol.obstacle(outcome))
 
+    def _live(self) -> list[Any]:
+        return [host for host in self.protocol.led() if host.process.alive]
+
     def leader(self) -> PeerId | None:
         """The leader of the highest term that a majority of its live voters follows."""
-        leaders = [host.node for host in self.protocol.live() if host.node.role == LEADER]
+        leaders = [host.node for host in self._live() if host.node.role == LEADER]
         followed = [node for node in leaders if self._is_followed(node.id, node.term)]
         return PeerId(max(followed, key=lambda node: node.term).id) if followed else None
 
     def _is_followed(self, leader: str, term: int) -> bool:
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""
-        hosts = self.protocol.live()
+        hosts = self._live()
         leads = next((h.node for h in hosts if h.id == leader and h.node.role == LEADER and h.node.term == term), None)
         if leads is None:
             return False
@@ -178,17 +179,9 @@ class ClusterChanges:
 
     def converged(self) -> bool:
         """Whether all live, linked peers follow one leader and have the same committed index."""
-        live = [host for host in self.protocol.live() if not host.process.frozen]
-        link = self.run.world.link
-        linked = [
-            host
-            for host in live
-            if len(live) == 1
-            or any(
-                other is not host and link(host.id, other.id).cut is None and link(other.id, host.id).cut is None
-                for other in live
-            )
-        ]
+        live = [host for host in self._live() if not host.process.frozen]
+        joined = self.run.world.joined
+        linked = [a for a in live if len(live) == 1 or any(a is not b and joined(a.id, b.id) for b in live)]
         if not linked or any(host.node.leader is None for host in linked):
             return False
         return len({(host.node.leader, host.node.term, host.committed) for host in linked}) == 1
@@ -198,6 +191,6 @@ class ClusterChanges:
         peers = [
             f"{host.id} {host.node.role} of term {host.node.term}, leader {host.node.leader}, "
             f"committed {host.committed}"
-            for host in self.protocol.live()
+            for host in self._live()
         ]
         return "; ".join(peers) or "no peer is alive"

@@ -176,12 +176,11 @@ def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], node
     wait = ref()
     if wait is None or wait.done():
         return True
-    with suppress(NodeDown):
-        try:
-            if condition(nodes):
-                wait.resolve(None)
-        except NodeDown:
-            raise
-        except Exception as error:  # a mistake in the condition belongs to whoever awaits it
-            wait.fail(error)
+    try:
+        if condition(nodes):
+            wait.resolve(None)
+    except NodeDown:
+        pass
+    except Exception as error:  # a mistake in the condition belongs to whoever awaits it
+        wait.fail(error)
     return wait.done()

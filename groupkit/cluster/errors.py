@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from groupkit.plain import Packed, short_repr
+from groupkit.plain import opened, short_repr
 from groupkit.raft.machine import ApplyError
 from groupkit.timeline.text import change_text
 
@@ -172,8 +172,7 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
         f"{host.id} has stopped: its {type(host.replica.machine).__name__} raised {short_repr(failed.cause)} {where}. "
         "Mend the machine; restart the peer to try again"
     )
-    command = failed.command.open() if isinstance(failed.command, Packed) else failed.command
-    error = ApplyFailed(text, [command] if applying else [], host.id, failed.index)
+    error = ApplyFailed(text, [opened(failed.command)] if applying else [], host.id, failed.index)
     error.__cause__ = failed.cause
     return error
 

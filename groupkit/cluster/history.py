@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.machines import Counter, KeyValue, Register
-from groupkit.plain import Packed
+from groupkit.plain import opened
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
@@ -69,7 +69,7 @@ class _Call:
         from groupkit.check import Operation
 
         for given in self.given if self.happened else ():
-            command = given.open() if isinstance(given, Packed) else given
+            command = opened(given)
             input, output = _translated(command, self.output)
             if input is not LEFT_OUT:
                 ret = None if isinstance(command, Register.CompareAndSet) else self.ret

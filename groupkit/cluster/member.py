@@ -6,13 +6,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from groupkit.checks import seconds
 from groupkit.cluster import obstacles
 from groupkit.cluster.changes import PeerChanges
 from groupkit.cluster.errors import GroupTerminated
 from groupkit.cluster.obstacles import NO_COMMIT
 from groupkit.raft.protocol import LEADER
-from groupkit.runtime.futures import Wait, set_timeout
+from groupkit.runtime.futures import Wait
 from groupkit.sim.faults import name_of
 
 if TYPE_CHECKING:
@@ -60,12 +59,7 @@ class Member:
         """The future of a condition, which may have a timeout."""
         name = f"{what} on {self.host.id}"
         self.check_call(name)
-        wait = self.wait(name, outcome)
-        if timeout is not None:
-            after = seconds(timeout, "timeout")
-            text = f"{name}: nothing within {after:g} virtual seconds"
-            set_timeout(self.run.pump, wait, after, lambda: TimeoutError(f"{text}; {self.describe()}"))
-        return wait
+        return self.run.future(name, timeout, partial(self.obstacle, outcome), self.describe)
 
     def changes(self) -> PeerChanges:
         """What resolves the futures of this peer; made at the first wait."""

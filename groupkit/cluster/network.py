@@ -20,7 +20,7 @@ from groupkit.runtime.futures import Wait
 from groupkit.runtime.interrupts import close_former
 from groupkit.runtime.loop import default_pace, inside_run, reopening
 from groupkit.sim import faults, links
-from groupkit.sim.places import Latencies
+from groupkit.sim.places import USUAL, Latencies
 from groupkit.sim.process import Process
 from groupkit.sim.world import World
 
@@ -112,7 +112,7 @@ class Dropping(Handle):
     def remove(self) -> None:
         """Drop nothing more. Twice is harmless."""
         self._run.pump.check_caller("remove()")
-        self._run.journal("undrop", getattr(self._rule.predicate, "__name__", "rule"))
+        self._run.journal("undrop", self._rule.name)
         faults.undrop(self._run.world, self._rule)
 
     def __repr__(self) -> str:
@@ -147,7 +147,7 @@ class Network(HelpfulHandle):
         *,
         seed: int | None = None,
         pace: float | None = None,
-        latency: float | tuple[float, float] = (0.010, 0.015),
+        latency: float | tuple[float, float] = USUAL,
         record: bool = True,
         strict: bool = False,
     ) -> None:
@@ -256,9 +256,7 @@ class Network(HelpfulHandle):
     def link(self, a: Any, b: Any) -> Link:
         """The link from ``a`` to ``b``. Set its ``latency`` (seconds), ``loss``, ``duplicate`` or ``reorder``
         (fractions)."""
-        src, dst = faults.name_of(self._world, a), faults.name_of(self._world, b)
-        if src == dst:
-            raise ValueError(f"{src!r} has no link to itself: name two peers")
+        src, dst = faults.two_peers(self._world, a, b)
         return Link(self._run, self._world.link(src, dst))
 
     def drift(self, peer: Any, rate: float) -> None:

@@ -13,7 +13,7 @@ from groupkit.cluster import obstacles, summary
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
 from groupkit.cluster.peer import checked_peers
 from groupkit.cluster.when import LED
-from groupkit.nodes.host import NodeHost, Shared, check_key
+from groupkit.nodes.host import NodeHost, Shared, check_key, kept_copy
 from groupkit.nodes.node import Names, Node, Nodes
 from groupkit.plain import checked, plain_copy, short_repr
 from groupkit.runtime.futures import Wait, set_timeout
@@ -84,7 +84,7 @@ class NodeProtocol:
         """The name, the attributes and the class of what ``cluster[peer].node`` shows."""
         host = self.hosts[peer]
         given = {name: getattr(host, name) for name in ("id", "peers", "others", "groups", "latency")}
-        attributes = {name: _copy(value) for name, value in vars(host.node).items()}
+        attributes = {name: kept_copy(value) for name, value in vars(host.node).items()}
         return repr(host.node), {**given, "now": host.clock(), **attributes}, type(host.node)
 
     def group(self, network: Any, peer: str) -> NoReturn:
@@ -121,7 +121,7 @@ class NodeProtocol:
 
         def done(outcome: str, result: Any) -> None:
             if outcome == "answer":
-                wait.resolve(_copy(result))
+                wait.resolve(kept_copy(result))
             elif outcome == "refusal":
                 wait.fail(Refused(f"{peer} refused {text}: {short_repr(result)}", (value,), result))
             elif outcome == "failed":
@@ -148,13 +148,13 @@ class NodeProtocol:
 
     def _node_failed(self, host: NodeHost, where: str, error: BaseException) -> None:
         """An exception in a handler: its peer stops, and everybody who awaits something gets it."""
-        failure = NodeFailed(f"{host.id} has stopped: {host.protocol}.{where} raised {type(error).__name__}: {error}")
+        raised = f"{type(error).__name__}: {error}"
+        failure = NodeFailed(f"{host.id} has stopped: {host.protocol}.{where} raised {raised}", host.id, where)
         failure.__cause__ = error
-        failure.peer, failure.handler = host.id, where
         host.failure = failure
         for number in self._shared.held_by(host.id):
             self._shared.finish(number, "failed", failure)
-        faults.kill(self._run.world, host.id, ("handler_failed", where, f"{type(error).__name__}: {error}"))
+        faults.kill(self._run.world, host.id, ("handler_failed", where, raised))
         self._run.pump.interrupt(failure)
 
     # -- what conditions, futures and tables ask
@@ -193,10 +193,6 @@ class NodeProtocol:
             "cluster.when().holds(condition)"
         )
 
-    def live(self) -> list[NodeHost]:
-        """Those that are not down."""
-        return [host for host in self._led if host.process.alive]
-
     def voters_of(self, leader: Node) -> Names:
         """The peers that vote with the node ``leader``; empty: all, since only this protocol knows it."""
         return Names()
@@ -213,7 +209,7 @@ class NodeProtocol:
     def history(self, *, weak: bool = True) -> list[Operation]:
         """The requests of all clients with their answers. Requests that were only refused are left out."""
         return [
-            Operation(one.client, one.call, one.ret, _copy(one.value), _copy(one.output))
+            Operation(one.client, one.call, one.ret, kept_copy(one.value), kept_copy(one.output))
             for one in self._shared.history()
         ]
 
@@ -286,13 +282,6 @@ def _known(host: NodeHost) -> set[str]:
     found = {name for name, kinds in shapes.items() if type(getattr(host.node, name, shapes)) in kinds}
     found -= {"log", "committed"}.intersection(host.shows)
     return found if "term" in found else found - {"log"}
-
-
-def _copy(value: Any) -> Any:
-    try:
-        return plain_copy(value)
-    except TypeError:
-        return value
 
 
 # -- replay

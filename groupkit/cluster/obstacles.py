@@ -67,14 +67,14 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
 
 def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     """Whether ``host`` could get a majority of the votes, if its log allows it."""
-    node, link = host.node, host.world.link
+    node = host.node
     if not host.running or node.passive:
         return False
     reached = {host.id}
     for other in hosts:
         if other is host or not other.running or other.node.passive:
             continue
-        if link(host.id, other.id).cut is None and link(other.id, host.id).cut is None:
+        if host.world.joined(host.id, other.id):
             reached.add(other.id)
     return all(2 * len(reached.intersection(voters)) > len(voters) for voters in (node.voters, node.before) if voters)
 

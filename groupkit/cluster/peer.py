@@ -101,13 +101,11 @@ def peer_names(count: int) -> list[str]:
 
 def checked_peers(peers: Any) -> list[str]:
     """The names of the peers of a new cluster, from a count or a list."""
-    if isinstance(peers, bool | float | str | bytes):
-        raise TypeError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
     if is_whole(peers):
         if not 1 <= peers <= MOST_PEERS:
             raise ValueError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
         return peer_names(int(peers))
-    if not isinstance(peers, Iterable):
+    if isinstance(peers, str | bytes) or not isinstance(peers, Iterable):
         raise TypeError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
     names = [str(checked_name(name)) for name in peers]
     if not names:

@@ -161,10 +161,6 @@ class RaftCluster(RaftProtocol):
     def need(self, what: str, *names: str) -> None:
         """Raft has all attributes that any call needs."""
 
-    def live(self) -> list[RaftHost]:
-        """Those that are not down."""
-        return [host for host in self._hosts.values() if host.process.alive and not host.left]
-
     def voters_of(self, leader: Any) -> Names:
         """The peers that vote with the node ``leader``; empty: all."""
         return leader.voters  # type: ignore[no-any-return]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields, replace
 from functools import cached_property
 from typing import Any, Final
 
-from groupkit.checks import SHORTEST, choice, is_whole, seconds
+from groupkit.checks import SHORTEST, check_switch, choice, is_whole, seconds
 from groupkit.plain import PeerId
 from groupkit.raft.types import Quorum
 
@@ -199,9 +199,7 @@ class Rules:
 
     def __post_init__(self) -> None:
         for rule in fields(self):
-            value = getattr(self, rule.name)
-            if not isinstance(value, bool):
-                raise TypeError(f"Rules({rule.name}=…) is True or False, not {value!r}")
+            check_switch(getattr(self, rule.name), f"Rules({rule.name}=…)")
 
     def __setstate__(self, state: list[bool]) -> None:
         for number, rule in enumerate(fields(self)):  # pickles of earlier versions have fewer rules: add new ones last

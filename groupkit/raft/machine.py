@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from types import UnionType
 from typing import TYPE_CHECKING, Any, ClassVar, Final, get_args
 
-from groupkit.plain import BLANK, FIXED, Packed, Voters, copied, from_bytes, short_repr, short_str, to_bytes
+from groupkit.plain import BLANK, FIXED, Packed, Voters, class_name, copied, from_bytes, short_repr, short_str, to_bytes
 from groupkit.raft.types import Index, Term
 
 if TYPE_CHECKING:
@@ -333,14 +333,14 @@ def _check_declaration(machine: StateMachine) -> None:
 
 
 def _taken(machine: type[StateMachine], given: type) -> str:
-    names = [_name(kind) for kind in _flat(machine.commands)]
+    names = [class_name(kind) for kind in _flat(machine.commands)]
     if not names:
         return "; it takes no commands"
     text = f"; it takes {', '.join(names[:-1])}{' and ' if names[1:] else ''}{names[-1]}"
-    if _name(given) in names:
+    if class_name(given) in names:
         text += (
             ". This one is of another class of that name: after its cell was run again, run the cell that defines "
-            f"{_name(machine)}, too, and make the cluster again"
+            f"{class_name(machine)}, too, and make the cluster again"
         )
     return text
 
@@ -349,7 +349,3 @@ def _flat(kinds: Any) -> list[type]:
     if isinstance(kinds, tuple):
         return [kind for part in kinds for kind in _flat(part)]
     return list(get_args(kinds)) or [kinds]
-
-
-def _name(kind: type) -> str:
-    return kind.__qualname__.rpartition("<locals>.")[2]

@@ -176,35 +176,31 @@ class Term(_Count):
     __slots__ = ()
 
 
+class _Frozen:
+    __slots__ = ()
+
+    def __setattr__(self, name: str, value: object) -> None:
+        raise AttributeError(f"this {type(self).__name__} is frozen: make a new one instead of setting {name!r}")
+
+    def __delattr__(self, name: str) -> None:
+        raise AttributeError(f"this {type(self).__name__} is frozen: {name!r} cannot be deleted")
+
+
 @total_ordering
-class Cursor:
+class Cursor(_Frozen):
     """A position in a log, ordered by term, then index. Compared with an int, only the index counts. Immutable.
 
     >>> Cursor(term=1, index=9) < Cursor(term=2, index=3)
     True
     """
 
-    __slots__ = ("_index", "_term")
+    __slots__ = ("index", "term")
+    term: Term  # of the entry there
+    index: Index
 
     def __init__(self, term: int = 0, index: int = 0) -> None:
-        object.__setattr__(self, "_term", Term(term))
-        object.__setattr__(self, "_index", Index(index))
-
-    @property
-    def term(self) -> Term:
-        """The term of the entry there."""
-        return self._term  # type: ignore[attr-defined,no-any-return]
-
-    @property
-    def index(self) -> Index:
-        """Its place in the log."""
-        return self._index  # type: ignore[attr-defined,no-any-return]
-
-    def __setattr__(self, name: str, value: object) -> None:
-        raise AttributeError(f"a Cursor is frozen: make a new one instead of setting {name!r}")
-
-    def __delattr__(self, name: str) -> None:
-        raise AttributeError(f"a Cursor is frozen: {name!r} cannot be deleted")
+        object.__setattr__(self, "term", Term(term))
+        object.__setattr__(self, "index", Index(index))
 
     def __eq__(self, other: object) -> bool:
         if isinstance(other, Cursor):
@@ -233,40 +229,29 @@ class Cursor:
         return Cursor, (int(self.term), int(self.index))
 
 
-class IndexRange:
+class IndexRange(_Frozen):
     """The indexes from ``start`` to ``end``, both included.
 
     >>> len(IndexRange(2, 4)), 4 in IndexRange(2, 4)
     (3, True)
     """
 
-    __slots__ = ("_end", "_found", "_start")
+    __slots__ = ("_found", "end", "start")
+    start: Index
+    end: Index
 
     def __init__(self, start: int, end: int, _found: Sequence[Any] = ()) -> None:
         first, last = Index(start), Index(end)
         if last < first:
             raise ValueError(f"IndexRange({int(first)}, {int(last)}) is empty: its end must not be before its start")
-        object.__setattr__(self, "_start", first)
-        object.__setattr__(self, "_end", last)
+        object.__setattr__(self, "start", first)
+        object.__setattr__(self, "end", last)
         object.__setattr__(self, "_found", _found)
-
-    @property
-    def start(self) -> Index:
-        """The first index."""
-        return self._start  # type: ignore[attr-defined,no-any-return]
-
-    @property
-    def end(self) -> Index:
-        """The last index, itself included."""
-        return self._end  # type: ignore[attr-defined,no-any-return]
 
     @property
     def results(self) -> list[Any]:
         """After ``execute_many``: what ``apply`` returned for each command at this peer, in order."""
         return list(_results(self._found, len(self)))  # type: ignore[attr-defined]
-
-    def __setattr__(self, name: str, value: object) -> None:
-        raise AttributeError(f"an IndexRange is frozen: make a new one instead of setting {name!r}")
 
     def __len__(self) -> int:
         return int(self.end) - int(self.start) + 1

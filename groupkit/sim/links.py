@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import operator
 from bisect import bisect_left
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from heapq import heapify, heappush
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.checks import is_whole
 from groupkit.checks import seconds as check_seconds
 from groupkit.plain import PeerId
 
@@ -42,10 +42,6 @@ class Link:
         self.last = 0.0  # when the newest message on it arrives: no later one overtakes it
         self.faulty = False
         self.closed = False
-
-    def settle(self) -> None:
-        """Call this after a change of the fields above."""
-        self.faulty = self.cut is not None or bool(self.loss or self.duplicate or self.reorder)
 
 
 class DropRule:
@@ -167,13 +163,9 @@ def in_flight(world: World) -> list[InFlight]:
 def drop_message(world: World, number: int) -> None:
     """The message is lost where it is. Nothing happens if it has arrived by now; so for the two functions below."""
     event = _find(world, number)
-    if event is None:
-        return
-    _remove(world, event)
-    record = _recorded(world, number)
-    if record is not None:
-        record[0].fates[number] = ("dropped", world.now)
-    _note(world, event, "drop_message")
+    if event is not None:
+        _lose(world, event, "dropped")
+        _note(world, event, "drop_message")
 
 
 def delay_message(world: World, number: int, later: float) -> None:
@@ -185,11 +177,7 @@ def delay_message(world: World, number: int, later: float) -> None:
     before, _, receive, arguments = event
     arrival = before + later
     heappush(world.heap, (arrival, number, receive, arguments))
-    record = _recorded(world, number)
-    if record is not None:
-        recorder, place = record
-        number, sent, _, *rest = recorder.sent[place]
-        recorder.sent[place] = (number, sent, arrival, *rest)
+    _record_arrival(world, number, arrival)
     _note(world, event, "delay_message", later, before, arrival)
 
 
@@ -221,10 +209,14 @@ def lose_all(world: World, link: Link) -> None:
     """All messages on their way over this link are lost."""
     for event in _events(world):
         if event[3][2] is link:
-            _remove(world, event)
-            record = _recorded(world, event[1])
-            if record is not None:
-                record[0].fates[event[1]] = ("cut", world.now)
+            _lose(world, event, "cut")
+
+
+def _lose(world: World, event: Event, fate: str) -> None:
+    _remove(world, event)
+    record = _recorded(world, event[1])
+    if record is not None:
+        record[0].fates[event[1]] = (fate, world.now)
 
 
 def not_before(world: World, time: float) -> None:
@@ -249,14 +241,9 @@ def _record_arrival(world: World, number: int, time: float) -> None:
 def check_message(world: World, message: Any) -> tuple[int]:
     """The number of ``message``: a whole number (numpy's too), or one of ``in_flight()``. It must be on its way."""
     given = getattr(message, "number", message)
-    try:
-        if isinstance(given, bool):
-            raise TypeError
-        number = operator.index(given)
-    except TypeError:
-        raise TypeError(
-            f"a message is named by its number, as in in_flight() and timeline.messages(), not {message!r}"
-        ) from None
+    if not is_whole(given):
+        raise TypeError(f"a message is named by its number, as in in_flight() and timeline.messages(), not {message!r}")
+    number = int(given)
     if _find(world, number) is None:
         raise NotInFlight(f"{_fate(world, number)}; {_others(world)}")
     return (number,)

@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import count
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from groupkit.sim.world import Seeds
-
-if TYPE_CHECKING:
-    from groupkit.sim.world import World
+from groupkit.sim.world import Seeds, World
 
 FIRST: Final = 0.2  # virtual seconds to the first fault
 BETWEEN: Final = (0.5, 2.5)  # from one to the next

@@ -206,8 +206,13 @@ class World:
             self.update_link(link)
         return link
 
+    def joined(self, a: str, b: str) -> bool:
+        """Whether neither direction between two processes is cut."""
+        return self.link(a, b).cut is None and self.link(b, a).cut is None
+
     def update_link(self, link: Link) -> None:
-        """Call this after a cut, and after a change of the process at the end of the link."""
+        """Call this after a change of the link, or of the process at its end."""
+        link.faulty = link.cut is not None or bool(link.loss or link.duplicate or link.reorder)
         process = self.processes.get(link.dst)
         link.closed = link.cut is not None or (process is not None and (process.frozen or not process.alive))
 

@@ -85,7 +85,7 @@ def _sent(world: World, count: int) -> list[tuple[float, Any]]:
     """Send so many numbered messages at once from a to b; what arrives, and when."""
     arrived: list[tuple[float, Any]] = []
     link = world.link("a", "b")
-    link.settle()
+    world.update_link(link)
     for n in range(count):
         world.send(
             link,
