@@ -12,68 +12,15 @@ from inspect import cleandoc
 from typing import Any, Final, NamedTuple
 
 from groupkit.checks import whole
-from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import NodeFailed, SafetyViolated
 from groupkit.cluster.network import protocol_of
 from groupkit.exercises.grade import Grade, Part
+from groupkit.exercises.runs import Mistake, Trial
 from groupkit.exercises.taken import is_empty, taken
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.runtime.loop import run
 from groupkit.textbook import Raft
-
-
-class Mistake(Exception):
-    """A run has shown that a solution is wrong. The text says what happened."""
-
-
-MOST: Final = 100_000  # events of one run: three times what a correct solution needs that polls its clock
-
-
-class Limit:
-    """An invariant that ends runs in which messages or timers multiply."""
-
-    def __init__(self) -> None:
-        self.events = 0
-
-    def __call__(self, nodes: Any) -> None:
-        self.events += 1
-        if self.events > MOST:
-            raise Mistake(
-                f"the run was stopped after {MOST:,} messages and timers: does a message cause another one without end?"
-            )
-
-
-class Trial:
-    """Makes the clusters of one run. Exercises have subclasses with the faults and requests that they need.
-
-    No trial depends on names or fields of messages, so that every correct solution passes, however it is written."""
-
-    def __init__(self, solution: tuple[Any, ...], seed: int, variant: int = 0) -> None:
-        self.solution = solution
-        self.seed = seed
-        self.variant = variant  # decides what clients send, and nothing else
-        self.cluster: Any = None  # the latest one: it is shown if the run fails
-
-    def peers(self) -> dict[str, Any]:
-        """The arguments of ``Cluster`` that say what the peers run."""
-        return {"peers": 3, "node": self.solution[0]}
-
-    def make(self, **options: Any) -> Cluster:
-        """A new cluster. Its first violation ends the run."""
-        self.check()
-        self.limit = Limit()
-        invariants = [*options.pop("invariants", ()), self.limit]
-        self.cluster = Cluster(
-            **{**self.peers(), "seed": self.seed, "strict": True, "invariants": invariants, **options}
-        )
-        return self.cluster  # type: ignore[no-any-return]
-
-    def check(self) -> None:
-        """Raise a violation that the last event has caused: nothing was awaited since."""
-        if self.cluster is not None and self.cluster.violations:
-            raise SafetyViolated(self.cluster.violations[0])
-
 
 SEEDS: Final = (1000, 1001)  # of each run. They are the same for everybody, so that equal code gets equal marks
 Steps = Callable[[Any], Awaitable[None]]  # what happens in a run. The docstring is shown if it fails
@@ -169,7 +116,7 @@ class Exercise:
         if why := self.unwritten(solution[0]):
             return why
         try:
-            cluster = Trial.make(self._trial(solution, 0), record=False)
+            cluster = self._trial(solution, 0).make(record=False)
         except Exception as error:  # of the student's __init__, or about the student's class
             return f"{type(error).__name__}: {error}{line_of(error)}."
         for peer in cluster:
@@ -185,7 +132,7 @@ class Exercise:
                 trial = self._trial(solution, number, (seed - 1) % 10**6)
                 wrong = await _wrong(trial, steps)
                 if wrong:
-                    story = " ".join(cleandoc(steps.__doc__ or "").split())
+                    story = " ".join((steps.__doc__ or "").split())
                     return Part(part.name, False, f"{wrong}\nThe run: {story}\nRead {part.source}.", trial.cluster)
         return Part(part.name, True, "", trial.cluster)
 

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from random import Random
 from typing import Any, Final
 
 from groupkit.cluster.errors import CommandError
-from groupkit.exercises.exercise import Mistake, Trial
+from groupkit.exercises.runs import Mistake, Trial
 from groupkit.plain import short_repr
 
 MANY: Final = 30  # short runs with slow links, for each number of peers and each seed
 PATIENCE: Final = 20.0  # virtual seconds within which a client must be answered if a majority is up
-SLOW: Final = 0.001  # the rate of a clock that stands still, nearly: no timer runs out
 MOMENTS: Final = range(5, 90, 5)  # milliseconds after the request. A message takes 10 to 15 of them
 
 
@@ -21,8 +19,6 @@ ORDERS: Final = (("a", "b", "c"), ("c", "b", "a"))  # which peer has the higher 
 
 class Agreement:
     """One value is chosen, which a client has asked for, and it never changes."""
-
-    __name__ = "Agreement"
 
     def __init__(self, proposed: list[Any]) -> None:
         self.proposed = proposed
@@ -45,17 +41,14 @@ class Agreement:
 class Peers(Trial):
     """A cluster of students' Paxos peers."""
 
-    def start(self, peers: int = 3, **options: Any) -> Any:
-        """The cluster of this run."""
-        self.check()
-        self.cluster = None
+    def invariants(self) -> list[Any]:
+        """See ``Trial``."""
         self.proposed: list[str] = []
-        return self.make(peers=peers, invariants=[Agreement(self.proposed)], **options)
+        return [Agreement(self.proposed)]
 
-    def check(self) -> None:
-        """See ``Trial``. All clients must have got the same answer, too."""
-        super().check()
-        answers = [] if self.cluster is None else [one.output for one in self.cluster.history() if one.ret is not None]
+    def check_answers(self) -> None:
+        """All clients must have got the same answer."""
+        answers = [one.output for one in self.cluster.history() if one.ret is not None]
         for answer in answers:
             if answer not in self.proposed:
                 raise Mistake(f"a client was answered {short_repr(answer)}, which no client has proposed")
@@ -76,7 +69,7 @@ class Peers(Trial):
         try:
             answer = await self.propose(peer, name, timeout=PATIENCE)
         except CommandError:
-            up = ", ".join([one.id for one in self.cluster if one.alive])
+            up = ", ".join(self.up())
             raise Mistake(
                 f"{peer} did not answer a client within {PATIENCE:g} s, though no other client was asking then, and a "
                 f"majority was up: {up}"
@@ -86,13 +79,6 @@ class Peers(Trial):
             raise Mistake(f"{peer} answered {short_repr(answer)}, but its attribute chosen is {short_repr(chosen)}")
         return answer
 
-    def repeat_messages(self) -> None:
-        """From now on all messages arrive twice."""
-        for a in self.cluster:
-            for b in self.cluster:
-                if a.id != b.id:
-                    self.cluster.link(a, b).duplicate = 1.0
-
     def confine(self, peer: str, name: str, *receivers: str) -> Any:
         """Messages of ``peer`` that contain this value reach only ``receivers``, until the result is removed."""
         text = repr(self.value(name))
@@ -101,10 +87,6 @@ class Peers(Trial):
             return message.src == peer and message.dst not in receivers and text in repr(message.payload)
 
         return self.cluster.drop(unwanted_value)
-
-    async def wait(self, seconds: float) -> None:
-        """Let so many virtual seconds pass."""
-        await self.cluster.clock.advance(seconds)
 
 
 async def one_client(run: Peers) -> None:
@@ -155,7 +137,7 @@ async def twice(run: Peers) -> None:
     """Five peers, and all messages arrive twice. c, d and e have chosen a value. Then a client asks a, which hears from
     b only, but all peers hear from a."""
     cluster = run.start(5)
-    run.repeat_messages()
+    run.set_links(duplicate=1.0)
     cluster.partition({"a", "b"}, {"c", "d", "e"})
     await run.ask("c", "y")
     await run.wait(1.0)
@@ -170,8 +152,8 @@ async def halves(run: Peers) -> None:
     """Four peers, and each can reach only one other. A client asks on each side."""
     cluster = run.start(4)
     cluster.partition({"a", "b"}, {"c", "d"})
-    for peer, value in (("a", "x"), ("c", "y")):
-        run.propose(peer, value)
+    run.propose("a", "x")
+    run.propose("c", "y")
     await run.wait(5.0)
     for peer in cluster:
         if peer.node.chosen is not None:
@@ -183,7 +165,7 @@ async def separated(run: Peers) -> None:
     others, where a client asks c."""
     for moment in range(10, 62, 3):
         cluster = run.start(5)
-        run.repeat_messages()
+        run.set_links(duplicate=1.0)
         run.propose("a", "x")
         await run.wait(moment / 1000)
         cluster.partition({"a", "b"}, {"c", "d", "e"})
@@ -287,8 +269,7 @@ async def mixed_promises(run: Peers) -> None:
     cluster.heal("a", "e")
     while cluster.clock.now < 7.0 and not any((one.src, one.dst) == ("e", "a") for one in cluster.in_flight()):
         await run.wait(0.05)
-    for peer in cluster:
-        cluster.drift(peer, SLOW)
+    run.stop_clocks(*cluster)
     cluster.heal("a", "b")
     await run.wait(17.0)
 
@@ -340,7 +321,7 @@ async def _accept_alone(run: Peers) -> None:
     rule = run.confine("a", "x")
     run.propose("a", "x")
     await run.wait(0.050)
-    run.cluster.drift("a", SLOW)
+    run.stop_clocks("a")
     rule.remove()
 
 
@@ -356,7 +337,7 @@ async def forgotten_number(run: Peers) -> None:
     await run.wait(0.1)
     cluster.restart("c")
     cluster.heal()
-    cluster.drift("a", 1.0)
+    run.start_clocks("a")
     await run.wait(5.0)
 
 
@@ -380,15 +361,14 @@ async def forgotten_promise(run: Peers) -> None:
     cluster.link("a", "c").latency = 1.0
     cluster.cut("a", "b", one_way=True)
     await run.wait(0.020)
-    cluster.drift("a", SLOW)
+    run.stop_clocks("a")
     cluster.cut("a", "b")
     run.propose("b", "y")
     await run.wait(0.016)
     cluster.link("b", "c").latency = 2.0
     await run.wait(0.020)
-    cluster.drift("b", SLOW)
-    cluster.kill("c")
-    cluster.restart("c")
+    run.stop_clocks("b")
+    run.crash_and_restart("c")
     await run.wait(4.0)
 
 
@@ -410,11 +390,10 @@ async def restarted_proposer(run: Peers) -> None:
     """A client asks a. At some moment a crashes and restarts at once, so the answers of the others still reach it. Then
     clients ask b and c."""
     for moment in MOMENTS:
-        cluster = run.start()
+        run.start()
         run.propose("a", "x")
         await run.wait(moment / 1000)
-        cluster.kill("a")
-        cluster.restart("a")
+        run.crash_and_restart("a")
         await run.wait(0.030)
         await run.ask("b", "y")
         await run.ask("c", "z")
@@ -439,17 +418,15 @@ async def slow_links(run: Peers, peers: int, number: int) -> None:
     draw = Random(run.seed * MANY + number)
     cluster = run.start(peers, seed=run.seed * MANY + number, latency=0.010)
     names = [peer.id for peer in cluster]
-    links = [cluster.link(a, b) for a in names for b in names if a != b]
     for client in "xyz":
-        for link in links:
+        for link in run.links():
             link.latency = draw.choice((0.010, 0.010, 0.010, 0.030, 0.080, 0.300))
             link.reorder = draw.choice((0.0, 0.0, 1.0))
         run.propose(draw.choice(names), client)
         await run.wait(draw.uniform(0.0, 0.060))
         if number % 2 and draw.random() < 0.5:
             peer = draw.choice(names)
-            cluster.kill(peer)
-            cluster.restart(peer)
+            run.crash_and_restart(peer)
     await run.wait(1.5)
 
 
@@ -463,5 +440,4 @@ async def storm(run: Peers) -> None:
     await run.wait(3.0)
     cluster.end_random_faults()
     await run.wait(PATIENCE)
-    with suppress(CommandError):
-        await run.ask("e", "value of e ")
+    await run.ask("e", "value of e ")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from groupkit.exercises.exercise import Mistake
+from groupkit.exercises.runs import Mistake
 from groupkit.plain import short_repr
 
 Entry = tuple[Any, ...]  # (term, command)

@@ -10,7 +10,6 @@ from typing import Any, Final
 
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
-from groupkit.exercises.exercise import Mistake, Trial
 from groupkit.exercises.raft_properties import (
     ElectionSafety,
     History,
@@ -19,6 +18,7 @@ from groupkit.exercises.raft_properties import (
     check_answers,
     names_of,
 )
+from groupkit.exercises.runs import SLOW, Mistake, Trial
 
 PATIENCE: Final = 20.0  # virtual seconds within which a majority must elect a leader, or commit a command
 
@@ -26,33 +26,18 @@ PATIENCE: Final = 20.0  # virtual seconds within which a majority must elect a l
 class Servers(Trial):
     """A cluster of students' Raft servers, with the steps that several runs have in common."""
 
-    def start(self, peers: int = 3, **options: Any) -> Cluster:
-        """The cluster of this run."""
-        self.check()
-        self.cluster = None
+    def invariants(self) -> list[Any]:
+        """See ``Trial``."""
         history = self.history = History()
-        properties = [ElectionSafety(history), StateMachineSafety(history), LeaderCompleteness(history)]
-        return self.make(peers=peers, invariants=[history, *properties], **options)
+        return [history, ElectionSafety(history), StateMachineSafety(history), LeaderCompleteness(history)]
 
-    def check(self) -> None:
-        """See ``Trial``. Clients must have got the right answers, too."""
-        super().check()
-        if self.cluster is not None:
-            check_answers(self.cluster.history(), self.history.committed)
-
-    def set_links(self, reorder: float = 0.0, duplicate: float = 0.0) -> None:
-        """The probability that a message is overtaken by later ones, and that it arrives twice."""
-        for a in self.cluster:
-            for b in self.others(a.id):
-                self.cluster.link(a, b).reorder = reorder
-                self.cluster.link(a, b).duplicate = duplicate
+    def check_answers(self) -> None:
+        """See ``Trial``."""
+        check_answers(self.cluster.history(), self.history.committed)
 
     def others(self, *names: str) -> list[str]:
         """All servers but these."""
         return [str(peer.id) for peer in self.cluster if peer.id not in names]
-
-    async def wait(self, seconds: float) -> None:
-        await self.cluster.clock.advance(seconds)
 
     async def until(self, condition: Any, within: float = PATIENCE) -> bool:
         """Wait until the condition is true. Returns whether it became true in time."""
@@ -73,7 +58,7 @@ class Servers(Trial):
             return bool(found)
 
         if not await self.until(led):
-            up = among or [str(peer.id) for peer in self.cluster if peer.alive]
+            up = among or self.up()
             raise Mistake(f"{names_of(up)} elected no leader within {PATIENCE:g} s, though they are a majority")
         return found
 
@@ -95,31 +80,34 @@ class Servers(Trial):
                 )
             raise Mistake(f"{PATIENCE:g} s after the last fault, the logs of the servers still differ")
 
-    async def lead_again(self, server: str, *among: str) -> bool:
+    async def settled_leader(self) -> str:
+        """The leader, after all servers have committed a new command."""
+        await self.all_have(await self.write())
+        return await self.leader()
+
+    async def lead_again(self, server: str, *others: str) -> bool:
         """Let this server lead again, if that is possible soon: the others wait longer for a leader."""
-        others = [name for name in among or self.others() if name != server]
         for name in others:
             self.cluster.drift(name, 0.4)
         for _ in range(6):
             leader = await self.leader(server, *others)
             if leader == server:
                 break
-            away = [(leader, name) for name in (server, *others) if name != leader]
-            for pair in away:
-                self.cluster.cut(*pair)
-            await self.leader(*[name for name in (server, *others) if name != leader])
-            for pair in away:
-                self.cluster.heal(*pair)
+            rest = [name for name in (server, *others) if name != leader]
+            for name in rest:
+                self.cluster.cut(leader, name)
+            await self.leader(*rest)
+            for name in rest:
+                self.cluster.heal(leader, name)
             await self.wait(0.3)
-        for name in others:
-            self.cluster.drift(name, 1.0)
+        self.start_clocks(*others)
         return leader == server
 
-    async def first_candidate(self, first: str, second: str) -> None:
-        """For two seconds, only the first of them can become a candidate."""
-        self.cluster.drift(second, SLOW)
+    async def hold_back(self, server: str) -> None:
+        """For two seconds, this server cannot become a candidate."""
+        self.stop_clocks(server)
         await self.wait(2.0)
-        self.cluster.drift(second, 1.0)
+        self.start_clocks(server)
 
     def number(self) -> int:
         """The next command."""
@@ -129,7 +117,6 @@ class Servers(Trial):
     async def write(self, *among: str) -> int:
         """A client tries until a command is committed. Returns its index."""
         end = self.cluster.clock.now + PATIENCE
-        command = 0
         while self.cluster.clock.now < end:
             leader = await self.leader(*among)
             command = self.number()
@@ -140,7 +127,7 @@ class Servers(Trial):
                 continue
             self._check_answer(leader, command, index)
             return int(index)
-        up = among or [str(peer.id) for peer in self.cluster if peer.alive]
+        up = among or self.up()
         raise Mistake(f"{names_of(up)} committed no command within {PATIENCE:g} s, though they are a majority")
 
     def _check_answer(self, leader: str, command: int, index: Any) -> None:
@@ -149,9 +136,6 @@ class Servers(Trial):
             raise Mistake(f"{leader} answered command {command} with {index!r}, which is not its index in the log")
         if index > node.committed:
             raise Mistake(f"{leader} answered command {command} before it was committed")
-
-
-SLOW: Final = 0.001  # the rate of a clock that stands still, nearly: no timer runs out
 
 
 # -- the runs: elections
@@ -188,8 +172,7 @@ async def equal_logs(run: Servers) -> None:
     servers have the same log, and the leader sends heartbeats."""
     cluster = run.start()
     await run.write()
-    await run.all_have(await run.write())
-    first = await run.leader()
+    first = await run.settled_leader()
     cluster.kill(first)
     index = await run.write()
     cluster.restart(first)
@@ -212,18 +195,17 @@ async def two_candidates(run: Servers) -> None:
 async def repeated_requests(run: Servers) -> None:
     """a and b cannot reach each other. Both become candidates in the same term, and c receives both requests twice."""
     cluster = run.start()
-    run.set_links(duplicate=1.0, reorder=0.5)
+    run.set_links(reorder=0.5, duplicate=1.0)
     await _both_ask_c(run, cluster)
 
 
 async def loser(run: Servers) -> None:
     """a and b are candidates in the same term, and one of them wins. Then all servers can reach each other."""
     cluster = run.start()
-    cluster.drift("c", SLOW)
+    run.stop_clocks("c")
     await _both_ask_c(run, cluster)
     cluster.heal()
-    for peer in cluster:
-        cluster.drift(peer, 1.0)
+    run.start_clocks(*cluster)
     await run.all_have(await run.write())
 
     def followed(nodes: Any) -> bool:
@@ -239,8 +221,7 @@ async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
     cluster.cut("a", "b")
     cluster.freeze("c")
     if await run.until(lambda nodes: nodes["a"].term == nodes["b"].term > 0, within=5.0):
-        cluster.drift("a", SLOW)
-        cluster.drift("b", SLOW)
+        run.stop_clocks("a", "b")
     cluster.thaw("c")
     await run.wait(0.5)
 
@@ -248,12 +229,12 @@ async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
 async def late_request(run: Servers) -> None:
     """c asks b for its vote, but the request is slow. It arrives after a has begun to lead in a later term."""
     cluster = run.start()
-    cluster.drift("b", SLOW)
+    run.stop_clocks("b")
     cluster.cut("a", "b")
     cluster.cut("a", "c")
     cluster.link("c", "b").latency = 3.0
     if await run.until(lambda nodes: nodes["c"].term > 1):
-        cluster.drift("c", SLOW)
+        run.stop_clocks("c")
         cluster.heal("a", "c")
         await run.leader("a", "c")
         cluster.heal()
@@ -265,14 +246,13 @@ async def late_request(run: Servers) -> None:
 async def short_log(run: Servers) -> None:
     """One server was cut off while the others committed a command. Then the leader crashes, and it is back."""
     cluster = run.start()
-    await run.all_have(await run.write())
-    leader = await run.leader()
+    leader = await run.settled_leader()
     away, other = run.others(leader)
     cluster.isolate(away)
     await run.write(leader, other)
     cluster.kill(leader)
     cluster.heal()
-    await run.first_candidate(away, other)
+    await run.hold_back(other)
     await run.write(away, other)
 
 
@@ -290,7 +270,7 @@ async def long_old_log(run: Servers) -> None:
     cluster.kill(leader)
     cluster.heal()
     (other,) = run.others(old, leader)
-    await run.first_candidate(old, other)
+    await run.hold_back(other)
     await run.write(old, other)
 
 
@@ -298,8 +278,7 @@ async def slow_vote(run: Servers) -> None:
     """b votes for a, but the vote is slow. Meanwhile a begins another term, in which b votes for c. Then the vote of
     the earlier term arrives."""
     cluster = run.start()
-    cluster.drift("b", SLOW)
-    cluster.drift("c", SLOW)
+    run.stop_clocks("b", "c")
     cluster.cut("a", "c")
     cluster.link("b", "a").latency = 8.0
     first = cluster["a"].node.term
@@ -309,8 +288,8 @@ async def slow_vote(run: Servers) -> None:
     cluster.cut("a", "b", one_way=True)
     if not await run.until(lambda nodes: nodes["a"].term == first + 2, within=5.0):
         return
-    cluster.drift("a", SLOW)
-    cluster.drift("c", 1.0)
+    run.stop_clocks("a")
+    run.start_clocks("c")
     await run.until(lambda nodes: nodes["c"].role == "leader", within=4.0)
     await run.wait(9.0)
 
@@ -323,8 +302,7 @@ async def single_vote(run: Servers) -> None:
 
 
 async def _single_vote(run: Servers, cluster: Cluster, delay: float) -> None:
-    for name in run.others("a"):
-        cluster.drift(name, SLOW)
+    run.stop_clocks(*run.others("a"))
     term = cluster["a"].node.term + 1
     if not await run.until(lambda nodes: nodes["a"].term == term, within=5.0):  # after its pre-vote, if it has one
         return
@@ -335,7 +313,7 @@ async def _single_vote(run: Servers, cluster: Cluster, delay: float) -> None:
     cluster.heal("a", "c")
     await run.until(lambda nodes: nodes["a"].term > term or nodes["a"].role == "leader", within=delay)
     cluster.cut("a", "c")
-    cluster.drift("a", SLOW)
+    run.stop_clocks("a")
     await run.wait(delay + 0.1)
     node = cluster["a"].node
     reached = [peer.id for peer in cluster if peer.node.term >= node.term]
@@ -364,14 +342,14 @@ async def slow_requests(run: Servers) -> None:
         return
     cluster.isolate("a")
     term = cluster["a"].node.term
-    cluster.drift("a", SLOW)
+    run.stop_clocks("a")
     await run.until(lambda nodes: nodes["c"].term >= term, within=4.0)
-    cluster.drift("c", SLOW)
+    run.stop_clocks("c")
     cluster.heal("d", "b")
     cluster.heal("d", "e")
-    cluster.drift("d", 1.0)
+    run.start_clocks("d")
     await run.until(lambda nodes: nodes["b"].term > term and nodes["e"].term > term, within=4.0)
-    cluster.drift("d", SLOW)
+    run.stop_clocks("d")
     await run.wait(7.0)
 
 
@@ -379,8 +357,7 @@ async def stepped_down(run: Servers) -> None:
     """c was cut off while the others committed a command, and began many elections. b crashes, and c is back: its term
     is the newest, but only a can win."""
     cluster = run.start()
-    await run.all_have(await run.write())
-    leader = await run.leader()
+    leader = await run.settled_leader()
     away, other = run.others(leader)
     cluster.isolate(away)
     await run.write(leader, other)
@@ -410,13 +387,11 @@ async def _late_rival(run: Servers, crash: bool) -> None:
     cluster.drift("c", 0.5)
     if not await run.until(lambda nodes: nodes["a"].role == "leader", within=4.0):
         return
-    cluster.drift("a", SLOW)
-    cluster.drift("b", SLOW)
+    run.stop_clocks("a", "b")
     await run.until(lambda nodes: nodes["c"].term >= nodes["a"].term, within=4.0)
-    cluster.drift("c", SLOW)
+    run.stop_clocks("c")
     if crash:
-        cluster.kill("a")
-        cluster.restart("a")
+        run.crash_and_restart("a")
     cluster.heal("a", "c")
     await run.wait(6.0)
 
@@ -435,12 +410,12 @@ async def one_at_a_time(run: Servers) -> None:
 async def half(run: Servers) -> None:
     """Four servers, and each can reach only one other. All messages arrive twice."""
     cluster = run.start(4)
-    run.set_links(duplicate=1.0)
+    run.set_links(reorder=0.0, duplicate=1.0)
     cluster.partition({"a", "b"}, {"c", "d"})
     if await run.until(lambda nodes: any(node.role == "leader" for node in nodes), within=5.0):
         leader = next(peer.id for peer in cluster if peer.node.role == "leader")
         raise Mistake(f"{leader} leads with the votes of two servers of four, which are no majority")
-    run.set_links()
+    run.set_links(reorder=0.0, duplicate=0.0)
     cluster.heal()
     await run.write()
 
@@ -491,8 +466,7 @@ async def far_behind(run: Servers) -> None:
 async def half_commits(run: Servers) -> None:
     """Four servers, and the leader can reach only one of them when a client sends a command."""
     cluster = run.start(4)
-    await run.all_have(await run.write())
-    leader = await run.leader()
+    leader = await run.settled_leader()
     others = run.others(leader)
     cluster.partition({leader, others[0]}, {others[1], others[2]})
     run.ask(leader)
@@ -509,13 +483,11 @@ async def figure_8(run: Servers) -> None:
     first = await run.leader()
     friend, *rest = run.others(first)
     cluster.partition({first, friend}, set(rest))
-    for name in rest:
-        cluster.drift(name, SLOW)  # the next leader is elected when the first one is down, and not before
+    run.stop_clocks(*rest)  # the next leader is elected when the first one is down, and not before
     run.ask(first, 30)
     await run.wait(1.0)
     cluster.kill(first)
-    for name in rest:
-        cluster.drift(name, 1.0)
+    run.start_clocks(*rest)
     second = await run.leader(*rest)
     third, fourth = run.others(first, friend, second)
     cluster.isolate(second)
@@ -544,7 +516,7 @@ async def overtaking(run: Servers) -> None:
     for _ in range(40):
         run.ask(leader)
         await run.wait(0.01)
-    run.set_links(reorder=0.5)
+    run.set_links(reorder=0.5, duplicate=0.0)
     await run.wait(1.0)
     cluster.kill(leader)
     await run.write(*run.others(leader))
@@ -554,8 +526,7 @@ async def late_messages(run: Servers) -> None:
     """Clients send 40 commands. Every third message of the leader arrives a quarter of a second late, after many newer
     ones."""
     cluster = run.start()
-    await run.all_have(await run.write())
-    leader = await run.leader()
+    leader = await run.settled_leader()
     sent: set[int] = set()
     for step in range(80):
         if step % 2:
@@ -574,8 +545,7 @@ async def unknown_entries(run: Servers) -> None:
     """A leader is cut off, and clients send it five commands. The others elect a new leader. The old one is back, with
     entries that the new leader does not have. Then a client sends the new leader a command."""
     cluster = run.start()
-    await run.all_have(await run.write())
-    old = await run.leader()
+    old = await run.settled_leader()
     cluster.isolate(old)
     run.ask(old, 5)
     await run.leader(*run.others(old))
@@ -588,14 +558,13 @@ async def lost_commands(run: Servers) -> None:
     """A leader is cut off, and clients send it five commands. The others elect a new leader and commit one command. The
     old leader is back, gets the log of the others, leads again, and commits six commands."""
     cluster = run.start()
-    await run.all_have(await run.write())
-    old = await run.leader()
+    old = await run.settled_leader()
     cluster.isolate(old)
     run.ask(old, 5)
     await run.write(*run.others(old))
     cluster.heal()
     await run.all_have(await run.write())
-    await run.lead_again(old)
+    await run.lead_again(old, *run.others(old))
     for _ in range(6):
         index = await run.write()
     await run.all_have(index)
@@ -605,12 +574,11 @@ async def old_leader(run: Servers) -> None:
     """Five servers. A leader is cut off, and clients send it three commands. The others elect a new leader. One server
     took no part in the election, but it stores the next command. Then it gets the entries of the old leader."""
     cluster = run.start(5)
-    await run.all_have(await run.write())
-    old = await run.leader()
+    old = await run.settled_leader()
     late, *rest = run.others(old)
     cluster.isolate(old)
     cluster.isolate(late)
-    cluster.drift(late, SLOW)
+    run.stop_clocks(late)
     run.ask(old, 3)
     new = await run.leader(*rest)
     for name in rest:
@@ -628,11 +596,10 @@ async def second_leadership(run: Servers) -> None:
     of the second server are slow. The others commit a command. The first leader is back without the second server, and
     leads again. Then it can reach only one server, and gets a command, while the old answers arrive."""
     cluster = run.start(5)
-    await run.all_have(await run.write())
-    old = await run.leader()
+    old = await run.settled_leader()
     second, third, *rest = run.others(old)
     cluster.partition({old, second}, {third, *rest})
-    cluster.drift(second, SLOW)
+    run.stop_clocks(second)
     for step in range(20):
         if step == 10:
             cluster.link(second, old).latency = (0.5, 1.5)
@@ -676,15 +643,14 @@ async def vote_and_crash(run: Servers) -> None:
     """a and b are candidates in the same term. c votes for a, crashes and restarts. Then the request of b arrives."""
     cluster = run.start()
     cluster.cut("a", "b")
-    cluster.drift("c", SLOW)
+    run.stop_clocks("c")
     cluster.link("b", "c").latency = 2.0
     if not await run.until(lambda nodes: nodes["b"].term > 0, within=5.0):
         return
-    cluster.drift("b", SLOW)
+    run.stop_clocks("b")
     await run.until(lambda nodes: nodes["a"].role == "leader", within=1.0)
     cluster.cut("a", "c")
-    cluster.kill("c")
-    cluster.restart("c")
+    run.crash_and_restart("c")
     await run.wait(3.0)
 
 
@@ -700,8 +666,7 @@ async def restarted_leader(run: Servers) -> None:
     cluster.restart(away)
     await run.leader()
     await run.wait(0.016)  # its first message has arrived
-    cluster.kill(second)
-    cluster.restart(second)
+    run.crash_and_restart(second)
     await run.wait(0.1)
 
 
@@ -709,10 +674,7 @@ async def all_crash(run: Servers) -> None:
     """A command is committed. Then all servers crash, and restart."""
     cluster = run.start()
     await run.all_have(await run.write())
-    for peer in cluster:
-        cluster.kill(peer)
-    for peer in cluster:
-        cluster.restart(peer)
+    run.crash_and_restart(*cluster)
     await run.all_have(await run.write())
 
 
@@ -739,14 +701,10 @@ async def storm(run: Servers) -> None:
 
 # -- the networks of ``timeout``
 
-NETWORKS: Final = {"fast": ((0.001, 0.002), 5.0), "usual": ((0.020, 0.030), 10.0), "slow": ((0.200, 0.300), 60.0)}
-
-
 UNLIKELY: Final = 50.0  # seconds. A larger value was meant as milliseconds
 
 
-async def _timeouts(run: Servers, network: str) -> None:
-    latency, within = NETWORKS[network]
+async def _timeouts(run: Servers, latency: tuple[float, float], within: float) -> None:
     where = f"where messages take {latency[0] * 1000:g} to {latency[1] * 1000:g} ms"
     cluster = run.start(5, latency=latency)
     if not await run.until(leads, within):
@@ -774,14 +732,14 @@ def leads(nodes: Any) -> bool:
 
 async def fast_network(run: Servers) -> None:
     """Five servers in one room. There are no faults for 12 seconds, then the leader crashes."""
-    await _timeouts(run, "fast")
+    await _timeouts(run, latency=(0.001, 0.002), within=5.0)
 
 
 async def usual_network(run: Servers) -> None:
     """Five servers in one country. There are no faults for 12 seconds, then the leader crashes."""
-    await _timeouts(run, "usual")
+    await _timeouts(run, latency=(0.020, 0.030), within=10.0)
 
 
 async def slow_network(run: Servers) -> None:
     """Five servers on five continents. There are no faults for 12 seconds, then the leader crashes."""
-    await _timeouts(run, "slow")
+    await _timeouts(run, latency=(0.200, 0.300), within=60.0)

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import CommandError
-from groupkit.exercises.exercise import Exercise, Mistake, Section, Trial
+from groupkit.exercises.exercise import Exercise, Section
+from groupkit.exercises.runs import Mistake, Trial
 
 BOSS: Final = "boss"
 WORKERS: Final = ("a", "b", "c")
@@ -18,10 +20,8 @@ MOMENTS: Final = range(5, 75, 5)  # milliseconds after the request. A message ta
 class Atomicity:
     """Nobody decides differently from anybody else, and nobody commits what ``must_abort``."""
 
-    __name__ = "Atomicity"
-
-    def __init__(self) -> None:
-        self.must_abort = ""  # why
+    def __init__(self, must_abort: str) -> None:
+        self.must_abort = must_abort  # why
         self.decided: dict[str, str] = {}  # what each peer has decided, also before a crash
 
     def __call__(self, nodes: Any) -> None:
@@ -42,16 +42,19 @@ class Atomicity:
 class Transaction(Trial):
     """One coordinator, ``boss``, and three workers in one group."""
 
-    def peers(self) -> dict[str, Any]:
-        """See ``Trial``."""
+    def make(self, peers: int = 3, **options: Any) -> Cluster:
+        """See ``Trial``. ``peers`` counts the workers."""
         coordinator, worker = self.solution
-        return {"peers": {BOSS: coordinator, **dict.fromkeys(WORKERS, worker)}}
+        return Cluster({BOSS: coordinator, **dict.fromkeys(WORKERS[:peers], worker)}, **options)
 
-    def start(self, must_abort: str = "") -> Any:
-        """The cluster of this run."""
-        self.atomicity = Atomicity()
-        self.atomicity.must_abort = must_abort
-        return self.make(invariants=[self.atomicity])
+    def invariants(self) -> list[Any]:
+        """See ``Trial``."""
+        return [self.atomicity]
+
+    def begin(self, must_abort: str = "") -> Cluster:
+        """Start a cluster for the next transaction."""
+        self.atomicity = Atomicity(must_abort)
+        return self.start()
 
     async def ask(self, *no: str) -> str:
         """The client asks, and these workers vote no. Returns the answer."""
@@ -62,10 +65,6 @@ class Transaction(Trial):
         if answer not in ("commit", "abort"):
             raise Mistake(f"the coordinator answered {answer!r}; the answer must be 'commit' or 'abort'")
         return str(answer)
-
-    async def wait(self, seconds: float) -> None:
-        """Let so many virtual seconds pass."""
-        await self.cluster.clock.advance(seconds)
 
     def decisions(self, *peers: str) -> dict[str, Any]:
         """What these peers know now."""
@@ -79,7 +78,7 @@ def no_text(no: Sequence[str]) -> str:
 
 async def all_yes(run: Transaction) -> None:
     """All workers vote yes, and there are no faults."""
-    run.start()
+    run.begin()
     answer = await run.ask()
     await run.wait(5.0)
     if answer != "commit":
@@ -93,7 +92,7 @@ async def some_no(run: Transaction) -> None:
     """Some workers vote no, and there are no faults."""
     told = []
     for no in (("a",), ("b",), ("c",), ("a", "c"), WORKERS):
-        run.start(no_text(no))
+        run.begin(no_text(no))
         answer = await run.ask(*no)
         await run.wait(5.0)
         if answer != "abort":
@@ -107,7 +106,7 @@ async def some_no(run: Transaction) -> None:
 
 async def worker_down(run: Transaction) -> None:
     """c is down when the client asks."""
-    cluster = run.start("c was down and could not vote")
+    cluster = run.begin("c was down and could not vote")
     cluster.kill("c")
     await run.ask()
     await run.wait(5.0)
@@ -118,50 +117,49 @@ async def worker_down(run: Transaction) -> None:
 async def slow_vote(run: Transaction) -> None:
     """The vote of c is slow. It arrives after the client was answered."""
     for no in ((), ("b",)):
-        cluster = run.start(no_text(no))
+        cluster = run.begin(no_text(no))
         cluster.link("c", BOSS).latency = PATIENCE + 5.0
         answer = await run.ask(*no)
         await run.wait(PATIENCE + 10.0)
-        same(run, answer, "a", "b")
+        same(run, answer)
 
 
 async def cut_off_worker(run: Transaction) -> None:
     """c is cut off at some moment after the client has asked, and is back much later."""
     for no in ((), ("b",)):
         for moment in MOMENTS:
-            cluster = run.start(no_text(no))
+            cluster = run.begin(no_text(no))
             cluster.at(moment / 1000, "isolate", "c")
             answer = await run.ask(*no)
             await run.wait(PATIENCE)
             cluster.heal()
             await run.wait(PATIENCE)
-            same(run, answer, "a", "b")
+            same(run, answer)
 
 
 async def worker_crashes(run: Transaction) -> None:
     """c crashes at some moment after the client has asked, and restarts."""
     for pause in (0.001, 10.0):
         for moment in MOMENTS:
-            cluster = run.start()
+            cluster = run.begin()
             cluster.at(moment / 1000, "kill", "c")
             cluster.at(moment / 1000 + pause, "restart", "c")
             answer = await run.ask()
             await run.wait(PATIENCE)
-            same(run, answer, "a", "b")
+            same(run, answer)
             check_memory(run)
 
 
 async def coordinator_crashes(run: Transaction) -> None:
     """The coordinator crashes at some moment after the client has asked, and restarts."""
-    cluster = run.start()
+    run.begin()
     await run.ask()
-    cluster.kill(BOSS)
-    cluster.restart(BOSS)
+    run.crash_and_restart(BOSS)
     await run.wait(PATIENCE)
     check_memory(run)
     for no in ((), ("b",)):
         for moment in MOMENTS:
-            cluster = run.start(no_text(no))
+            cluster = run.begin(no_text(no))
             cluster[BOSS].request(list(no))
             await run.wait(moment / 1000)
             cluster.kill(BOSS)
@@ -171,9 +169,9 @@ async def coordinator_crashes(run: Transaction) -> None:
             check_memory(run)
 
 
-def same(run: Transaction, answer: str, *workers: str) -> None:
-    """Nothing has kept the decision from these workers."""
-    for peer, decision in run.decisions(BOSS, *workers).items():
+def same(run: Transaction, answer: str) -> None:
+    """Nothing has kept the decision from the workers a and b."""
+    for peer, decision in run.decisions(BOSS, "a", "b").items():
         if decision != answer and (answer == "commit" or peer == BOSS):
             raise Mistake(f"the client was answered {answer!r}, but {peer}.decision is {decision!r}")
 
