@@ -21,7 +21,7 @@ from typing import Any
 
 from groupkit.exercises import submissions
 from groupkit.exercises.exercise import Exercise
-from groupkit.exercises.grading import ALL, LIMIT, Result, grade_file
+from groupkit.exercises.file_grading import ALL, LIMIT, grade_file
 
 PROGRAM = "python -m groupkit.exercises"
 
@@ -50,8 +50,7 @@ def main(arguments: list[str] | None = None) -> int:
     path, names = _split(options.solution)
     if not os.path.exists(path):
         parser.error(f"there is no file {path!r}")
-    _check_folder(parser, options.json)
-    _check_seed(parser, options.seed)
+    _check_options(parser, options.json, options.seed)
     result = grade_file(ALL[options.exercise], [path], names, options.seed, LIMIT)
     print(result.printed)
     if options.json:
@@ -64,12 +63,9 @@ def _add_exercise(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--seed", type=int, default=1, help="with another seed clients send other values (default: 1)")
 
 
-def _check_folder(parser: argparse.ArgumentParser, file: str | None) -> None:
+def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int) -> None:
     if file and not os.path.isdir(os.path.dirname(os.path.abspath(file))):
         parser.error(f"there is no folder for {file!r}")
-
-
-def _check_seed(parser: argparse.ArgumentParser, seed: int) -> None:
     if not 0 <= seed < 2**64:
         parser.error(f"--seed must be a whole number from 0 to 2**64-1, not {seed}")
 
@@ -100,18 +96,12 @@ def _class(arguments: list[str]) -> int:
     source = Path(options.submissions)
     if not source.is_dir() and not zipfile.is_zipfile(source):
         parser.error(f"{str(source)!r} is {'no zip archive' if source.exists() else 'no folder or zip archive'}")
-    _check_folder(parser, options.csv)
-    _check_seed(parser, options.seed)
+    _check_options(parser, options.csv, options.seed)
     with tempfile.TemporaryDirectory() as folder:
         found = submissions.find(source, Path(folder), options.exercise)
         if not found:
             parser.error(f"there are no files in {str(source)!r}")
-
-        def show(done: int, submission: submissions.Submission, result: Result) -> None:
-            text = result.printed.splitlines()[0]
-            print(f"[{done}/{len(found)}] {submission.student}: {text}", file=sys.stderr, flush=True)
-
-        results = submissions.grade_all(ALL[options.exercise], found, options.seed, show)
+        results = submissions.grade_all(ALL[options.exercise], found, options.seed)
     submissions.write_table(Path(options.csv), found, results, options.points)
     without = sum(result.grade["score"] is None for result in results)
     print(f"{options.csv}: {len(found)} submissions{f', {without} of them without a grade' if without else ''}")

@@ -14,9 +14,9 @@ from typing import Any, Final, NamedTuple
 from groupkit.checks import whole
 from groupkit.cluster.errors import NodeFailed, SafetyViolated
 from groupkit.cluster.network import protocol_of
+from groupkit.exercises.empty_or_copied import is_empty, taken
 from groupkit.exercises.grade import Grade, Part
 from groupkit.exercises.runs import Mistake, Trial
-from groupkit.exercises.taken import is_empty, taken
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.runtime.loop import run

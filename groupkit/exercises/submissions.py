@@ -6,15 +6,18 @@ import csv
 import os
 import re
 import shutil
+import sys
 import zipfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import suppress
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
 from groupkit.exercises.exercise import Exercise
-from groupkit.exercises.grading import LIMIT, Result, grade_file
+from groupkit.exercises.file_grading import LIMIT, Result, grade_file
+from groupkit.experiments.workers import cores
 
 COLUMNS: Final = ("student", "points", "first mistake", "taken from the textbook", "file")
 LARGEST: Final = 20 * 2**20  # bytes of a file in an archive. No solution is that large
@@ -49,7 +52,7 @@ def find(source: Path, folder: Path, exercise: str) -> list[Submission]:
         files = found.setdefault(_student(one), [])
         files += _files(one, folder / str(number))
     names = [name for name, _ in found]
-    order = _Order(exercise)
+    order = partial(_order, exercise)
     return [
         Submission(
             name if names.count(name) == 1 else f"{name} ({id})", [str(file) for file in sorted(files, key=order)]
@@ -84,15 +87,10 @@ def _files(path: Path, folder: Path, depth: int = 1) -> Iterator[Path]:
         yield path
 
 
-class _Order:
+def _order(exercise: str, path: Path) -> tuple[bool, bool, bool, str]:
     """Sorts the files of one submission: code first, and files with the exercise's name before others."""
-
-    def __init__(self, exercise: str) -> None:
-        self.exercise = exercise
-
-    def __call__(self, path: Path) -> tuple[bool, bool, bool, str]:
-        code = path.suffix.lower() in (".py", ".ipynb")
-        return not code, self.exercise not in path.name.lower(), path.name.startswith("test_"), str(path)
+    code = path.suffix.lower() in (".py", ".ipynb")
+    return not code, exercise not in path.name.lower(), path.name.startswith("test_"), str(path)
 
 
 def unpack(archive: Path, folder: Path) -> None:
@@ -117,22 +115,17 @@ def unpack(archive: Path, folder: Path) -> None:
 # -- grading them
 
 
-def grade_all(
-    exercise: Exercise, submissions: list[Submission], seed: int, show: Callable[[int, Submission, Result], None]
-) -> list[Result]:
-    """Grade all submissions, as many at a time as there are processors. ``show`` is called after each of them."""
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    results: dict[int, Result] = {}
-    with ThreadPoolExecutor(cores) as pool:
-        running = {
-            pool.submit(grade_file, exercise, submission.files, seed=seed, limit=PATIENT): number
-            for number, submission in enumerate(submissions)
+def grade_all(exercise: Exercise, submissions: list[Submission], seed: int) -> list[Result]:
+    """Grade all submissions, as many at a time as there are processors. Prints a line after each of them."""
+    with ThreadPoolExecutor(cores()) as pool:
+        students = {
+            pool.submit(grade_file, exercise, submission.files, seed=seed, limit=PATIENT): submission.student
+            for submission in submissions
         }
-        for done in as_completed(running):
-            number = running[done]
-            results[number] = done.result()
-            show(len(results), submissions[number], results[number])
-    return [results[number] for number in range(len(submissions))]
+        for count, done in enumerate(as_completed(students), 1):
+            text = done.result().printed.splitlines()[0]
+            print(f"[{count}/{len(students)}] {students[done]}: {text}", file=sys.stderr, flush=True)
+    return [done.result() for done in students]
 
 
 def first_mistake(result: Result) -> str:

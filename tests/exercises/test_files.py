@@ -7,9 +7,9 @@ import json
 import pytest
 
 from groupkit import exercises
-from groupkit.exercises.grading import graded
-from groupkit.exercises.loading import Loaded
-from groupkit.exercises.sources import Unreadable, read
+from groupkit.exercises.file_formats import Unreadable, read
+from groupkit.exercises.file_grading import graded
+from groupkit.exercises.find_solution import Loaded
 
 CODE = """from __future__ import annotations
 from groupkit import exercises

@@ -7,7 +7,7 @@ import io
 import zipfile
 
 from groupkit.exercises import __main__ as command
-from groupkit.exercises import grading
+from groupkit.exercises import file_grading
 from groupkit.exercises.submissions import find
 from tests.exercises.test_files import CODE, notebook
 
@@ -42,7 +42,7 @@ def test_names_of_moodle_and_canvas_are_understood(tmp_path):
 
 
 def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, capfd):
-    monkeypatch.setattr(grading, "IDLE", 1.0)
+    monkeypatch.setattr(file_grading, "IDLE", 1.0)
     folder = tmp_path / "class"
     folder.mkdir()
     files = {

@@ -16,7 +16,7 @@ from types import ModuleType
 from typing import Any
 
 from groupkit.exercises.exercise import Exercise, line_of
-from groupkit.exercises.sources import TRANSPARENT, Block, without_magics
+from groupkit.exercises.file_formats import TRANSPARENT, Block, without_magics
 from groupkit.nodes.node import Node
 
 DEFINES = (ast.ClassDef, ast.FunctionDef, ast.Import, ast.ImportFrom, ast.Assign, ast.AnnAssign)
@@ -76,6 +76,34 @@ class Loaded:
             ):
                 self.classes.pop(name, None)
                 self.classes[name] = one
+
+
+def chosen(exercise: Exercise, classes: dict[str, type[Node]], names: str, file: str) -> tuple[list[type[Node]], str]:
+    """The classes to grade; if that is not clear, why."""
+    if not classes:
+        return [], "defines no class that inherits from Node."
+    if names:
+        found = [classes[name] for name in names.split(",") if name in classes]
+    elif len(exercise.takes) > 1:
+        found = _pair(exercise, classes)
+    else:
+        start = getattr(exercise, "Start", None)
+        fitting = [one for one in classes.values() if not exercise.unwritten(one)]
+        found = [one for one in fitting if start and issubclass(one, start)] or fitting or list(classes.values())
+        found = found[-1:]
+    if len(found) == len(exercise.takes):
+        return found, ""
+    example = ",".join([*classes, "Name"][: len(exercise.takes)]) if len(exercise.takes) > 1 else "Name"
+    return [], f"defines {', '.join(classes)}. Name what is to be graded: {file}:{example}"
+
+
+def _pair(exercise: Exercise, classes: dict[str, type[Node]]) -> list[type[Node]]:
+    """The classes with the names of the task. Renamed ones are found if only one of two takes requests."""
+    named = [classes[name] for name in exercise.takes if name in classes]
+    if len(named) < len(exercise.takes) == len(classes):
+        first = [one for one in classes.values() if not exercise.unwritten(one)]
+        return first + [one for one in classes.values() if one not in first] if len(first) == 1 else []
+    return named
 
 
 def _future(statement: ast.stmt) -> int:

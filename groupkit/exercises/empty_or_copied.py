@@ -17,10 +17,8 @@ def is_empty(method: object) -> bool:
     """Whether a method only returns None or ``...``, as in the code that a student completes."""
     if not isinstance(method, FunctionType):
         return False
-    found = [step for step in dis.get_instructions(method) if step.opname != "RESUME"]
-    return all(step.opname in ("LOAD_CONST", "RETURN_VALUE", "RETURN_CONST") for step in found) and all(
-        step.argval in (None, ...) for step in found
-    )
+    returning = ("LOAD_CONST", "RETURN_VALUE", "RETURN_CONST")
+    return all(name in returning and value in (None, ...) for name, value in _steps(method))
 
 
 def taken(solution: type[Node], methods: Iterable[str]) -> tuple[str, ...]:

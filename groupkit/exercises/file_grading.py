@@ -16,10 +16,9 @@ from typing import Any, Final, NamedTuple
 
 from groupkit import exercises
 from groupkit.exercises.exercise import Exercise
+from groupkit.exercises.file_formats import Unreadable, read
+from groupkit.exercises.find_solution import Loaded, chosen
 from groupkit.exercises.grade import Grade
-from groupkit.exercises.loading import Loaded
-from groupkit.exercises.sources import Unreadable, read
-from groupkit.nodes.node import Node
 
 ALL: Final = {name: one for name in exercises.__all__ if isinstance(one := getattr(exercises, name), Exercise)}
 LIMIT: Final = 60.0  # seconds of wall time for one file
@@ -60,7 +59,7 @@ def grade_file(exercise: Exercise, files: list[str], names: str = "", seed: int 
     """Grade the first of the files that has a solution, in at most ``limit`` seconds."""
     with tempfile.TemporaryDirectory() as folder:
         file = os.path.join(folder, "result.json")
-        work = "from groupkit.exercises.grading import work; work()"
+        work = "from groupkit.exercises.file_grading import work; work()"
         command = [sys.executable, "-c", work, exercise.name, names, str(seed), file, *files]
         why = _run(command, limit)
         with suppress(OSError):
@@ -104,14 +103,15 @@ def work() -> None:
     name, names, seed, file, *files = sys.argv[1:]
     _limit()
     threading.Thread(target=_watch, args=(ALL[name], files[0], file), daemon=True).start()
-    _write(file, graded(ALL[name], files, names, int(seed)))
-    os._exit(0)  # threads and open clusters of the student end, too
+    _end(file, graded(ALL[name], files, names, int(seed)))
 
 
-def _write(file: str, result: Result) -> None:
+def _end(file: str, result: Result) -> None:
+    """Write the result, and end this process."""
     complete = Path(f"{file}.{threading.get_ident()}")  # the process may be stopped while it writes
     complete.write_text(json.dumps(result), encoding="utf-8")
     os.replace(complete, file)
+    os._exit(0)  # threads and open clusters of the student end, too
 
 
 def _limit() -> None:
@@ -132,8 +132,7 @@ def _watch(exercise: Exercise, path: str, file: str) -> None:
         if time.process_time() - used > 0.1:
             used, since = time.process_time(), time.monotonic()
     why = f"The check was stopped: your code has done nothing for {IDLE:g} s. Does it wait, for example in time.sleep?"
-    _write(file, as_result(exercise.failed(why), file=path))
-    os._exit(0)
+    _end(file, as_result(exercise.failed(why), file=path))
 
 
 def graded(exercise: Exercise, files: list[str], names: str, seed: int) -> Result:
@@ -155,31 +154,3 @@ def graded(exercise: Exercise, files: list[str], names: str, seed: int) -> Resul
         else:
             results.append(as_result(exercise.failed(f"{path} {why}"), WRONG_USE, path))
     return min(results, key=lambda result: result.grade["score"] is None)
-
-
-def chosen(exercise: Exercise, classes: dict[str, type[Node]], names: str, file: str) -> tuple[list[type[Node]], str]:
-    """The classes to grade; if that is not clear, why."""
-    if not classes:
-        return [], "defines no class that inherits from Node."
-    if names:
-        found = [classes[name] for name in names.split(",") if name in classes]
-    elif len(exercise.takes) > 1:
-        found = _pair(exercise, classes)
-    else:
-        start = getattr(exercise, "Start", None)
-        fitting = [one for one in classes.values() if not exercise.unwritten(one)]
-        found = [one for one in fitting if start and issubclass(one, start)] or fitting or list(classes.values())
-        found = found[-1:]
-    if len(found) == len(exercise.takes):
-        return found, ""
-    example = ",".join([*classes, "Name"][: len(exercise.takes)]) if len(exercise.takes) > 1 else "Name"
-    return [], f"defines {', '.join(classes)}. Name what is to be graded: {file}:{example}"
-
-
-def _pair(exercise: Exercise, classes: dict[str, type[Node]]) -> list[type[Node]]:
-    """The classes with the names of the task. Renamed ones are found if only one of two takes requests."""
-    named = [classes[name] for name in exercise.takes if name in classes]
-    if len(named) < len(exercise.takes) == len(classes):
-        first = [one for one in classes.values() if not exercise.unwritten(one)]
-        return first + [one for one in classes.values() if one not in first] if len(first) == 1 else []
-    return named
