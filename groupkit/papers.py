@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import math
 from contextlib import suppress
-from itertools import pairwise
+from itertools import combinations, pairwise
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -119,7 +119,7 @@ def beside(frame: pd.DataFrame, value: str = "downtime") -> pd.DataFrame:
     published = figure_16().reindex(ours.index)
     ratio = (ours / published).round(2)
     both = pd.concat({"published": published, "measured": ours.round(0), "ratio": ratio}, axis=1)
-    both.attrs["source"] = f"{RAFT}, extended version, Figure 16"
+    both.attrs["source"] = published.attrs["source"]
     return both
 
 
@@ -241,17 +241,15 @@ async def _last_messages(cluster: Cluster, shorter: int) -> None:
 
 
 def _disturb_links(cluster: Cluster, draw: Random, loss: float, asymmetry: float) -> None:
-    names = [peer.id for peer in cluster]
-    for place, one in enumerate(names):
-        for other in names[place + 1 :]:
-            there, back = cluster.link(one, other), cluster.link(other, one)
-            if asymmetry:
-                slow, fast = (there, back) if draw.random() < 0.5 else (back, there)
-                low, high = slow.latency
-                slow.latency = low * (1 + asymmetry), high * (1 + asymmetry)
-                fast.latency = low * (1 - asymmetry), high * (1 - asymmetry)
-            if loss:
-                there.loss = back.loss = loss
+    for one, other in combinations(cluster, 2):
+        there, back = cluster.link(one, other), cluster.link(other, one)
+        if asymmetry:
+            slow, fast = (there, back) if draw.random() < 0.5 else (back, there)
+            low, high = slow.latency
+            slow.latency = low * (1 + asymmetry), high * (1 + asymmetry)
+            fast.latency = low * (1 - asymmetry), high * (1 - asymmetry)
+        if loss:
+            there.loss = back.loss = loss
 
 
 async def split_vote(seed: int, latency: float, able: int = 4, servers: int = 5) -> dict[str, Any]:

@@ -15,7 +15,6 @@ import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from inspect import cleandoc
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check import CounterModel, linearizable
@@ -95,7 +94,7 @@ def schedule(section: str, falls: str, *, peers: int = 3, **options: Any) -> Cal
 
     def make(steps: Steps) -> Schedule:
         rule = steps.__name__
-        text = " ".join(cleandoc(steps.__doc__ or "").split()).removesuffix(".")
+        text = " ".join((steps.__doc__ or "").split()).removesuffix(".")
         ALL[rule] = Schedule(rule, section, falls, peers, steps, text, options)
         return ALL[rule]
 

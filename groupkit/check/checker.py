@@ -139,19 +139,19 @@ def _check_operations(operations: Sequence[Operation], model: Model) -> None:
 
 def _merged(orders: Sequence[Sequence[Timed]]) -> tuple[Operation, ...]:
     """One order of all parts. Each operation takes effect at the latest call placed so far in its part."""
-    placed: list[tuple[int, int, Timed]] = []
+    placed: list[tuple[int, Timed]] = []
     for order in orders:
         latest = -1
         for timed in order:
             latest = max(latest, timed.call)
-            placed.append((latest, len(placed), timed))
-    return tuple(timed.operation for _, _, timed in sorted(placed, key=lambda entry: entry[:2]))
+            placed.append((latest, timed))
+    return tuple(timed.operation for _, timed in sorted(placed, key=lambda entry: entry[0]))
 
 
 class Budget:
     """Counts the steps of several searches, up to a limit."""
 
-    def __init__(self, steps: float = inf) -> None:
+    def __init__(self, steps: float) -> None:
         self.left = steps
         self.spent = 0
 
@@ -184,7 +184,7 @@ def narrow(failed: Search, budget: Budget) -> Failure:
     part, model = failed.part, failed.model
     returns = part.returns()
     explained, fails = -1, len(returns) - 1
-    proof: Search | None = None
+    order: list[Timed] = []  # explains the part up to the return `explained`
     # A search that tried every order got as far as the return to be found, so the bisection begins there.
     hints = [returns.index(failed.frontier)] if failed.frontier >= 0 else []
     hints += [place - 1 for place in hints]
@@ -197,27 +197,27 @@ def narrow(failed: Search, budget: Budget) -> Failure:
         if outcome is None:
             break
         if outcome:
-            explained, proof = middle, search
+            explained, order = middle, search.order()
         else:
             fails = middle
     event = returns[fails]
     prefix = part.until(event)
-    last = next(timed.operation for timed in prefix.timed if timed.ret == event)
-    seen = {timed.call: last.cut_off() if timed.ret == event else timed.operation for timed in prefix.timed}
-    states, all_states = _states_before(prefix, event, model, proof)
+    last = next(timed for timed in prefix.timed if timed.ret == event)
+    seen = {timed.call: last.operation.cut_off() if timed is last else timed.operation for timed in prefix.timed}
+    states, all_states = _states_before(prefix, last, model, order)
     return Failure(
         key=part.key,
         event=event,
-        prefix=prefix.operations(),
-        failed=last,
-        order=tuple(seen[timed.call] for timed in proof.order()) if proof is not None else (),
+        prefix=tuple(timed.operation for timed in prefix.timed),
+        failed=last.operation,
+        order=tuple(seen[timed.call] for timed in order),
         states=states,
         all_states=all_states,
         shortest=fails - explained == 1,
     )
 
 
-def _states_before(prefix: Part, event: int, model: CachedModel, proof: Search | None) -> tuple[tuple[Any, ...], bool]:
+def _states_before(prefix: Part, last: Timed, model: CachedModel, order: list[Timed]) -> tuple[tuple[Any, ...], bool]:
     """Possible states when the last operation returns, and whether these are all.
 
     A search without lookahead finds them if a few steps are enough. Otherwise the known order gives one state.
@@ -225,10 +225,8 @@ def _states_before(prefix: Part, event: int, model: CachedModel, proof: Search |
     search = Search(prefix, model, lookahead=False)
     search.run(STEPS_FOR_STATES)
     found = search.states_there()
-    if search.frontier == event and found:
+    if search.frontier == last.ret and found:
         return tuple(found), search.outcome is False and len(found) < STATES_SHOWN
-    order = proof.order() if proof is not None else []
-    last = next(timed for timed in prefix.timed if timed.ret == event)
     if any(timed.call == last.call for timed in order):
         return (), False
     state = model.start

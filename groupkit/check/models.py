@@ -368,16 +368,21 @@ def frozen(value: Any) -> Hashable:
 def _frozen_object(value: Any) -> Hashable:
     if is_dataclass(value) and not isinstance(value, type):
         return tuple(frozen(getattr(value, field.name)) for field in fields(value))
-    try:
-        hash(value)
-    except TypeError:
-        pass
-    else:
+    if is_hashable(value):
         return value  # type: ignore[no-any-return]
     try:
         return pickle.dumps(value)
     except Exception:
         return _ByIdentity(value)
+
+
+def is_hashable(value: object) -> bool:
+    """Whether `hash` takes it. A tuple with a list in it is `Hashable`, but has no hash."""
+    try:
+        hash(value)
+    except TypeError:
+        return False
+    return True
 
 
 class _ByIdentity:

@@ -22,7 +22,18 @@ from itertools import accumulate
 from math import inf
 from typing import Any, Protocol
 
-from groupkit.check.models import NO_HINT, Hint, Model, Operation, Token, frozen, hints_of, short_repr, token
+from groupkit.check.models import (
+    NO_HINT,
+    Hint,
+    Model,
+    Operation,
+    Token,
+    frozen,
+    hints_of,
+    is_hashable,
+    short_repr,
+    token,
+)
 
 Waiting = tuple[int, ...]  # numbers, ascending: the first returns first
 Placed = tuple[int, ...]  # returned operations by number, pending ones as ~number
@@ -56,9 +67,8 @@ class Search:
         # them, and the smaller search may be much faster.
         self._easier: Search | None = None
         if self._lookahead.ending:
-            self._easier = Search(
-                part.without(lambda one: model.hints[model.kind(one.operation)].avoids is not None), model
-            )
+            rest = [one for one in part.timed if model.hints[model.kind(one.operation)].avoids is None]
+            self._easier = Search(Part(part.key, tuple(rest)), model)
         if self._lookahead.is_impossible():
             self.outcome = False
         else:
@@ -233,13 +243,6 @@ class Part:
             seen.append(timed)
         return Part(self.key, tuple(seen))
 
-    def without(self, left_out: Callable[[Timed], bool]) -> Part:
-        """The same part without some of its operations."""
-        return Part(self.key, tuple(timed for timed in self.timed if not left_out(timed)))
-
-    def operations(self) -> tuple[Operation, ...]:
-        return tuple(timed.operation for timed in self.timed)
-
 
 def split(operations: Sequence[Operation], model: Model) -> list[Part]:
     """The parts, in the order in which they are first called. Equal times: calls first, then as in the history."""
@@ -258,7 +261,7 @@ def split(operations: Sequence[Operation], model: Model) -> list[Part]:
     for place, position in called.items():
         operation = operations[place]
         key = key_of(operation.input) if key_of is not None else None
-        _, timed = groups.setdefault(_hashable(key), (key, []))
+        _, timed = groups.setdefault(key if is_hashable(key) else frozen(key), (key, []))
         timed.append(Timed(operation, position, returned.get(place)))
     return [Part(key, tuple(timed)) for key, timed in groups.values()]
 
@@ -325,14 +328,6 @@ class Table:
             self.pending_of.setdefault(kind, []).append(number)
         calls = [timed.call for timed in self.pending]
         self.pending_by = [bisect_left(calls, deadline) for deadline in self.deadlines]
-
-
-def _hashable(key: Any) -> Hashable:
-    try:
-        hash(key)
-    except TypeError:
-        return frozen(key)
-    return key  # type: ignore[no-any-return]
 
 
 WRONG = -1
@@ -422,7 +417,7 @@ class CachedModel:
         number = self._state_numbers.setdefault(frozen_state, len(self.states))
         if number == len(self.states):
             self.states.append(state)
-            self._frozen_states.append(None if _is_hashable(state) else frozen_state)
+            self._frozen_states.append(None if is_hashable(state) else frozen_state)
         return number
 
     def _forget(self) -> None:
@@ -432,14 +427,6 @@ class CachedModel:
 
     def _name(self) -> str:
         return type(self.model).__name__
-
-
-def _is_hashable(value: object) -> bool:
-    try:
-        hash(value)
-    except TypeError:
-        return False
-    return True
 
 
 @dataclass(frozen=True, slots=True)
@@ -549,7 +536,7 @@ class Lookahead:
             need = self._model.hints[table.kinds[number]].needs
             if need is not None and needed.may_become(here, need):
                 needs.append((number, need))
-        return Guard(self, here, called, waiting_sources, sources.kinds, needs)
+        return Guard(self, needed, here, called, waiting_sources, sources.kinds, needs)
 
     def last_lost(self, here: Token, there: Token) -> int:
         """The last call among the operations whose need can be met from `here` but not from `there`; -1: none."""
@@ -560,10 +547,6 @@ class Lookahead:
             last = max((places[need] for need in mine if need not in theirs), default=-1)
             self._lost[here, there] = last
         return last
-
-    def may_become(self, state: Token, need: Token) -> bool:
-        assert self._needed is not None
-        return self._needed.may_become(state, need)
 
     def token(self, state: int) -> Token:
         return self._model.token(state) or ("?", None)
@@ -662,6 +645,7 @@ class Guard:
     """A needed state at one position that no pending operation and no later call can write again."""
 
     lookahead: Lookahead
+    needed: NeededStates
     here: Token
     called: int
     sources: int  # how many waiting operations can write it again
@@ -675,7 +659,7 @@ class Guard:
         there = self.lookahead.token(state)
         if self.lookahead.last_lost(self.here, there) >= self.called:
             return True
-        return any(other != number and not self.lookahead.may_become(there, need) for other, need in self.needs)
+        return any(other != number and not self.needed.may_become(there, need) for other, need in self.needs)
 
 
 Need = tuple[Token, int]  # the state that an operation needs, and the position of its call in the order of calls
