@@ -55,7 +55,7 @@ def main(words: Sequence[str] | None = None) -> int:
         ("Gates (everything on) and goals (record=False)", tables.gate_table(results)),
     ):
         if results and table:
-            print(f"\n== {title} ==\n{table}")
+            print(f"\n== {title} ==\n{table}\n\n{tables.CAVEAT}")
     if given.only is None or SEARCH in given.only:
         print(f"\n== {SEARCH} ==\n{search.table(given.quick, _note)}")
     if given.json is not None:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from typing import Final
 
 from benchmarks import floor, ours, pysyncobj_group
 from benchmarks.measure import Case, Contender, clock
+
+Workload = Callable[..., float]
 
 RECORDED: Final = "recorded"  # groupkit with recorder and invariants on, as a user runs it: what the gates judge
 BARE: Final = "record=False"  # groupkit without the recorder: what the goals judge
@@ -32,9 +35,9 @@ RANGES: Final = [(0.150, high) for high in (0.150, 0.151, 0.155, 0.175, 0.200, 0
 def every_case() -> list[Case]:
     """All cases, in the order of the table."""
     return [
-        *[_commands(ONE, 1, peers) for peers in (3, 5, 7, 50)],
-        *[_commands(HUNDRED, 100, peers) for peers in (3, 5, 7, 50)],
-        *[_batches(peers) for peers in (3, 5, 7, 50)],
+        *[_commands(ONE, 1, peers, ours.commands, floor.commands) for peers in (3, 5, 7, 50)],
+        *[_commands(HUNDRED, 100, peers, ours.commands, floor.commands) for peers in (3, 5, 7, 50)],
+        *[_commands(THOUSAND, 1000, peers, ours.batches, floor.batches) for peers in (3, 5, 7, 50)],
         *[_idle(peers) for peers in (5, 50, 100)],
         _trial(),
         _six_ranges(),
@@ -42,24 +45,18 @@ def every_case() -> list[Case]:
     ]
 
 
-def _commands(name: str, at_once: int, peers: int) -> Case:
+def _ours(workload: Workload, *arguments: object) -> dict[str, Contender]:
+    """groupkit with and without the recorder."""
+    return {RECORDED: partial(workload, *arguments, True), BARE: partial(workload, *arguments, False)}
+
+
+def _commands(name: str, at_once: int, peers: int, mine: Workload, lowest: Workload) -> Case:
     contenders: dict[str, Contender] = {
-        RECORDED: partial(ours.commands, peers, at_once, True),
-        BARE: partial(ours.commands, peers, at_once, False),
+        **_ours(mine, peers, at_once),
         **(_others(peers, at_once) if peers < 10 else {}),
-        FLOOR: partial(floor.commands, peers, at_once),
+        FLOOR: partial(lowest, peers, at_once),
     }
     return Case(name, peers, contenders, amount=2 * at_once, step=at_once)
-
-
-def _batches(peers: int) -> Case:
-    contenders: dict[str, Contender] = {
-        RECORDED: partial(ours.batches, peers, 1000, True),
-        BARE: partial(ours.batches, peers, 1000, False),
-        **(_others(peers, 1000) if peers < 10 else {}),
-        FLOOR: partial(floor.batches, peers, 1000),
-    }
-    return Case(THOUSAND, peers, contenders, amount=2000, step=1000)
 
 
 def _others(peers: int, at_once: int) -> dict[str, Contender]:
@@ -72,11 +69,7 @@ def _others(peers: int, at_once: int) -> dict[str, Contender]:
 
 
 def _idle(peers: int) -> Case:
-    contenders: dict[str, Contender] = {
-        RECORDED: partial(ours.idle, peers, True),
-        BARE: partial(ours.idle, peers, False),
-        FLOOR: partial(_idle_floor, peers),
-    }
+    contenders = {**_ours(ours.idle, peers), FLOOR: partial(_idle_floor, peers)}
     return Case(IDLE, peers, contenders, unit="s/s", amount=1)
 
 
@@ -91,11 +84,7 @@ def _idle_floor(peers: int, seconds: int) -> float:
 
 
 def _trial() -> Case:
-    contenders: dict[str, Contender] = {
-        RECORDED: partial(ours.trials, RANGE, True),
-        BARE: partial(ours.trials, RANGE, False),
-        FLOOR: partial(_floor_trials, RANGE),
-    }
+    contenders = {**_ours(ours.trials, RANGE), FLOOR: partial(_floor_trials, RANGE)}
     return Case(TRIAL, 5, contenders, per="unit", unit="µs", scale=1e6, amount=3)
 
 
@@ -126,22 +115,16 @@ def _six_ranges() -> Case:
     def floor_all(count: int) -> float:
         return sum(_floor_trials(timeouts, count) for timeouts in RANGES)
 
-    contenders: dict[str, Contender] = {
-        RECORDED: partial(ours_all, True),
-        BARE: partial(ours_all, False),
-        FLOOR: floor_all,
-    }
+    contenders = {**_ours(ours_all), FLOOR: floor_all}
     return Case(SIX, 5, contenders, per="unit", unit="s", scale=1000.0, amount=1)
 
 
 def _sizes() -> list[Case]:
-    memory: dict[str, Contender] = {RECORDED: partial(ours.memory, True), BARE: partial(ours.memory, False)}
-
     def importing(line: str) -> dict[str, Contender]:
         return {RECORDED: lambda _: ours.importing(line)}
 
     return [
-        Case(MEMORY, 5, memory, per="itself", unit="kB", scale=1e-3, amount=10),
+        Case(MEMORY, 5, _ours(ours.memory), per="itself", unit="kB", scale=1e-3, amount=10),
         Case(IMPORT, 0, importing("import groupkit"), per="itself", unit="ms", scale=1e3),
         Case(IMPORT_NAMES, 0, importing("from groupkit import Cluster, run"), per="itself", unit="ms", scale=1e3),
     ]

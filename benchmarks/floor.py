@@ -42,12 +42,12 @@ class Follower:
 class Replication:
     """A leader and its followers: append, answer, count, apply, resolve. The next append carries the commit."""
 
-    def __init__(self, peers: int, *, seed: int = 7, low: float = 0.010, high: float = 0.015) -> None:
+    def __init__(self, peers: int) -> None:
         self.heap: list[Event] = []
         self.serial = 0
         self.now = 0.0
-        self.low, self.span = low, high - low
-        self.die = Random(seed).random
+        self.low, self.span = 0.010, 0.005  # of the latency, in seconds
+        self.die = Random(7).random
         self.log: list[Entry] = []
         self.commit = 0
         self.followers = [Follower() for _ in range(peers - 1)]

@@ -98,7 +98,6 @@ class Meter:
     def __init__(self, rounds: int, target: float) -> None:
         self.rounds = rounds
         self.target = target
-        self._amounts: dict[tuple[str, int, str], int] = {}
         self.again = 0  # figures that were taken again
         self._calmest = float("inf")
         self.wall = 0.0  # seconds by the wall clock spent on the figures
@@ -107,26 +106,24 @@ class Meter:
     def run(self, cases: Sequence[Case]) -> Iterator[tuple[str, list[Result]]]:
         """Measure. After each round yields which it was, and the results so far (none after the uncounted one)."""
         results = [Result(case, {name: Series() for name in case.contenders}, Series()) for case in cases]
-        for case in cases:
-            for name in case.contenders:
-                self._warm_up(case, name)
+        amounts = [{name: self._warm_up(case, name) for name in case.contenders} for case in cases]
         yield "warm-up", []
         for number in range(self.rounds):
-            for result in results:
+            for result, amount in zip(results, amounts):
                 for name, series in result.series.items():
-                    noise, figure = self._calmly(result.case, name, self._amounts[_key(result.case, name)])
+                    noise, figure = self._calmly(result.case, name, amount[name])
                     result.noise.figures.append(noise)
                     series.figures.append(figure)
             yield f"round {number + 1} of {self.rounds}", results
 
-    def _warm_up(self, case: Case, name: str) -> None:
+    def _warm_up(self, case: Case, name: str) -> int:
         """Find how much work takes the time that a figure should take."""
         amount = case.amount
         if case.per != "itself":
             taken = max(case.contenders[name](amount), 1e-6)
             steps = round(amount * self.target / taken / case.step)
             amount = max(case.step * max(steps, 1), case.amount)
-        self._amounts[_key(case, name)] = amount
+        return amount
 
     def _calmly(self, case: Case, name: str, amount: int) -> tuple[float, float]:
         """The heap price around a figure (ns, the higher of before and after), and the figure."""
@@ -151,7 +148,3 @@ class Meter:
             self.cpu += clock() - cpu
             value = amount / value if case.more_is_better else value / amount
         return value * case.scale
-
-
-def _key(case: Case, name: str) -> tuple[str, int, str]:
-    return case.name, case.peers, name

@@ -7,11 +7,11 @@ import gc
 import subprocess
 import sys
 import tracemalloc
-from collections.abc import Callable, Coroutine
-from typing import Any
+from collections.abc import Awaitable, Callable
 
 from benchmarks.measure import clock
-from groupkit import Cluster, ConsensusConfig, run
+from groupkit import Cluster, ConsensusConfig, Group, run
+from groupkit.cluster.network import run_of
 
 LATENCY = (0.010, 0.015)  # seconds one way, the default of a Cluster
 IDLE = ConsensusConfig(
@@ -19,64 +19,55 @@ IDLE = ConsensusConfig(
 )
 BROADCAST = (0.005, 0.010)  # one way: a round trip takes 15 ms in the mean
 LIMIT = 10.0  # virtual seconds: an election that took longer is given up
+Make = type[Cluster]
 
 
-async def _ready(
-    peers: int, record: bool, config: ConsensusConfig | None = None, make: type[Cluster] = Cluster
-) -> Cluster:
+async def _ready(peers: int, record: bool, config: ConsensusConfig | None = None, make: Make = Cluster) -> Cluster:
     cluster = make(peers, seed=7, record=record, config=config, latency=LATENCY)
     await cluster.when().converged()
     return cluster
 
 
-def _measured(main: Callable[[], Coroutine[Any, Any, float]]) -> float:
+def _committing(peers: int, record: bool, count: int, make: Make, send: Callable[[Group], Awaitable[None]]) -> float:
+    """Seconds in which ``send`` commits ``count`` commands from the leader."""
+
+    async def main() -> float:
+        async with await _ready(peers, record, make=make) as cluster:
+            group = cluster[cluster.leader()].group
+            start = clock()
+            await send(group)
+            taken = clock() - start
+            assert group.is_leader() and group.committed() >= count and not cluster.violations
+            return taken
+
     return run(main)
 
 
-def commands(peers: int, at_once: int, record: bool, count: int, make: type[Cluster] = Cluster) -> float:
+def commands(peers: int, at_once: int, record: bool, count: int, make: Make = Cluster) -> float:
     """Seconds to commit ``count`` commands from the leader, ``at_once`` in flight together, each awaited."""
 
-    async def main() -> float:
-        async with await _ready(peers, record, make=make) as cluster:
-            leader = cluster.leader()
-            group = cluster[leader].group
-            start = clock()
-            if at_once == 1:
-                for number in range(count):
-                    await group.execute(number)
-            else:
-                for first in range(0, count, at_once):
-                    await asyncio.gather(*[group.execute(n) for n in range(first, min(first + at_once, count))])
-            taken = clock() - start
-            _check(cluster, count)
-            return taken
+    async def send(group: Group) -> None:
+        if at_once == 1:
+            for number in range(count):
+                await group.execute(number)
+        else:
+            for first in range(0, count, at_once):
+                await asyncio.gather(*[group.execute(n) for n in range(first, min(first + at_once, count))])
 
-    return _measured(main)
+    return _committing(peers, record, count, make, send)
 
 
-def batches(peers: int, size: int, record: bool, count: int, make: type[Cluster] = Cluster) -> float:
+def batches(peers: int, size: int, record: bool, count: int, make: Make = Cluster) -> float:
     """Seconds to commit ``count`` commands by ``execute_many``, ``size`` in a call, one call after the other."""
 
-    async def main() -> float:
-        async with await _ready(peers, record, make=make) as cluster:
-            leader = cluster.leader()
-            group = cluster[leader].group
-            start = clock()
-            for first in range(0, count, size):
-                await group.execute_many(range(first, min(first + size, count)))
-            taken = clock() - start
-            _check(cluster, count)
-            return taken
+    async def send(group: Group) -> None:
+        for first in range(0, count, size):
+            await group.execute_many(range(first, min(first + size, count)))
 
-    return _measured(main)
+    return _committing(peers, record, count, make, send)
 
 
-def _check(cluster: Cluster, count: int) -> None:
-    leader = cluster.leader()
-    assert leader is not None and cluster[leader].group.committed() >= count and not cluster.violations
-
-
-def idle(peers: int, record: bool, seconds: float, make: type[Cluster] = Cluster) -> float:
+def idle(peers: int, record: bool, seconds: float, make: Make = Cluster) -> float:
     """Seconds that ``seconds`` virtual ones take in a group that has a leader and nothing to do."""
 
     async def main() -> float:
@@ -87,10 +78,10 @@ def idle(peers: int, record: bool, seconds: float, make: type[Cluster] = Cluster
             assert cluster.leader() is not None and not cluster.violations
             return taken
 
-    return _measured(main)
+    return run(main)
 
 
-def trials(timeouts: tuple[float, float], record: bool, count: int, make: type[Cluster] = Cluster) -> float:
+def trials(timeouts: tuple[float, float], record: bool, count: int, make: Make = Cluster) -> float:
     """Seconds for ``count`` trials of Raft's Figure 16: start five peers, elect, crash the leader, elect again."""
     config = ConsensusConfig(
         heartbeat_interval=timeouts[0] / 2,
@@ -112,7 +103,7 @@ def trials(timeouts: tuple[float, float], record: bool, count: int, make: type[C
             await cluster.close()
         return clock() - start
 
-    return _measured(main)
+    return run(main)
 
 
 def events(timeouts: tuple[float, float], count: int) -> float:
@@ -122,7 +113,7 @@ def events(timeouts: tuple[float, float], count: int) -> float:
     class Counted(Cluster):
         async def close(self) -> None:
             nonlocal total
-            total += self._world.events
+            total += run_of(self).world.events
             await super().close()
 
     trials(timeouts, False, count, make=Counted)
@@ -146,7 +137,7 @@ def memory(record: bool, clusters: int) -> float:
             await cluster.close()
         return (after - before) / (5 * clusters)
 
-    return _measured(main)
+    return run(main)
 
 
 ASK = """

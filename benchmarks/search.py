@@ -199,10 +199,8 @@ def run_tlc(case: Case) -> Found:
 
 
 def _seconds_of_children() -> float:
-    import resource  # Windows has none
-
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
+    used = os.times()
+    return used.children_user + used.children_system
 
 
 def find_tlc() -> bool:

@@ -72,7 +72,7 @@ def ratio_table(results: Sequence[Result]) -> str:
             ratios = [spread(gates.against(result, mine, other)) for other in RATIOS.values()]
             figure = spread(result.series[mine], unit_of(result))
             rows.append([*name, mine, figure, *ratios, spread(result.noise) if first else ""])
-    return f"Above 1: groupkit is better.\n\n{grid(head, rows)}\n\n{CAVEAT}"
+    return f"Above 1: groupkit is better.\n\n{grid(head, rows)}"
 
 
 def figure_table(results: Sequence[Result]) -> str:
@@ -82,12 +82,12 @@ def figure_table(results: Sequence[Result]) -> str:
         [
             result.case.name,
             str(result.case.peers),
-            *(spread(result.series.get(name), unit_of(result) if name in result.series else "") for name in used),
+            *(spread(result.series.get(name), unit_of(result)) for name in used),
         ]
         for result in results
         if any(name in result.series for name in used)
     ]
-    return f"{grid(['', 'n', *used], rows)}\n\n{CAVEAT}" if rows else ""
+    return grid(["", "n", *used], rows) if rows else ""
 
 
 def trial_table(results: Sequence[Result]) -> str:
@@ -97,10 +97,10 @@ def trial_table(results: Sequence[Result]) -> str:
         return ""
     events, rows = cases.trial_events(), []
     for name, series in found.series.items():
-        each = Series([figure / events[name] for figure in series.figures]) if name in events else None
+        each = Series([figure / events[name] for figure in series.figures])
         runs = Series([1e6 / figure for figure in series.figures])
-        rows.append([name, spread(runs, "/s"), f"{events[name]:.1f}" if name in events else "–", spread(each, " µs")])
-    return f"{grid(['', 'runs', 'events of a run', 'an event'], rows)}\n\n{CAVEAT}"
+        rows.append([name, spread(runs, "/s"), f"{events[name]:.1f}", spread(each, " µs")])
+    return grid(["", "runs", "events of a run", "an event"], rows)
 
 
 def gate_table(results: Sequence[Result]) -> str:
@@ -111,7 +111,7 @@ def gate_table(results: Sequence[Result]) -> str:
         bound = f"{'≤' if verdict.most else '≥'} {number(verdict.threshold)} {verdict.unit}"
         state = "met" if verdict.met else "NOT MET"
         rows.append([verdict.kind, gate.case, str(gate.peers or ""), bound, spread(verdict.measured), state])
-    return f"{grid(['', 'of', 'n', 'asked', 'measured', ''], rows)}\n\n{CAVEAT}" if rows else ""
+    return grid(["", "of", "n", "asked", "measured", ""], rows) if rows else ""
 
 
 def unit_of(result: Result) -> str:

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, Final
 from unittest.mock import patch
 
-from benchmarks import cases, ours, tables
+from benchmarks import cases, tables
 from benchmarks.__main__ import FULL, QUICK
 from benchmarks.measure import Case, Meter, Result, Series
 from groupkit import Cluster
@@ -22,6 +22,8 @@ from groupkit.cluster.raft import RaftProtocol
 WATCHED: Final = "watched"
 UNWATCHED: Final = "unwatched"
 MOST: Final = 0.25
+SIZES: Final = (3, 5, 50)
+PEERS: Final = {cases.ONE: SIZES, cases.HUNDRED: SIZES, cases.THOUSAND: SIZES, cases.IDLE: (5,), cases.TRIAL: (5,)}
 
 
 class Unwatched(Cluster):
@@ -34,29 +36,13 @@ class Unwatched(Cluster):
 
 def every_case(record: bool) -> list[Case]:
     """The workloads of the other benchmarks in which the cluster does something."""
-    return [
-        *[
-            _case(f"{cases.ONE}, {peers}", partial(ours.commands, peers, 1, record), peers, amount=2)
-            for peers in (3, 5, 50)
-        ],
-        *[
-            _case(f"{cases.HUNDRED}, {peers}", partial(ours.commands, peers, 100, record), peers, amount=200, step=100)
-            for peers in (3, 5, 50)
-        ],
-        *[
-            _case(
-                f"{cases.THOUSAND}, {peers}", partial(ours.batches, peers, 1000, record), peers, amount=2000, step=1000
-            )
-            for peers in (3, 5, 50)
-        ],
-        _case(f"{cases.IDLE}, 5", partial(ours.idle, 5, record), 5, amount=1),
-        _case(f"{cases.TRIAL}, 5", partial(ours.trials, cases.RANGE, record), 5, amount=3),
-    ]
+    return [_watched(case, record) for case in cases.every_case() if case.peers in PEERS.get(case.name, ())]
 
 
-def _case(name: str, run: Any, peers: int, *, amount: int, step: int = 1) -> Case:
-    contenders = {WATCHED: partial(run, make=Cluster), UNWATCHED: partial(run, make=Unwatched)}
-    return Case(name, peers, contenders, amount=amount, step=step)
+def _watched(case: Case, record: bool) -> Case:
+    run = case.contenders[cases.RECORDED if record else cases.BARE]
+    contenders = {WATCHED: run, UNWATCHED: partial(run, make=Unwatched)}
+    return Case(f"{case.name}, {case.peers}", case.peers, contenders, amount=case.amount, step=case.step)
 
 
 def shares(result: Result) -> Series:
