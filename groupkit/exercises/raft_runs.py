@@ -8,6 +8,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Final
 
+from groupkit.checks import is_number
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
 from groupkit.exercises.raft_properties import (
@@ -708,7 +709,10 @@ async def _timeouts(run: Servers, latency: tuple[float, float], within: float) -
     where = f"where messages take {latency[0] * 1000:g} to {latency[1] * 1000:g} ms"
     cluster = run.start(5, latency=latency)
     if not await run.until(leads, within):
-        low, high = cluster["a"].node.election_timeout()
+        timeout = cluster["a"].node.election_timeout()
+        if is_number(timeout):
+            raise Mistake(f"election_timeout returned {timeout!r}; it must return two times in seconds, (low, high)")
+        low, high = timeout
         units = f": the servers wait {low:g} to {high:g} seconds. These are seconds, not milliseconds"
         raise Mistake(f"{where}, no leader was elected within {within:g} s{units if low >= UNLIKELY else ''}")
     await run.wait(2.0)

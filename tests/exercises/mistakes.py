@@ -698,3 +698,9 @@ class MixesVotesAndPreVotes(raft.Poller):
 class CountsOldVotesAfterAPreVote(raft.Poller):
     def on_opinion(self, sender, term, good, real, latest):
         super().on_opinion(sender, self.term if real else term, good, real, latest)
+
+
+@fails("timeout", "1 to 2 ms", "election_timeout returned 0.2", "(low, high)")
+class OneNumber(exercises.timeout.Start):
+    def election_timeout(self):
+        return 0.2
