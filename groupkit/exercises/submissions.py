@@ -77,11 +77,11 @@ def _files(path: Path, folder: Path, depth: int = 1) -> Iterator[Path]:
             yield from _files(one, folder / str(number), depth)
     elif depth <= DEEPEST and zipfile.is_zipfile(path):
         try:
-            unpack(path, folder)
+            unpack(path, folder / "files")
         except (zipfile.BadZipFile, OSError, RuntimeError, NotImplementedError):  # damaged, or with a password
             yield path
             return
-        inner = [file for one in sorted(folder.iterdir()) for file in _files(one, folder / "inner", depth + 1)]
+        inner = list(_files(folder / "files", folder / "inner", depth + 1))
         yield from inner or [path]
     else:
         yield path

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import zipfile
+from pathlib import Path
 
 from groupkit.exercises import __main__ as command
 from groupkit.exercises import file_grading
@@ -39,6 +40,13 @@ def test_names_of_moodle_and_canvas_are_understood(tmp_path):
     assert [*found] == ["=1+1", "Ann Lee", "Bob Ray (4712)", "Bob Ray (4715)", "Zoë Fox", "leeann"]
     assert len(found["Bob Ray (4712)"]) == 2
     assert [file.rpartition("/")[2] for file in found["Zoë Fox"]] == ["vote.ipynb", "notes.txt"]
+
+
+def test_two_archives_in_one_submission_do_not_overwrite_each_other(tmp_path):
+    both = packed({"final.zip": packed({"vote.py": "final"}), "old.zip": packed({"vote.py": "old"})})
+    (tmp_path / "all.zip").write_bytes(packed({"ann.zip": both}))
+    (ann,) = find(tmp_path / "all.zip", tmp_path / "unpacked", "vote")
+    assert [Path(file).read_text(encoding="utf-8") for file in ann.files] == ["final", "old"]
 
 
 def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, capfd):
