@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import itertools
 import marshal
@@ -231,11 +230,7 @@ def _work_on(loop: LoopOfRuns, thread: BackgroundThread, plan: Plan, done: deque
         if thread.stopped:
             return
         try:
-            outcome = run_one(loop, plan.scenario, plan.job(number), plan.names, thread.begun)
-        except asyncio.CancelledError:
-            if thread.stopped:
-                return
-            outcome = Outcome(number, {}, "CancelledError: the scenario cancelled itself")
+            outcome = run_one(loop, plan.scenario, plan.job(number), plan.names, thread)
         except KeyboardInterrupt:
             if thread.stopped:
                 return

@@ -32,7 +32,7 @@ from groupkit.plain import full_repr
 from groupkit.runtime import browser
 from groupkit.runtime.hints import nothing_left
 from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
-from groupkit.runtime.loop import inside_run, run_here
+from groupkit.runtime.loop import BackgroundThread, inside_run, run_here
 
 Scenario = Callable[..., Coroutine[Any, Any, dict[str, Any]]]
 Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
@@ -115,31 +115,29 @@ def run_one(
     scenario: Scenario,
     job: Job,
     parameters: Iterable[str],
-    begun: Callable[[], object] | None = None,
+    thread: BackgroundThread | None = None,
 ) -> Outcome:
     """Do one run on ``loop``. Its networks have pace ``inf`` and the run's seed.
 
-    ``begun`` is called inside it. Every exception becomes the outcome's ``error``, except an interrupt, and with
-    ``begun`` a cancellation. The run gets copies of its parameters, as it would in another process.
+    Every exception becomes the outcome's ``error``, except an interrupt. If it runs on a ``thread``, to stop that is an
+    interrupt too. The run gets copies of its parameters, as it would in another process.
     """
     number, params, seed = job
 
     async def main() -> Any:
-        if begun is not None:
-            begun()
+        if thread is not None:
+            thread.begun()
         return await scenario(seed, **{name: _copy(value) for name, value in params.items()})
 
     context = copy_context()
     context.run(inside_run.set, seed)
     try:
         result = loop.run(main, context)
-    except asyncio.CancelledError as error:
-        if begun is not None:
-            raise
-        return Outcome(number, {}, _error_line(scenario, error))
     except KeyboardInterrupt:
         raise
     except BaseException as error:
+        if thread is not None and thread.stopped:
+            raise KeyboardInterrupt from None
         return Outcome(number, {}, _error_line(scenario, error))
     return _checked(scenario, number, result, parameters)
 

@@ -292,3 +292,19 @@ def test_a_signal_is_heard_though_a_loop_runs(workers):
         frame = asyncio.run(cell())
     assert frame.attrs["interrupted"] is True
     assert frame["n"].tolist() == [0, 1] if not workers else len(frame) < 100_000
+
+
+def test_a_cancelled_run_has_the_same_row_beside_a_running_loop():
+    async def cancelled(seed):
+        if seed == 1:
+            task = asyncio.create_task(asyncio.Event().wait())
+            task.cancel()
+            await task
+        return {"n": seed}
+
+    async def cell():
+        return quiet(cancelled, {}, 3)
+
+    here = quiet(cancelled, {}, 3)
+    assert here.loc[1, "error"].startswith("CancelledError (line ")
+    pd.testing.assert_frame_equal(asyncio.run(cell()), here)
