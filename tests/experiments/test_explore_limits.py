@@ -151,3 +151,16 @@ def test_a_search_from_a_violation_says_where_it_began():
     led = explore(timers=1, invariants=[no_leader], progress=False)
     result = explore(start=led, requests={"a": "x"}, progress=False)
     assert f"the search began after the {len(led.steps)} steps of start: it says nothing about" in repr(result)
+
+
+def test_time_and_chance_are_noticed_inside_a_generator_or_a_lambda():
+    class Gambler(Node):
+        def __init__(self):
+            self.late = False
+
+        def on_client_request(self, request, value):
+            self.late = any(self.now > limit for limit in (1, 2))
+            self.answer(request, min(self.peers, key=lambda peer: self.random.random()))
+
+    notes = " ".join(explore(Gambler, requests={"a": 1}, progress=False).notes)
+    assert "Gambler uses self.now" in notes and "Gambler uses self.random" in notes
