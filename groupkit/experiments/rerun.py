@@ -7,14 +7,14 @@ import math
 import warnings
 from typing import TYPE_CHECKING, Any
 
-from groupkit.experiments.sweep import SweepWarning, checked_scenario, plans, python_number, run_here
-from groupkit.experiments.workers import Plan, name_of, short_text
+from groupkit.checks import is_number, is_whole
+from groupkit.experiments.sweep import SweepWarning, checked_scenario, plans, python_number
+from groupkit.experiments.sweep_runs import Outcome, Plan, Scenario, name_of, run_plan, short_text
 from groupkit.runtime.loop import reopening
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from groupkit.experiments.workers import Outcome, Scenario
     from groupkit.timeline.timeline import Timeline
 
 EXACT = 2**53  # a float holds every whole number up to here
@@ -36,7 +36,7 @@ def rerun(
     >>> rerun(runs.iloc[4]).leadership()["leader"].tolist() == [runs["leader"][4]]
     True
     """
-    if network is not None and (isinstance(network, bool) or not isinstance(network, int)):
+    if network is not None and not is_whole(network):
         raise TypeError(f"network is a whole number, 0 for the first, not {network!r}")
     if scenario is not None:
         checked_scenario(scenario)
@@ -46,7 +46,7 @@ def rerun(
     token = reopening.set(networks)
     try:
         outcomes: list[Outcome] = []
-        run_here(plan, outcomes.append)
+        run_plan(plan, outcomes.append)
     finally:
         reopening.reset(token)
     if not outcomes:
@@ -102,12 +102,12 @@ def _plan_of(values: dict[str, Any], sweep: Plan | None, scenario: Scenario | No
     for name, parameter in list(signature.items())[1:]:
         if name in values and not (_missing(values[name]) and parameter.default is not parameter.empty):
             value = values[name]
-            params[name] = None if _missing(value) else int(value) if _is_whole(value) else value
+            params[name] = None if _missing(value) else int(value) if _is_whole_float(value) else value
     return Plan(scenario, (params,), (seed,))
 
 
 def _seed(value: Any) -> int:
-    if isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value) or value % 1:
+    if not is_number(value) or not math.isfinite(value) or value % 1:
         raise ValueError(f"a seed is a whole number, and this row's is {value!r}")
     if isinstance(value, float) and abs(value) >= EXACT:
         raise ValueError(
@@ -117,7 +117,7 @@ def _seed(value: Any) -> int:
     return int(value)
 
 
-def _is_whole(value: Any) -> bool:
+def _is_whole_float(value: Any) -> bool:
     return isinstance(value, float) and value.is_integer()
 
 

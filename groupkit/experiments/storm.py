@@ -33,7 +33,7 @@ from groupkit.experiments.storm_faults import (
 )  # fmt: skip
 from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, repairs
 from groupkit.experiments.storm_script import SETTLING, Code, node_code, raft_code
-from groupkit.experiments.workers import error_text
+from groupkit.experiments.sweep_runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.plain import short_repr
 from groupkit.raft.host import RaftHost

@@ -17,7 +17,8 @@ from typing import Any, Final, NamedTuple
 from xml.etree import ElementTree
 
 from groupkit.experiments.storm import storm
-from groupkit.experiments.workers import error_text, own_processes
+from groupkit.experiments.sweep_runs import error_text
+from groupkit.experiments.workers import own_processes
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
 

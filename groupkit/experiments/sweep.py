@@ -6,35 +6,19 @@ import inspect
 import itertools
 import marshal
 import warnings
-from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Executor
 from contextlib import nullcontext
 from hashlib import sha1
 from typing import TYPE_CHECKING, Any, Literal
 
-from groupkit.checks import require
-from groupkit.experiments.workers import (
-    RESERVED,
-    ExecutorRuns,
-    LoopOfRuns,
-    Outcome,
-    Plan,
-    cores,
-    name_of,
-    own_processes,
-    run_one,
-    short_text,
-)
+from groupkit.checks import check_switch, is_whole, require
+from groupkit.experiments.sweep_runs import RESERVED, Outcome, Plan, Scenario, name_of, run_plan, short_text
+from groupkit.experiments.workers import ExecutorRuns, cores, own_processes
 from groupkit.runtime.browser import progress_bar
-from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
-from groupkit.runtime.loop import BackgroundThread, needs_thread
 
 if TYPE_CHECKING:
     import pandas as pd
-
-    from groupkit.experiments.workers import Scenario
-    from groupkit.runtime.interrupts import Interrupts
 
 MOST_SEEDS = 10_000_000
 LONG = 5.0  # seconds of wall time
@@ -82,15 +66,14 @@ def sweep(
             "executor is a concurrent.futures.Executor, such as Dask's client.get_executor(), or 'processes' for all "
             f"cores of this machine, not {executor!r}{_executor_hint(executor)}"
         )
-    if not isinstance(progress, bool):
-        raise TypeError(f"progress is True or False, not {progress!r}")
+    check_switch(progress, "progress")
     require("pandas")
     outcomes: dict[int, Outcome] = {}
     replaced = False
     with progress_bar(total=plan.runs, desc=name_of(scenario), unit="run", disable=not progress) as bar:
         report = _reporter(outcomes, bar, suggest=executor is None and cores() > 1)
         if executor is None:
-            finished = run_here(plan, report)
+            finished = run_plan(plan, report)
         else:
             with own_processes(plan.runs) if executor == "processes" else nullcontext(executor) as pool:
                 # Level 7 is the line that calls sweep, seen from where ExecutorRuns warns.
@@ -173,69 +156,6 @@ def _remember(plan: Plan) -> str:
     key = f"{name_of(plan.scenario)}-{digest}-{len(plans)}"
     plans[key] = plan
     return key
-
-
-# -- Runs in this process ------------------------------------------------------------------------------------------
-
-
-def run_here(plan: Plan, report: Callable[[Outcome], None]) -> bool:
-    """Do every run and report its outcome. Returns False if it was interrupted before the last.
-
-    While an event loop runs in this thread, as in a notebook, the runs have a thread of their own.
-    """
-    if needs_thread():
-        with catch_interrupts() as interrupts:
-            return _run_in_thread(plan, report, interrupts)
-    try:
-        with LoopOfRuns() as loop:
-            for number in range(plan.runs):
-                report(run_one(loop, plan.scenario, plan.job(number), plan.names))
-    except KeyboardInterrupt:
-        return False
-    return True
-
-
-def _run_in_thread(plan: Plan, report: Callable[[Outcome], None], interrupts: Interrupts) -> bool:
-    done: deque[Outcome] = deque()
-    thread = BackgroundThread(lambda thread: _work(thread, plan, done), "sweep")
-    thread.start()
-    while True:
-        try:
-            over = thread.over(CHECK_EVERY)
-            while done:
-                report(done.popleft())
-            if over:
-                break
-            if not thread.stopped:
-                interrupts.check()
-        except KeyboardInterrupt:
-            if thread.stopped:
-                break
-            thread.interrupted()
-        except BaseException:
-            thread.stop()
-            raise
-    if thread.failure is not None:
-        raise thread.failure
-    return not thread.stopped
-
-
-def _work(thread: BackgroundThread, plan: Plan, done: deque[Outcome]) -> None:
-    with LoopOfRuns() as loop:
-        _work_on(loop, thread, plan, done)
-
-
-def _work_on(loop: LoopOfRuns, thread: BackgroundThread, plan: Plan, done: deque[Outcome]) -> None:
-    for number in range(plan.runs):
-        if thread.stopped:
-            return
-        try:
-            outcome = run_one(loop, plan.scenario, plan.job(number), plan.names, thread)
-        except KeyboardInterrupt:
-            if thread.stopped:
-                return
-            raise
-        done.append(outcome)
 
 
 # -- Checks of the arguments ---------------------------------------------------------------------------------------
@@ -349,26 +269,23 @@ def _checked_name(name: Any) -> str:
 def _checked_seeds(seeds: Any) -> tuple[int, ...]:
     """A count gives 0, 1, 2, …"""
     seeds = python_number(seeds)
-    if isinstance(seeds, bool | str | bytes | float):
-        raise TypeError(f"seeds is a count or the seeds themselves, such as 100 or range(100, 200), not {seeds!r}")
-    if isinstance(seeds, int):
+    if is_whole(seeds):
         if seeds < 1:
             raise ValueError(f"seeds={seeds} runs nothing: give a count of at least 1, or the seeds themselves")
         if seeds > MOST_SEEDS:
             raise ValueError(f"seeds={seeds} would never end: give a count up to {MOST_SEEDS:,}")
         return tuple(range(seeds))
-    if not isinstance(seeds, Iterable):
+    if isinstance(seeds, str | bytes) or not isinstance(seeds, Iterable):
         raise TypeError(f"seeds is a count or the seeds themselves, such as 100 or range(100, 200), not {seeds!r}")
     given = tuple(python_number(seed) for seed in seeds)
     if not given:
         raise ValueError("seeds is empty: there is nothing to run")
-    seen: set[int] = set()
     for seed in given:
-        if isinstance(seed, bool) or not isinstance(seed, int):
+        if not is_whole(seed):
             raise TypeError(f"a seed is a whole number, not {seed!r} ({type(seed).__name__})")
-        if seed in seen:
-            raise ValueError(f"the seed {seed} is given twice: the same run would be counted twice")
-        seen.add(seed)
+    repeated = _first_repeated(given)
+    if repeated is not None:
+        raise ValueError(f"the seed {given[repeated]} is given twice: the same run would be counted twice")
     return given
 
 

@@ -1,205 +1,31 @@
-"""How the runs of a sweep are done: one run, a chunk of runs in a worker process, all runs on an executor.
+"""Sweeps in other processes: a chunk of runs in a worker, a pool of our own, all runs on an executor.
 
 Worker processes import this module, so it loads neither pandas nor a progress bar.
 """
 
 from __future__ import annotations
 
-import asyncio
 import itertools
 import multiprocessing
 import os
 import signal
 import sys
 import threading
-import traceback
-from collections import deque
-from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence
-from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, ProcessPoolExecutor, wait
-from contextlib import contextmanager
-from contextvars import Context, copy_context
-from copy import deepcopy
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, wait
+from contextlib import contextmanager, suppress
 from functools import lru_cache
 from multiprocessing.context import SpawnContext, SpawnProcess
 from queue import Empty, SimpleQueue
 from types import FrameType, ModuleType
-from typing import Any, NamedTuple, Self, TypeVar
+from typing import Any
 from uuid import uuid4
 
 import cloudpickle
 
-from groupkit.plain import full_repr
+from groupkit.experiments.sweep_runs import Outcome, Plan, Scenario, error_text, name_of, run_jobs, short_text
 from groupkit.runtime import browser
-from groupkit.runtime.hints import nothing_left
 from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
-from groupkit.runtime.loop import BackgroundThread, inside_run, run_here
-
-Scenario = Callable[..., Coroutine[Any, Any, dict[str, Any]]]
-Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
-T = TypeVar("T")
-
-MOST_TEXT = 200  # characters of a value within an error
-RESERVED = ("seed", "error")  # columns that the frame of every sweep has
-
-
-class Plan(NamedTuple):
-    """Every point of the grid with every seed. Run ``number`` has the point ``number // len(seeds)``."""
-
-    scenario: Scenario
-    points: tuple[dict[str, Any], ...]
-    seeds: tuple[int, ...]
-
-    @property
-    def runs(self) -> int:
-        """The number of runs."""
-        return len(self.points) * len(self.seeds)
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        """The parameters, in the order in which they first appear."""
-        return tuple(dict.fromkeys(name for point in self.points for name in point))
-
-    def job(self, number: int) -> Job:
-        """What run ``number`` needs."""
-        point, seed = divmod(number, len(self.seeds))
-        return number, self.points[point], self.seeds[seed]
-
-
-class Outcome(NamedTuple):
-    """The result of a run. ``error`` is None or one line; ``misuse`` is set if the scenario's result is wrong."""
-
-    number: int
-    result: dict[str, Any]
-    error: str | None = None
-    misuse: type[Exception] | None = None
-
-
-# -- One run -------------------------------------------------------------------------------------------------------
-
-
-class LoopOfRuns:
-    """An event loop for many runs, one after the other. If a run leaves a task or a timer on it, the next run gets a
-    new one."""
-
-    def __init__(self) -> None:
-        self._runner: asyncio.Runner | None = None
-
-    def run(self, main: Callable[[], Coroutine[Any, Any, Any]], context: Context) -> Any:
-        """The result of ``main()``."""
-        if browser.IN_BROWSER:
-            return run_here(main, context)
-        if self._runner is None:
-            # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.
-            self._runner = asyncio.Runner()
-        try:
-            return self._runner.run(main(), context=context)
-        finally:
-            if not nothing_left(self._runner.get_loop()):
-                self.close()
-
-    def close(self) -> None:
-        """Cancel what is left on the loop, and close it."""
-        runner, self._runner = self._runner, None
-        if runner is not None:
-            runner.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *error: object) -> None:
-        self.close()
-
-
-def run_one(
-    loop: LoopOfRuns,
-    scenario: Scenario,
-    job: Job,
-    parameters: Iterable[str],
-    thread: BackgroundThread | None = None,
-) -> Outcome:
-    """Do one run on ``loop``. Its networks have pace ``inf`` and the run's seed.
-
-    Every exception becomes the outcome's ``error``, except an interrupt. If it runs on a ``thread``, to stop that is an
-    interrupt too. The run gets copies of its parameters, as it would in another process.
-    """
-    number, params, seed = job
-
-    async def main() -> Any:
-        if thread is not None:
-            thread.begun()
-        return await scenario(seed, **{name: _copy(value) for name, value in params.items()})
-
-    context = copy_context()
-    context.run(inside_run.set, seed)
-    try:
-        result = loop.run(main, context)
-    except KeyboardInterrupt:
-        raise
-    except BaseException as error:
-        if thread is not None and thread.stopped:
-            raise KeyboardInterrupt from None
-        return Outcome(number, {}, _error_line(scenario, error))
-    return _checked(scenario, number, result, parameters)
-
-
-def _copy(value: Any) -> Any:
-    if not isinstance(value, list | dict | set | tuple | bytearray) and type(value).__name__ != "ndarray":
-        return value
-    try:
-        return deepcopy(value)
-    except Exception:  # something in it cannot be copied: then the runs share it
-        return value
-
-
-def _checked(scenario: Scenario, number: int, result: Any, parameters: Iterable[str]) -> Outcome:
-    name = name_of(scenario)
-    if not isinstance(result, dict):
-        text = f"{name} returned {short_text(result)}: return a dict of results, such as {{'downtime': 0.3}}"
-        return Outcome(number, {}, f"TypeError: {text}", TypeError)
-    for key in result:
-        if not isinstance(key, str):
-            text = f"{name} returned a result called {key!r}: the name of a result must be a string"
-            return Outcome(number, {}, f"TypeError: {text}", TypeError)
-        if key in RESERVED or key in parameters:
-            what = "a column of every sweep" if key in RESERVED else "a parameter"
-            text = f"{name} returned a result called {key!r}, which is {what}: give it another name"
-            return Outcome(number, {}, f"ValueError: {text}", ValueError)
-    return Outcome(number, dict(result))
-
-
-def _error_line(scenario: Scenario, error: BaseException) -> str:
-    """The exception and the line of the scenario that it came from. Without a path, which differs between machines."""
-    if isinstance(error, BaseExceptionGroup):  # its own text only counts the exceptions in it
-        inner = "; ".join(_error_line(scenario, one) for one in error.exceptions)
-        return f"{type(error).__name__}: {inner}"
-    code = getattr(getattr(scenario, "func", scenario), "__code__", None)
-    where = ""
-    for frame in traceback.extract_tb(error.__traceback__):
-        if code is not None and frame.filename == code.co_filename:
-            where = f" (line {frame.lineno} of {frame.name})"
-    return error_text(error) + where
-
-
-def error_text(error: BaseException) -> str:
-    """The exception in one line."""
-    try:
-        text = " ".join(str(error).split())
-    except Exception:
-        text = "(its text cannot be shown)"
-    return f"{type(error).__name__}{': ' if text else ''}{text}"
-
-
-def name_of(scenario: Any) -> str:
-    """The name of a scenario, also if it is a ``functools.partial``."""
-    inner = getattr(scenario, "func", scenario)
-    return str(getattr(inner, "__name__", type(inner).__name__))
-
-
-def short_text(value: Any) -> str:
-    """A repr on one line. A value given by mistake may be a whole table."""
-    text = " ".join(full_repr(value).split())
-    return text if len(text) <= MOST_TEXT else f"{text[:MOST_TEXT]}…"
-
 
 # -- A chunk of runs in a worker process ---------------------------------------------------------------------------
 
@@ -212,12 +38,8 @@ def run_chunk(scenario_bytes: bytes, jobs: bytes, ticket: object) -> bytes:
     """
     scenario, parameters = _unpacked(scenario_bytes)
     done: list[Outcome] = []
-    try:
-        with LoopOfRuns() as loop:
-            for job in cloudpickle.loads(jobs):
-                done.append(run_one(loop, scenario, job, parameters))
-    except KeyboardInterrupt:
-        pass
+    with suppress(KeyboardInterrupt):  # also while the parameters are opened
+        run_jobs(scenario, cloudpickle.loads(jobs), parameters, done.append)
     try:
         return cloudpickle.dumps(done)  # type: ignore[no-any-return]
     except Exception:
@@ -416,9 +238,11 @@ CHUNKS = 64  # about so many, so that any number of workers is busy until the en
 LONGEST = 32  # runs in a chunk at most: a lost worker loses little, and the progress bar moves
 FAILED, NOTHING = "its worker failed: ", "its worker was interrupted in this run"
 KILLED = FAILED + "KilledWorker"  # Dask says this of every task on a worker that died, whichever of them was the cause
+DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
 QUIET = 30.0  # seconds of wall time without a result, after which Dask is asked whether it has workers
 INTERRUPT_WAIT = 1.0  # seconds of wall time that an interrupt waits for running chunks
 
+Running = dict[Future[bytes], Sequence[int]]  # chunks, with the numbers of their runs
 _tickets = itertools.count()
 
 
@@ -457,37 +281,39 @@ class ExecutorRuns:
     def _run_chunks(self) -> None:
         size = max(1, min(LONGEST, self._plan.runs // CHUNKS))
         runs = range(self._plan.runs)
-        failed = self._run_together(runs[first : first + size] for first in range(0, len(runs), size))
+        failed = self._run_on(self._executor, [runs[first : first + size] for first in range(0, len(runs), size)])
         again = [number for number in self._left if not failed.get(number, "").startswith(KILLED)]
         if self._broken:
             return
-        failed |= self._run_together([number] for number in again)
+        failed |= self._run_on(self._executor, [[number] for number in again])
         for number in [number for number in self._left if failed.get(number, "").startswith(KILLED)]:
-            failed.pop(number)
-            failed |= self._run_together([[number]])  # alone: Dask blames all tasks on the worker that died
+            failed |= self._run_on(self._executor, [[number]])  # alone: Dask blames all tasks on the worker that died
         if not self._broken:
             for number in list(self._left):
-                self._give_up([number], failed.get(number, NOTHING))
+                self._give_up(number, failed[number])
 
-    def _run_together(self, chunks: Iterable[Sequence[int]]) -> dict[int, str]:
-        """Submit all chunks and report their outcomes. Returns the runs that failed with their worker, and why."""
-        futures: dict[Future[bytes], Sequence[int]] = {}
+    def _run_on(self, executor: Executor, chunks: Sequence[Sequence[int]], most: int | None = None) -> dict[int, str]:
+        """Submit the chunks, ``most`` at a time or all at once, and report their outcomes until the executor breaks.
+
+        Returns the runs that were submitted and have no outcome, and why."""
+        waiting, most = iter(chunks), most or len(chunks)
+        running: Running = {}
         failed: dict[int, str] = {}
         done: SimpleQueue[Future[bytes]] = SimpleQueue()
         try:
-            for numbers in chunks:
-                self._submit(self._executor, numbers, futures)
-            for future in futures:
-                future.add_done_callback(done.put)
-            for _ in futures:
+            while True:
+                for future in self._submit(executor, itertools.islice(waiting, most - len(running)), running):
+                    future.add_done_callback(done.put)
+                if not running or (self._broken and done.empty()):  # a pool may forget a task that it got as it broke
+                    break
                 future = self._next(done)
                 why = self._take(future)
-                if why:
-                    failed |= dict.fromkeys(futures[future], why)
+                failed |= dict.fromkeys(running.pop(future), why)
         except BaseException:
-            self._stop(futures)
+            self._stop(running)
             raise
-        return failed
+        failed |= {number: DIED for numbers in running.values() for number in numbers}
+        return {number: why for number, why in failed.items() if number in self._left}
 
     def _next(self, done: SimpleQueue[Future[bytes]]) -> Future[bytes]:
         """Wait for the next finished chunk. Dask does not report it when all workers are gone, so this asks."""
@@ -508,21 +334,26 @@ class ExecutorRuns:
                             "them: then make a new one.)"
                         )
 
-    def _submit(self, executor: Executor, numbers: Sequence[int], futures: dict[Future[bytes], Sequence[int]]) -> None:
-        jobs = cloudpickle.dumps([self._plan.job(number) for number in numbers])
+    def _submit(self, executor: Executor, chunks: Iterable[Sequence[int]], running: Running) -> list[Future[bytes]]:
+        """Adds each future to ``running`` at once, so that an interrupt can cancel it. Returns the new ones."""
+        new = []
         try:
-            futures[executor.submit(run_chunk, self._scenario, jobs, (os.getpid(), next(_tickets)))] = numbers
+            for numbers in chunks:
+                jobs = cloudpickle.dumps([self._plan.job(number) for number in numbers])
+                new.append(executor.submit(run_chunk, self._scenario, jobs, (os.getpid(), next(_tickets))))
+                running[new[-1]] = numbers
         except BrokenExecutor:
             self._broken = True
+        return new
 
     def _take(self, future: Future[bytes]) -> str:
-        """Report the outcomes of a finished chunk. Returns why there are none; "" also if the whole pool broke."""
+        """Report the outcomes of a finished chunk. Returns the reason for those of its runs that have none."""
         if future.cancelled():
             return "its executor cancelled it"
         error = future.exception()
         if isinstance(error, BrokenExecutor):
             self._broken = True
-            return ""
+            return DIED
         if isinstance(error, ImportError) and error.name == "groupkit":  # another version, or none
             raise RuntimeError(str(error)) from None
         if error is not None:
@@ -532,10 +363,8 @@ class ExecutorRuns:
         except Exception as reason:
             return f"its result cannot be opened here ({error_text(reason)}): return numbers and text"
         for outcome in outcomes:
-            if outcome.number in self._left:
-                del self._left[outcome.number]
-                self._report(outcome)
-        return ""
+            self._finish(outcome)
+        return NOTHING
 
     def _stop(self, futures: Iterable[Future[bytes]]) -> None:
         """After an interrupt: start nothing more, and keep what running chunks return soon."""
@@ -544,24 +373,28 @@ class ExecutorRuns:
             if not future.cancelled() and future.exception() is None:
                 self._take(future)
 
-    def _give_up(self, numbers: Iterable[int], why: str) -> None:
-        for number in numbers:
-            if number in self._left:
-                del self._left[number]
-                self._report(Outcome(number, {}, why))
+    def _finish(self, outcome: Outcome) -> None:
+        if outcome.number in self._left:
+            del self._left[outcome.number]
+            self._report(outcome)
+
+    def _give_up(self, number: int, why: str) -> None:
+        self._finish(Outcome(number, {}, why))
 
     # -- when a process pool breaks --------------------------------------------------------------------------------
 
     def _recover(self) -> None:
         """A process pool that lost a worker takes no more tasks: go on in new pools, and find the run that kills."""
         if not isinstance(self._executor, ProcessPoolExecutor):
-            self._give_up(list(self._left), "its executor broke: make a new one, and sweep again over what is missing")
+            for number in list(self._left):
+                self._give_up(number, "its executor broke: make a new one, and sweep again over what is missing")
             return
         self.replaced = True
         workers = int(getattr(self._executor, "_max_workers", 1))
         while self._left:
-            for number in self._run_until_broken(workers) or list(self._left)[:1]:
-                self._run_alone(number)
+            for number in self._run_in_new_pool(list(self._left), workers) or list(self._left)[:1]:
+                self._run_in_new_pool([number], 1)
+                self._give_up(number, f"{DIED}, and again when it ran alone")
 
     def _new_pool(self, workers: int) -> ProcessPoolExecutor:
         # How the user's pool was made stands in private attributes. Where a later Python renames them, defaults do.
@@ -569,49 +402,23 @@ class ExecutorRuns:
         initializer, arguments = getattr(old, "_initializer", None), getattr(old, "_initargs", ())
         return ProcessPoolExecutor(workers, getattr(old, "_mp_context", None), initializer, arguments)
 
-    def _run_until_broken(self, workers: int) -> list[int]:
+    def _run_in_new_pool(self, numbers: Sequence[int], workers: int) -> list[int]:
         """One run in each task, as many at once as there are workers. Returns the runs that ran when the pool broke."""
-        running: dict[Future[bytes], Sequence[int]] = {}
-        waiting = deque(self._left)
         self._broken = False
         with self._new_pool(workers) as pool:
             if len(self._left) == self._plan.runs:  # no run has succeeded yet
                 self._check_start(pool)
-            try:
-                while (waiting or running) and not self._broken:
-                    while waiting and len(running) < workers and not self._broken:
-                        self._submit(pool, [waiting.popleft()], running)
-                    for future in self._finished(running):
-                        why = self._take(future)
-                        if not self._broken:
-                            self._give_up(running.pop(future), why or NOTHING)
-            except BaseException:
-                self._stop(running)
-                raise
-        return [number for numbers in running.values() for number in numbers if number in self._left]
-
-    def _run_alone(self, number: int) -> None:
-        if number not in self._left:
-            return
-        futures: dict[Future[bytes], Sequence[int]] = {}
-        with self._new_pool(1) as pool:
-            self._submit(pool, [number], futures)
-            for future in self._finished(futures):
-                self._take(future)
-        self._give_up([number], "its worker process died in this run, and again when it ran alone")
-
-    def _finished(self, futures: Collection[Future[T]]) -> Iterable[Future[T]]:
-        """Wait until at least one of them is done. Returns those that are."""
-        done: Iterable[Future[T]] = ()
-        while futures and not done:
-            self._interrupts.check()
-            done = wait(futures, timeout=CHECK_EVERY, return_when=FIRST_COMPLETED).done
-        return done
+            failed = self._run_on(pool, [[number] for number in numbers], workers)
+        for number, why in failed.items():
+            if why != DIED:
+                self._give_up(number, why)
+        return [number for number in failed if number in self._left]
 
     def _check_start(self, pool: ProcessPoolExecutor) -> None:
+        done: SimpleQueue[Future[Any]] = SimpleQueue()
         try:
-            for future in self._finished([pool.submit(_ready)]):
-                future.result()
+            pool.submit(_ready).add_done_callback(done.put)
+            self._next(done).result()
         except BrokenExecutor as error:
             initializer = " and look at the pool's initializer" if getattr(pool, "_initializer", None) else ""
             raise RuntimeError(
