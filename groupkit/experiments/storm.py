@@ -21,17 +21,8 @@ from groupkit.cluster.errors import ChangeFailed, NodeFailed, SafetyViolated, ap
 from groupkit.cluster.network import run_of
 from groupkit.cluster.peer import MOST_PEERS, peer_names
 from groupkit.experiments.storm_checks import check_isolation, check_recovery, first_violation, voters
-from groupkit.experiments.storm_faults import (
-    FAULTS,
-    FULL_DISK,
-    MEMBERS,
-    NODE_FAULTS,
-    Action,
-    ends_of,
-    named_peers,
-    possible,
-)  # fmt: skip
-from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, repairs
+from groupkit.experiments.storm_faults import ALL_KINDS, RAFT_KINDS, Action, ends_of, named_peers, possible
+from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, with_repairs
 from groupkit.experiments.storm_script import SETTLING, Code, node_code, raft_code
 from groupkit.experiments.sweep_runs import error_text
 from groupkit.machines import KeyValue
@@ -167,7 +158,7 @@ def storm(
         commands=commands,
         requests=requests,
         settled=settled,
-        invariants=checks or None,
+        invariants=list(checks) or None,
         faults=None if faults is None else kinds,
     )
     plan: Plan | NodePlan
@@ -184,11 +175,7 @@ def storm(
 
 def _options(**given: Any) -> str:
     """What was given to ``storm``, as the end of its call."""
-    return "".join([f", {name}={_argument(name, value)}" for name, value in given.items() if value is not None])
-
-
-def _argument(name: str, value: Any) -> str:
-    return f"[{', '.join([written(one, name) for one in value])}]" if name == "invariants" else written(value, name)
+    return "".join([f", {name}={written(value, name)}" for name, value in given.items() if value is not None])
 
 
 def _check_arguments(
@@ -216,13 +203,12 @@ def _check_arguments(
 def _checked_kinds(faults: Any, of_nodes: bool) -> list[str]:
     """The kinds of faults to draw from."""
     if faults is None:
-        return [*(NODE_FAULTS if of_nodes else FAULTS), FULL_DISK, MEMBERS]
-    known = [*NODE_FAULTS, FULL_DISK, MEMBERS]
+        return list(ALL_KINDS if of_nodes else RAFT_KINDS)
     given = [faults] if isinstance(faults, str) else list(faults)
     for kind in given:
-        if kind not in known:
-            raise ValueError(f"there is no kind of fault {kind!r}; the kinds are {', '.join(known)}")
-    return [kind for kind in known if kind in given]
+        if kind not in ALL_KINDS:
+            raise ValueError(f"there is no kind of fault {kind!r}; the kinds are {', '.join(ALL_KINDS)}")
+    return [kind for kind in ALL_KINDS if kind in given]
 
 
 def _result(plan: Plan | NodePlan, shrink: bool) -> Storm:
@@ -281,7 +267,7 @@ async def _play_nodes(plan: NodePlan) -> Storm:
     )
     harm, unsettled = "", False
     try:
-        await _act(cluster, [*plan.actions, *[(plan.length, *end) for end in repairs(plan)]])
+        await _act(cluster, with_repairs(plan))
         if not cluster.violations and plan.settled is not None:
             await cluster.when().holds(plan.settled, timeout=SETTLING)
         if not cluster.violations:

@@ -39,16 +39,20 @@ async def check_recovery(cluster: Cluster, plan: Plan) -> str:
     except (TimeoutError, CommandError) as error:
         return f"no progress within {timeout:g} s after the faults ended: {error}"
     await cluster.clock.advance(2 * plan.reconnection if bonded else timeout)  # earlier commands of clients end
+    compare = _compare if plan.machine is KeyValue else _compare_machines
+    return (
+        await _converge(cluster, timeout)
+        or _compare_voters(cluster)
+        or await compare([peer for peer in cluster if peer.id not in plan.left], cluster)
+    )
+
+
+async def _converge(cluster: Cluster, timeout: float) -> str:
     try:
         await cluster.when().converged(timeout=timeout)
     except TimeoutError as error:
         return f"the peers do not become equal: {error}"
-    compare = _compare if plan.machine is KeyValue else _compare_machines
-    return (
-        first_violation(cluster)
-        or _compare_voters(cluster)
-        or await compare([peer for peer in cluster if peer.id not in plan.left], cluster)
-    )
+    return first_violation(cluster)
 
 
 def _end_faults(cluster: Cluster, plan: Plan) -> None:
@@ -113,13 +117,12 @@ async def _compare(members: list[Peer], cluster: Cluster) -> str:
         return f"the peers are not equal: {states}"
     if cluster.quorum is Quorum.BONDED:
         return ""
-    keys = [f"k{number}" for number in range(KEYS)]
-    for key in keys:
+    for key in KEYS:
         try:
             await cluster[cluster.leader()].group.query(KeyValue.Get(key), timeout=5)
         except QueryError as error:
             return f"the group does not answer after the faults ended: {error}"
-    read = [operation for operation in cluster.history(weak=False) if operation.input[1] in keys]
+    read = [operation for operation in cluster.history(weak=False) if operation.input[1] in KEYS]
     found = linearizable(read, KeyValueModel())
     return "" if found else f"the history is not linearizable: {found}"
 
@@ -171,8 +174,4 @@ async def check_isolation(cluster: Cluster, plan: Plan) -> str:
     if cluster[leader].group.is_leader():
         return f"{leader} was isolated for {isolation:g} s and did not step down"
     cluster.heal()
-    try:
-        await cluster.when().converged(timeout=timeout)
-    except TimeoutError as error:
-        return f"the peers do not become equal: {error}"
-    return first_violation(cluster)
+    return await _converge(cluster, timeout)

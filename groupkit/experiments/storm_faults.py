@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from itertools import combinations, permutations
 from random import Random
 from typing import Any, Final
 
 from groupkit.cluster.actions import EVERYBODY, LEADER, Someone
 from groupkit.machines import KeyValue
 
-KEYS: Final = 3  # that clients read and write
+KEYS: Final = ("k0", "k1", "k2")  # that clients read and write
+OF_CLIENTS: Final = ("submit", "query", "request")  # verbs
 
 Action = tuple[Any, ...]  # virtual time, verb, arguments: see ``cluster/actions.py``
 
@@ -26,10 +28,6 @@ class Span:
 
 
 Fault = Callable[[Random, list[str], Span], list[Action]]
-
-
-def _append(peer: str, key: str, value: str) -> Action:
-    return "submit", peer, "execute", (KeyValue.Append(key, value),)
 
 
 def _crash(random: Random, names: list[str], span: Span) -> list[Action]:
@@ -83,19 +81,15 @@ def _ring(random: Random, names: list[str], span: Span) -> list[Action]:
     order = random.sample(names, len(names))
     count = len(order)
     reach = count // 4 + (count % 4 > 0)
-    actions = []
-    for i in range(count):
-        for j in range(i + 1, count):
-            if min(j - i, count - (j - i)) > reach:
-                actions.append((span.start, "cut", order[i], order[j]))
-    return [*actions, (span.end, "heal")]
+    far = [(i, j) for i, j in combinations(range(count), 2) if min(j - i, count - (j - i)) > reach]
+    return [*((span.start, "cut", order[i], order[j]) for i, j in far), (span.end, "heal")]
 
 
 def _bad_links(name: str, values: tuple[Any, ...]) -> Fault:
     """Changes a setting of all links, or of a quarter of them."""
 
     def make(random: Random, names: list[str], span: Span) -> list[Action]:
-        links = [(a, b) for a in names for b in names if a != b]
+        links = list(permutations(names, 2))
         chosen = links if random.random() < 0.4 else random.sample(links, max(1, len(links) // 4))
         value = random.choice(values)
         usual = span.latency if name == "latency" else 0.0
@@ -163,9 +157,7 @@ def _old_entries(random: Random, names: list[str], span: Span) -> list[Action]:
     first, other, *rest = random.sample(names, len(names))
     minority = (first, *rest[: random.randint(0, (len(names) - 1) // 2 - 1)])
     script = _Script(random, span)
-    for _ in range(2):  # twice: a peer that has voted in the first term can vote in the second
-        script.call("timeout_now", first)
-        script.wait(3, 8)
+    script.elect(first)
     script.call("partition", tuple(sorted(minority)))
     count = random.choice((1100, 1500, 2500, 3500))
     script.call("submit", first, "execute_many", Flood([KeyValue.Put("flood", n) for n in range(count)]))
@@ -180,16 +172,12 @@ def _old_entries(random: Random, names: list[str], span: Span) -> list[Action]:
     script.call("restart", first)
     script.call("heal")
     script.wait(6, 20)
-    for _ in range(2):
-        script.call("timeout_now", first)
-        script.wait(3, 8)
+    script.elect(first)
     script.wait(0, 12)
     script.call("kill", first)
     script.call("restart", other)
     script.wait(6, 20)
-    for _ in range(3):
-        script.call("timeout_now", other)
-        script.wait(3, 8)
+    script.elect(other, tries=3)
     script.call("restart", first)
     return script.actions
 
@@ -216,10 +204,16 @@ class _Script:
     def call(self, verb: str, *arguments: Any) -> None:
         self.actions.append((self.now, verb, *arguments))
 
+    def elect(self, peer: str, tries: int = 2) -> None:
+        """It stands more than once: a peer that has voted in the first term can vote in the second."""
+        for _ in range(tries):
+            self.call("timeout_now", peer)
+            self.wait(3, 8)
+
     def append(self, peer: str) -> str:
         """A client of this peer writes a value that no other write has. Returns the key."""
-        key = f"k{self._random.randrange(KEYS)}"
-        self.call(*_append(peer, key, f"{peer}{self.now},"))
+        key = self._random.choice(KEYS)
+        self.call("submit", peer, "execute", (KeyValue.Append(key, f"{peer}{self.now},"),))
         return key
 
 
@@ -348,12 +342,6 @@ class _Members(_Script):
         if self._random.random() < 0.5:
             self._disturb([target])
 
-    def _elect(self, peer: str) -> None:
-        """Twice: a peer that has voted in the first term can vote in the second."""
-        for _ in range(2):
-            self.call("timeout_now", peer)
-            self.wait(3, 8)
-
     def _two_leaders(self) -> None:
         """Two leaders change an even number of voters, each without the other (the bug found in 2015)."""
         if len(self._voters) < 4:
@@ -362,10 +350,10 @@ class _Members(_Script):
             self._change([], [self._voters[-1]])
             self.wait(20, 60)
         first, second, *rest = self._random.sample(self._voters, len(self._voters))
-        self._elect(first)
+        self.elect(first)
         self.call("isolate", first)
         self.ask(first, remove=[second])
-        self._elect(second)
+        self.elect(second)
         self.call("heal")
         self.call("partition", tuple(sorted((second, *rest[: len(rest) // 2]))))
         self.ask(second, remove=[first])
@@ -374,7 +362,7 @@ class _Members(_Script):
         self.call("kill", first)
         self.call("restart", first)
         self.wait(6, 20)
-        self._elect(first)
+        self.elect(first)
         self.append(first)
         self.wait(4, 12)
         self.call("heal")
@@ -383,7 +371,7 @@ class _Members(_Script):
         """Clients of all peers ask at once for one voter less each. Then the leader is cut off."""
         first, *rest = self._random.sample(self._voters, len(self._voters))
         if rest:
-            self._elect(first)
+            self.elect(first)
             self.append(first)
             self.wait(3, 8)
             for client, peer in zip(rest, reversed(rest)):
@@ -395,7 +383,7 @@ class _Members(_Script):
         """A leader removes all others at once, and is cut off."""
         first, *rest = self._random.sample(self._voters, len(self._voters))
         if rest:
-            self._elect(first)
+            self.elect(first)
             self.append(first)
             self.wait(3, 8)
             self.ask(first, remove=rest)
@@ -406,7 +394,7 @@ class _Members(_Script):
         self.call("isolate", leader)
         self.append(leader)
         for peer in others[:3]:  # one of them holds as much as the others
-            self._elect(peer)
+            self.elect(peer)
             self.append(peer)
             self.wait(4, 12)
         self.call("heal")
@@ -439,7 +427,7 @@ def possible(actions: Iterable[Action]) -> tuple[Action, ...]:
 def named_peers(action: Action) -> set[str]:
     """The peers that an action names."""
     _, verb, *arguments = action
-    if verb in ("submit", "query", "request"):
+    if verb in OF_CLIENTS:
         return {arguments[0]}
     several = [argument if isinstance(argument, tuple) else (argument,) for argument in arguments]
     return {name for names in several for name in names if isinstance(name, str)}
@@ -488,6 +476,8 @@ FAULTS: Final[dict[str, Fault]] = {
     "old entries": _old_entries,
 }
 NODE_FAULTS: Final[dict[str, Fault]] = {"restarts": _restarts, **FAULTS}  # for protocols of users
+RAFT_KINDS: Final = (*FAULTS, FULL_DISK, MEMBERS)  # the default for groupkit's Raft
+ALL_KINDS: Final = (*NODE_FAULTS, FULL_DISK, MEMBERS)
 FEWEST_PEERS: Final = {"restarts": 1, "crash": 1, "freeze": 1, "drift": 1, "old entries": 3}  # all others need two
 OF_RAFT: Final = frozenset({"isolated leader", "early election", "late messages", "old entries", FULL_DISK, MEMBERS})
 OF_KEY_VALUE: Final = frozenset({"late messages", "old entries"})  # they write values of their own

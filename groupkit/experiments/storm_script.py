@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.actions import as_python, definitions_in, written
 from groupkit.experiments.definitions import definitions
 from groupkit.experiments.storm_faults import KEYS, MEMBERS, Action
-from groupkit.experiments.storm_plan import NodePlan, Plan, repairs
+from groupkit.experiments.storm_plan import NodePlan, Plan, as_dicts, with_repairs
 from groupkit.machines import KeyValue
 
 SETTLING: Final = 60  # virtual seconds that the nodes of users' protocols have after the last fault
@@ -112,8 +112,8 @@ def raft_code(plan: Plan, isolate: bool = False, stopped: str = "") -> Code:
 
 def _isolated_peers(plan: Plan) -> list[str]:
     """The lines that isolate a follower, and then the leader. Before that they do what ``storm_checks.py`` does."""
-    pause, keys = f"await c.clock.advance({plan.isolation:g})", tuple([f"k{number}" for number in range(KEYS)])
-    reads = f"for key in {keys}: await c[c.leader()].group.query(KeyValue.Get(key), timeout=5)"
+    pause = f"await c.clock.advance({plan.isolation:g})"
+    reads = f"for key in {KEYS}: await c[c.leader()].group.query(KeyValue.Get(key), timeout=5)"
     return [
         "await c.when().converged()",
         f"await c.clock.advance({plan.recovery!r})",
@@ -131,8 +131,8 @@ def _isolated_peers(plan: Plan) -> list[str]:
 
 def node_code(plan: NodePlan, unsettled: bool = False) -> Code:
     """``plan`` as Python. With ``unsettled`` it waits for the nodes to settle."""
-    makes = _leaves(plan.peers) if isinstance(plan.peers, Mapping) else [plan.node]
-    values = [*makes, *plan.invariants, *_values(plan), *([plan.settled] if unsettled else [])]
+    makes = as_dicts(plan.peers) if isinstance(plan.peers, Mapping) else plan.node
+    values = [makes, *plan.invariants, *_values(plan), *([plan.settled] if unsettled else [])]
     lines = [
         f"c = Cluster({plan.cluster}, seed={plan.seed}, pace=float('inf'), latency={plan.latency!r}"
         f"{_invariants(plan)})",
@@ -144,14 +144,10 @@ def node_code(plan: NodePlan, unsettled: bool = False) -> Code:
     return Code(["Cluster"], values, lines, "c.violations, [p.node for p in c]")
 
 
-def _leaves(peers: Mapping[str, Any]) -> list[Any]:
-    return [leaf for one in peers.values() for leaf in (_leaves(one) if isinstance(one, Mapping) else [one])]
-
-
 def _lines(plan: Plan | NodePlan) -> list[str]:
     """The actions of ``plan``, and what ends its faults."""
     now, lines = 0.0, []
-    for time, *action in [*plan.actions, *[(plan.length, *end) for end in repairs(plan)]]:
+    for time, *action in with_repairs(plan):
         if time > now:
             lines.append(f"await c.clock.advance({round(time - now, 4)!r})")
             now = time
@@ -172,5 +168,4 @@ def _value(action: Action) -> Any:
 
 
 def _invariants(plan: Plan | NodePlan) -> str:
-    checks = ", ".join([written(check, "invariant") for check in plan.invariants])
-    return f", invariants=[{checks}]" if checks else ""
+    return f", invariants={written(list(plan.invariants), 'invariant')}" if plan.invariants else ""
