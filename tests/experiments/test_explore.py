@@ -13,7 +13,11 @@ import pytest
 
 from groupkit import Node, Rules, check, explore, replay
 from groupkit.cluster.errors import NodeFailed
-from groupkit.experiments.explore import Limits, NodeModel, RaftModel, Space, Wanted, run_live
+from groupkit.experiments.explore.live import run_live
+from groupkit.experiments.explore.model import Limits, Wanted
+from groupkit.experiments.explore.nodes import NodeModel
+from groupkit.experiments.explore.raft import RaftModel
+from groupkit.experiments.explore.space import Space
 from groupkit.nodes import host as node_host
 from groupkit.textbook import Raft
 from tests.helpers import virtual
@@ -601,7 +605,7 @@ def test_a_live_cluster_of_nodes_does_the_same(seed):
     for place, peer in enumerate(cluster):
         host = cluster._protocol.host(peer.id)
         assert vars(host.node) == vars(model.view(state[place]))
-        assert set(host.timers) == set(model._states.values[state[place]].timers)
+        assert set(host.timers) == set(model.states.values[state[place]].timers)
 
 
 @virtual

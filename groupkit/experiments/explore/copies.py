@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copyreg
+import operator
 from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
 from enum import Enum
@@ -202,7 +203,7 @@ class Copier:
             return found
         if kind is tuple:
             parts = [part if type(part) in PLAIN else self.copy(part, memo) for part in value]
-            return value if all(map(_is, parts, value)) else memo.setdefault(id(value), tuple(parts))
+            return value if all(map(operator.is_, parts, value)) else memo.setdefault(id(value), tuple(parts))
         return self._copy_object(value, memo)
 
     def _copy_dict(self, value: dict[Any, Any], memo: dict[int, Any]) -> dict[Any, Any]:
@@ -273,7 +274,3 @@ class Copier:
         for name, part in pairs or ():
             new[self.copy(name, memo)] = self.copy(part, memo)
         return new
-
-
-def _is(one: Any, other: Any) -> bool:
-    return one is other

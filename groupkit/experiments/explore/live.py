@@ -5,16 +5,14 @@ from __future__ import annotations
 import io
 from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout, suppress
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from groupkit.cluster.network import run_of
-from groupkit.experiments.explore.space import Action, Model
+from groupkit.experiments.explore.model import Action, Model
+from groupkit.experiments.explore.search import Search
 from groupkit.runtime.loop import default_pace
 from groupkit.sim import links
 from groupkit.sim.world import World
-
-if TYPE_CHECKING:
-    from groupkit.experiments.explore.search import Search
 
 STEP: Final = 0.0125  # virtual seconds between two steps
 

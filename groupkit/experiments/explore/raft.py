@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
 from itertools import combinations
 from typing import Any, Final, NamedTuple
@@ -14,7 +14,7 @@ from groupkit.cluster.conditions import ReadOnly
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.experiments.explore.copies import content
 from groupkit.experiments.explore.live import STEP, pass_message
-from groupkit.experiments.explore.space import Action, History, Limits, Link, Numbers, Outcome, Wanted, sentence
+from groupkit.experiments.explore.model import Action, History, Link, Model, Numbers, Outcome, Wanted
 from groupkit.nodes.host import UnderWay
 from groupkit.nodes.node import Nodes
 from groupkit.plain import checked, opened, short_repr
@@ -54,7 +54,7 @@ class _RaftState(NamedTuple):
     """One state of one peer. Nothing in it is ever changed."""
 
     peer: Raft
-    view: ReadOnly
+    node: ReadOnly
     due: Sequence[tuple[Action, int]]
 
 
@@ -62,7 +62,7 @@ ELECTION: Final = 0  # the number of a timer: the election timeout
 LEASE: Final = 1  # a whole election timeout without the leader: others can get this peer's vote
 
 
-class RaftModel:
+class RaftModel(Model):
     """groupkit's Raft as a ``Model``.
 
     - A leader sends heartbeats only when it is elected. What is lost is not sent again.
@@ -82,7 +82,7 @@ class RaftModel:
         self.peers = peers
         self._rules = rules
         self._config = ConsensusConfig(voters=tuple(peers))
-        self._states = Numbers()
+        self.states = Numbers()
         self._messages = Numbers()
         self._commands: list[Any] = []
 
@@ -100,7 +100,7 @@ class RaftModel:
 
     def act(self, state: int, action: Action) -> Outcome:
         """See ``Model``."""
-        before: Raft = self._states.values[state].peer
+        before: Raft = self.states.values[state].peer
         if action.kind == "restart":  # with what is on its disk
             peer = self._make(before.id)
             peer.term, peer.vote = before.term, before.vote if self._rules.votes_persisted else None
@@ -165,29 +165,15 @@ class RaftModel:
         log = [(int(term), opened(command)) for term, command, _ in peer.log.entries]
         shown = {"id": peer.id, "role": peer.role, "term": peer.term, "leader": peer.leader, "log": log}
         view = ReadOnly(peer.id, {**shown, "committed": peer.commit})
-        return Outcome(self._states.of(content(attributes), _RaftState(peer, view, due)), sent)
+        return Outcome(self.states.of(content(attributes), _RaftState(peer, view, due)), sent)
 
     def _number(self, message: Any) -> int:
         return self._messages.of((message.kind, int(message.term), content(message.payload)), message)
 
-    def timers(self, state: int) -> Sequence[tuple[Action, int]]:
-        """See ``Model``."""
-        return self._states.values[state].due  # type: ignore[no-any-return]
-
     def request(self, peer: str, value: Any) -> Action:
         """See ``Model``."""
-        if peer not in self.peers:
-            raise ValueError(f"requests names {peer!r}, and the peers are {', '.join(self.peers)}")
         self._commands.append(value if isinstance(value, Wanted) else checked(value))
         return Action("request", peer, len(self._commands) - 1)
-
-    def view(self, state: int) -> ReadOnly:
-        """See ``Model``."""
-        return self._states.values[state].view  # type: ignore[no-any-return]
-
-    def is_unchanged(self, state: int) -> bool:
-        """See ``Model``."""
-        return True
 
     def under_way(self, link: Link, message: int) -> UnderWay:
         """See ``Model``."""
@@ -198,23 +184,7 @@ class RaftModel:
         """See ``Model``."""
         raise TypeError("an invariant asks for history, which is not known in a search of groupkit's own Raft")
 
-    def unused(self) -> Iterable[str]:
-        """See ``Model``."""
-        return ()
-
-    def running(self) -> str:
-        """See ``Model``."""
-        return "a step"
-
-    def notes(self, limits: Limits) -> Iterable[str]:
-        """See ``Model``."""
-        return ()
-
-    def growing(self) -> Iterable[str]:
-        """See ``Model``."""
-        return ()
-
-    def sentence(self, action: Action) -> str:
+    def describe(self, action: Action) -> str:
         """See ``Model``."""
         if action.kind == "timer":
             what = "the election timeout" if action.what == ELECTION else "the lease of the leader"
@@ -222,9 +192,9 @@ class RaftModel:
         if action.kind == "request":
             command = self._commands[action.what]
             if isinstance(command, Wanted):
-                return f"a client asks {action.peer} for the voters {', '.join(command)}"
-            return sentence(action, short_repr(opened(command)))
-        return sentence(action, self._messages.values[action.what].brief() if action.sender else "")
+                return f"the voters {', '.join(command)}"
+            return short_repr(opened(command))
+        return str(self._messages.values[action.what].brief())
 
     # The same in a live cluster.
 

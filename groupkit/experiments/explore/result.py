@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import io
 from base64 import b64encode
+from collections.abc import Iterator
 from functools import cached_property
 from html import escape
 from importlib.util import find_spec
 from typing import Any
 
 from groupkit.experiments.explore.live import STEP, run_live
-from groupkit.experiments.explore.notes import notes
+from groupkit.experiments.explore.model import Limits
 from groupkit.experiments.explore.search import Search, Subject
-from groupkit.experiments.explore.space import Limits
+from groupkit.experiments.explore.walks import LONGEST
 from groupkit.timeline.timeline import Timeline
 
 
@@ -39,7 +40,7 @@ class Exploration:
         self.states = search.states
         self.seconds = seconds
         self.unused = tuple(search.model.unused())
-        self.notes = tuple(notes(search, verdict))
+        self.notes = tuple(_notes(search, verdict))
         self._model = search.model
         self._subject = search.subject
         self._limits = search.limits
@@ -98,6 +99,23 @@ class Exploration:
         figure.savefig(file, format="svg", metadata={"Date": None})
         data = b64encode(file.getvalue()).decode()
         return f'<img alt="space-time diagram of the steps" src="data:image/svg+xml;base64,{data}">'
+
+
+def _notes(search: Search, verdict: str) -> Iterator[str]:
+    """Why a result may mean little: what was not tried, and what keeps a search from ending."""
+    walks = search.walks
+    if walks is not None:
+        tried = f"{search.states:,} states were tried completely up to step {search.depth}"
+        found = "found this" if walks.why else "found nothing"
+        yield f"{walks.count:,} walks of up to {LONGEST} steps {found}; {tried}"
+    if verdict == "broken":
+        return
+    if search.earlier:
+        yield f"the search began after the {len(search.earlier)} steps of start: it says nothing about other ways"
+    yield from search.invariants.notes()
+    yield from search.model.notes(search.limits)
+    if verdict == "gave up":
+        yield from search.model.growing()
 
 
 def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:

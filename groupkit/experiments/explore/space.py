@@ -1,44 +1,13 @@
-"""The states of the whole system, and which states follow each of them.
-
-States, messages and timers have numbers. A state of the whole system is a tuple of them, and what a peer does in a
-state is computed once.
-"""
+"""The states of the whole system, and which states follow each of them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
 
-if TYPE_CHECKING:
-    from groupkit.check import Operation
-    from groupkit.nodes.host import UnderWay
-    from groupkit.sim import links
+from groupkit.experiments.explore.model import Action, History, Limits, Link, Model, Numbers, Outcome
 
-Link = tuple[str, str]
 State = int  # see ``Space``
-History = tuple[tuple[int, ...], ...]  # in turn the numbers of requests, of replies, of later requests, and so on
-
-
-class Action(NamedTuple):
-    """One event. ``kind``: "deliver", "repeat" (the message will arrive again), "lose", "request", "timer" or
-    "restart"; ``what``: the number of the message, of the request or of the timer."""
-
-    kind: str
-    peer: str
-    what: int = 0
-    sender: str = ""
-
-
-class Outcome(NamedTuple):
-    """What a peer did: the number of its new state, and (receiver, number of the message) for all that it sent.
-
-    ``calls``: (0, its number) for each request that was made, (1, its number) for each reply that arrived. ``error``:
-    the exception that stopped the peer, in words; then ``state`` is -1."""
-
-    state: int
-    sent: Sequence[tuple[str, int]] = ()
-    calls: Sequence[tuple[int, int]] = ()
-    error: str = ""
 
 
 class Left(NamedTuple):
@@ -58,111 +27,6 @@ class Past(NamedTuple):
     memory: int = 0
 
 
-class Wanted(tuple[str, ...]):
-    """The voters that a client asks for."""
-
-    __slots__ = ()
-
-
-class Limits(NamedTuple):
-    """What a search checks, and how much may happen in it."""
-
-    invariants: Sequence[Callable[..., Any]] = []
-    requests: Mapping[str, Any] | Sequence[tuple[str, Any]] = {}
-    losses: int = 0
-    crashes: int = 0
-    timers: int = 0
-    voters: Mapping[str, Wanted] = {}
-    duplicates: int = 0
-
-
-class Model(Protocol):
-    """A protocol, as a search sees it. Also knows how to repeat an event in a live cluster."""
-
-    name: str
-    invariants: Sequence[Callable[..., Any]]  # that are checked if none are given
-    hint: str  # what to do if nothing can happen
-    shared: Mapping[int, Any]  # objects that several nodes can reach, by their ids
-
-    @property
-    def peers(self) -> Sequence[str]:
-        """Their names, sorted."""
-
-    def begin(self) -> Mapping[str, Outcome]:
-        """The first state of each peer, and what it sends at the beginning."""
-
-    def act(self, state: int, action: Action) -> Outcome:
-        """What ``action.peer`` does in ``state``."""
-
-    def timers(self, state: int) -> Sequence[tuple[Action, int]]:
-        """The timers that can run out in ``state``, each with how many it counts as."""
-
-    def request(self, peer: str, value: Any) -> Action:
-        """A client's request."""
-
-    def view(self, state: int) -> Any:
-        """The node in ``state``, for invariants."""
-
-    def is_unchanged(self, state: int) -> bool:
-        """Whether no invariant has changed the node."""
-
-    def under_way(self, link: Link, message: int) -> UnderWay:
-        """The message, for invariants."""
-
-    def operations(self, history: History) -> list[Operation]:
-        """The requests so far, for invariants."""
-
-    def unused(self) -> Iterable[str]:
-        """The handlers that never ran."""
-
-    def running(self) -> str:
-        """The handler that runs, or ran last."""
-
-    def notes(self, limits: Limits) -> Iterable[str]:
-        """What was not tried, in sentences."""
-
-    def growing(self) -> Iterable[str]:
-        """What made most states new, in sentences."""
-
-    def sentence(self, action: Action) -> str:
-        """``action`` in words."""
-
-    def live(self, invariants: Sequence[Callable[..., Any]]) -> Any:
-        """A new cluster of this protocol."""
-
-    def find(self, message: links.InFlight) -> int | None:
-        """The number of a message in a live cluster."""
-
-    def repeat(self, cluster: Any, action: Action, message: int) -> None:
-        """Let ``action`` happen in a live cluster. ``message``: its number there."""
-
-
-class Numbers:
-    """Gives equal keys the same number. ``values`` holds what belongs to each number."""
-
-    __slots__ = ("_known", "values")
-
-    def __init__(self) -> None:
-        self.values: list[Any] = []
-        self._known: dict[Any, int] = {}
-
-    def of(self, key: Any, value: Any) -> int:
-        """The number of ``key``. A new key gets the next number, and ``value``."""
-        number = self._known.get(key)
-        if number is None:
-            self.values.append(value)  # first, so that an interrupt between the two lines does no harm
-            number = self._known[key] = len(self.values) - 1
-        return number
-
-    def keys(self) -> Iterable[Any]:
-        """All keys, in the order of their numbers."""
-        return self._known.keys()
-
-    def find(self, key: Any) -> int | None:
-        """The number of ``key``, or None if it has none."""
-        return self._known.get(key)
-
-
 WIDTH: Final = 24  # bits of a component. Its numbers fill few of them, so sums of components rarely have equal hashes
 MASK: Final = (1 << WIDTH) - 1
 Reactions = dict[int, int]  # component of a peer -> what is added to the state when it handles one event
@@ -177,33 +41,15 @@ class HandlerFailed(Exception):
         self.action = action
 
 
-class Delivery(NamedTuple):
-    """A message that can arrive. ``removed`` is added to the state to take it off its link; ``shift`` is where the
-    component of its receiver begins."""
-
-    removed: int
-    shift: int
-    reactions: Reactions
-    action: Action
-
-
-class Event(NamedTuple):
-    """A request, a timer or a restart. ``cost`` is added to the state for the limit that it uses up; for a timer it is
-    0 or 1, and is multiplied."""
-
-    cost: int
-    shift: int
-    reactions: Reactions
-    action: Action
-
-
 class Option(NamedTuple):
-    """Something that can happen next. ``change`` is added to the state, and the reaction of the receiver if there are
-    ``reactions``."""
+    """Something that can happen next. ``change`` is added to the state: it takes a message off its link, or uses up a
+    limit. So is the reaction of the peer whose component begins at ``shift``, unless the message is lost.
+
+    In ``Side.timers``, ``change`` is 0 or 1, and is multiplied by ``Plan.timer``."""
 
     change: int
     shift: int
-    reactions: Reactions | None
+    reactions: Reactions
     action: Action
 
 
@@ -214,8 +60,8 @@ class Plan(NamedTuple):
     lose: int
     repeat: int
     timer: int
-    requests: list[tuple[int, list[Event]]]
-    restarts: list[tuple[int, list[Event]]]
+    requests: list[tuple[int, list[Option]]]
+    restarts: list[tuple[int, list[Option]]]
 
 
 class Side:
@@ -227,8 +73,8 @@ class Side:
         self.known: dict[tuple[int, tuple[tuple[int, ...], ...]], int] = {}
         self.local: list[int] = []
         self.queues: list[tuple[tuple[int, ...], ...]] = []
-        self.deliveries: list[list[Delivery] | None] = []
-        self.timers: list[list[Event]] = []
+        self.deliveries: list[list[Option] | None] = []
+        self.timers: list[list[Option]] = []
 
 
 class Space:
@@ -269,7 +115,11 @@ class Space:
         for action in earlier:
             state = next(after for event, after in self.next(state) if event == action)
         asked = limits.requests.items() if isinstance(limits.requests, Mapping) else limits.requests
-        requests = tuple(self.model.request(peer, value) for peer, value in [*asked, *limits.voters.items()])
+        asked = [*asked, *limits.voters.items()]
+        for peer, _ in asked:
+            if peer not in self.model.peers:
+                raise ValueError(f"requests names {peer!r}, and the peers are {', '.join(self.model.peers)}")
+        requests = tuple(self.model.request(peer, value) for peer, value in asked)
         left = Left(requests, limits.losses, limits.crashes, limits.timers, limits.duplicates)
         return state + (self._number(left) - (state >> self._top & MASK) << self._top)
 
@@ -292,7 +142,7 @@ class Space:
                 if repeat:
                     found.append(Option(repeat, to, reactions, action._replace(kind="repeat")))
                 if lose:
-                    found.append(Option(lose + removed, to, None, action._replace(kind="lose")))
+                    found.append(Option(lose + removed, to, reactions, action._replace(kind="lose")))
         for times, events in [*requests, *due, *restarts]:
             for cost, to, reactions, action in events:
                 if times or not cost:
@@ -302,7 +152,7 @@ class Space:
     def take(self, state: State, option: Option) -> State:
         """The state after that."""
         after = state + option.change
-        if option.reactions is not None:
+        if option.action.kind != "lose":
             key = state >> option.shift & MASK
             if self._with_history:
                 key |= state >> self._past_top << WIDTH
@@ -370,11 +220,8 @@ class Space:
         number = side.known.get((local, queues))
         if number is None:
             number = len(side.known)
-            timers = [
-                Event(cost, WIDTH * place, self._reactions.setdefault(action, {}), action)
-                for action, cost in self.model.timers(local)
-            ]
-            self._free_timers |= any(not event.cost for event in timers)
+            timers = [self._option(cost, action) for action, cost in self.model.timers(local)]
+            self._free_timers |= any(not timer.change for timer in timers)
             side.local[number:] = [local]  # an interrupt may have left something there
             side.queues[number:] = [queues]
             side.deliveries[number:] = [None]
@@ -382,7 +229,7 @@ class Space:
             side.known[local, queues] = number
         return number
 
-    def _find_deliveries(self, shift: int, number: int) -> list[Delivery]:
+    def _find_deliveries(self, shift: int, number: int) -> list[Option]:
         """The messages of this component that can arrive next."""
         place = shift // WIDTH
         side, sender = self._sides[place], self.model.peers[place]
@@ -394,7 +241,7 @@ class Space:
                 rest = (*queues[:to], (*queue[:at], *queue[at + 1 :]), *queues[to + 1 :])
                 removed = self._component(place, local, rest) - number << shift
                 action = Action("deliver", self.model.peers[to], message, sender)
-                found.append(Delivery(removed, WIDTH * to, self._reactions.setdefault(action, {}), action))
+                found.append(self._option(removed, action))
         side.deliveries[number] = found
         return found
 
@@ -450,7 +297,7 @@ class Space:
             return self._number(left._replace(**fewer)) - number << self._top
 
         requests = [
-            self._event(cost(requests=tuple(other for other in left.requests if other is not request)), request)
+            self._option(cost(requests=tuple(other for other in left.requests if other is not request)), request)
             for request in left.requests
         ]
         crash = cost(crashes=left.crashes - 1) if left.crashes else 0
@@ -459,12 +306,12 @@ class Space:
             cost(duplicates=left.duplicates - 1) if left.duplicates else 0,
             cost(timers=left.timers - 1) if left.timers else 0,
             [(1, requests)],
-            [(1, [self._event(crash, Action("restart", peer)) for peer in self.model.peers])] if crash else [],
+            [(1, [self._option(crash, Action("restart", peer)) for peer in self.model.peers])] if crash else [],
         )
         return plan
 
-    def _event(self, cost: int, action: Action) -> Event:
-        return Event(cost, WIDTH * self._places[action.peer], self._reactions.setdefault(action, {}), action)
+    def _option(self, change: int, action: Action) -> Option:
+        return Option(change, WIDTH * self._places[action.peer], self._reactions.setdefault(action, {}), action)
 
     # What a state consists of.
 
@@ -497,13 +344,3 @@ def _with_call(history: History, turn: int, call: int) -> History:
     if len(history) % 2 == turn:
         return (*history, (call,))
     return (*history[:-1], tuple(sorted((*history[-1], call))))
-
-
-def sentence(action: Action, what: str) -> str:
-    """An event in words; those of timers are written by each model."""
-    if action.sender:
-        more = {"lose": ", which is lost", "repeat": ", which will arrive again"}.get(action.kind, "")
-        return f"{action.sender} -> {action.peer}: {what}{more}"
-    if action.kind == "request":
-        return f"a client asks {action.peer} for {what}"
-    return f"{action.peer} crashes and restarts"

@@ -6,12 +6,10 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from random import Random
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from groupkit.experiments.explore.space import Action, HandlerFailed, Option, Space, State
-
-if TYPE_CHECKING:
-    from groupkit.experiments.explore.search import Search
+from groupkit.experiments.explore.model import Action
+from groupkit.experiments.explore.space import HandlerFailed, Option, Space, State
 
 LONGEST: Final = 120  # steps of a walk
 CHANGES: Final = 4  # how often the links change places in one walk: which one is fast, and which one slow
@@ -21,15 +19,16 @@ LOST: Final = 0.1  # of the messages, while some may be lost
 
 
 class Walks:
-    """Walks from the first state of ``search``. In each, some links are slow for a long time while others go on.
+    """Walks from the state ``first``. In each, some links are slow for a long time while others go on.
 
+    ``check`` returns what is broken in a state, and the state with what the invariants remember.
     ``count``: how many there were, with so many ``steps`` altogether. ``why``, ``way``: the violation, if one was
     found."""
 
-    def __init__(self, search: Search) -> None:
-        self._search = search
-        self._space: Space = search.space
-        self._first: State = search.first
+    def __init__(self, space: Space, first: State, check: Callable[[State], tuple[str, State]]) -> None:
+        self._space = space
+        self._first = first
+        self._check = check
         self._random = Random(0)
         self.count = self.steps = 0
         self.why = ""
@@ -48,7 +47,7 @@ class Walks:
             self._shorten()
 
     def _walk(self) -> None:
-        random, space, state, way = self._random, self._space, self._first, []
+        random, space, state, way = self._random, self._space, self._first, list[Action]()
         changes = sorted(random.randrange(LONGEST) for _ in range(CHANGES))
         ranks: dict[tuple[str, str], float] = {}
         rate = random.choice(RATES)
@@ -59,12 +58,12 @@ class Walks:
             if not options:
                 return
             option = random.choice(options)
-            way.append(option.action)
             self.steps += 1
-            state = self._take(state, option)
-            if self.why:
-                self.way = way
+            after = self._take(state, option, way)
+            if after is None:
                 return
+            state = after
+            way.append(option.action)
 
     def _choose(
         self, state: State, options: list[Option], ranks: dict[tuple[str, str], float], rate: float
@@ -87,19 +86,21 @@ class Walks:
         """Clients mostly ask a leader, if there are leaders."""
         if action.kind != "request" or self._random.random() < LOST:
             return True
-        model = self._search.model
+        model = self._space.model
         node = model.view(self._space.locals(state)[list(model.peers).index(action.peer)])
         return getattr(node, "role", "leader") == "leader"
 
-    def _take(self, state: State, option: Option) -> State:
-        """The next state; sets ``why`` if something is broken in it."""
+    def _take(self, state: State, option: Option, way: Sequence[Action]) -> State | None:
+        """The next state, or None if something is broken: then it keeps that violation. ``way`` led to ``state``."""
+        failed = False
         try:
-            state = self._space.take(state, option)
-        except HandlerFailed as failed:
-            self.why, self.failed = str(failed), True
+            why, state = self._check(self._space.take(state, option))
+        except HandlerFailed as error:
+            why, failed = str(error), True
+        if not why:
             return state
-        self.why, state = self._search.check(state)
-        return state
+        self.why, self.failed, self.way = why, failed, [*way, option.action]
+        return None
 
     # A way to a violation becomes shorter.
 
@@ -116,27 +117,23 @@ class Walks:
 
     def _search_shorter(self) -> None:
         """Breadth first, with the events of the way alone."""
-        events, found, former = set(self.way), (self.why, self.failed), self.way
+        events = set(self.way)
         ways: dict[State, list[Action]] = {self._first: []}
         waiting = deque([self._first])
         while waiting and len(ways) < MOST:
             state = waiting.popleft()
             way = ways[state]
-            for option in self._space.options(state) if len(way) + 1 < len(former) else ():
+            for option in self._space.options(state) if len(way) + 1 < len(self.way) else ():
                 if option.action in events:
-                    self.why, self.failed = "", False
-                    after = self._take(state, option)
-                    if self.why:
-                        self.way = [*way, option.action]
+                    after = self._take(state, option, way)
+                    if after is None:
                         return
                     if after not in ways:
                         ways[after] = [*way, option.action]
                         waiting.append(after)
-        self.why, self.failed = found
 
     def _try(self, way: Sequence[Action]) -> None:
         """Keep ``way`` if it is shorter, without the events that cannot happen in it."""
-        former, self.why, self.failed = (self.why, self.failed), "", False
         state = self._first
         taken: list[Action] = []
         for action in way:
@@ -145,16 +142,15 @@ class Walks:
                 one for one in options if self._is_similar(one.action, action)
             ]
             if same and len(taken) + 1 < len(self.way):
-                taken.append(same[0].action)
-                state = self._take(state, same[0])
-                if self.why:
-                    self.way = taken
+                after = self._take(state, same[0], taken)
+                if after is None:
                     return
-        self.why, self.failed = former
+                state = after
+                taken.append(same[0].action)
 
     def _is_similar(self, one: Action, other: Action) -> bool:
         """Whether both are messages of one kind on the same link."""
         if not other.sender or one[:2] != other[:2] or one.sender != other.sender:
             return False
-        link, model = (one.sender, one.peer), self._search.model
+        link, model = (one.sender, one.peer), self._space.model
         return model.under_way(link, one.what).kind == model.under_way(link, other.what).kind

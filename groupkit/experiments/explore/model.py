@@ -1,0 +1,158 @@
+"""``Model``: what a search needs to know of a protocol. Also events, their outcomes, and limits."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+
+if TYPE_CHECKING:
+    from groupkit.check import Operation
+    from groupkit.nodes.host import UnderWay
+    from groupkit.sim import links
+
+Link = tuple[str, str]
+History = tuple[tuple[int, ...], ...]  # in turn the numbers of requests, of replies, of later requests, and so on
+
+
+class Action(NamedTuple):
+    """One event. ``kind``: "deliver", "repeat" (the message will arrive again), "lose", "request", "timer" or
+    "restart"; ``what``: the number of the message, of the request or of the timer."""
+
+    kind: str
+    peer: str
+    what: int = 0
+    sender: str = ""
+
+
+class Outcome(NamedTuple):
+    """What a peer did: the number of its new state, and (receiver, number of the message) for all that it sent.
+
+    ``calls``: (0, its number) for each request that was made, (1, its number) for each reply that arrived. ``error``:
+    the exception that stopped the peer, in words; then ``state`` is -1."""
+
+    state: int
+    sent: Sequence[tuple[str, int]] = ()
+    calls: Sequence[tuple[int, int]] = ()
+    error: str = ""
+
+
+class Wanted(tuple[str, ...]):
+    """The voters that a client asks for."""
+
+    __slots__ = ()
+
+
+class Limits(NamedTuple):
+    """What a search checks, and how much may happen in it."""
+
+    invariants: Sequence[Callable[..., Any]] = []
+    requests: Mapping[str, Any] | Sequence[tuple[str, Any]] = {}
+    losses: int = 0
+    crashes: int = 0
+    timers: int = 0
+    voters: Mapping[str, Wanted] = {}
+    duplicates: int = 0
+
+
+class Model(Protocol):
+    """A protocol, as a search sees it. Also knows how to repeat an event in a live cluster.
+
+    Models inherit from it. Methods with a body are defaults."""
+
+    name: str
+    invariants: Sequence[Callable[..., Any]]  # that are checked if none are given
+    hint: str  # what to do if nothing can happen
+    shared: Mapping[int, Any]  # objects that several nodes can reach, by their ids
+    peers: Sequence[str]  # their names, sorted
+    states: Numbers  # of single peers; each has ``node`` for ``view``, and ``due`` for ``timers``
+
+    def begin(self) -> Mapping[str, Outcome]:
+        """The first state of each peer, and what it sends at the beginning."""
+
+    def act(self, state: int, action: Action) -> Outcome:
+        """What ``action.peer`` does in ``state``."""
+
+    def timers(self, state: int) -> Sequence[tuple[Action, int]]:
+        """The timers that can run out in ``state``, each with how many it counts as."""
+        return self.states.values[state].due  # type: ignore[no-any-return]
+
+    def request(self, peer: str, value: Any) -> Action:
+        """A client's request."""
+
+    def view(self, state: int) -> Any:
+        """The node in ``state``, for invariants."""
+        return self.states.values[state].node
+
+    def is_unchanged(self, state: int) -> bool:
+        """Whether no invariant has changed the node."""
+        return True
+
+    def under_way(self, link: Link, message: int) -> UnderWay:
+        """The message, for invariants."""
+
+    def operations(self, history: History) -> list[Operation]:
+        """The requests so far, for invariants."""
+
+    def unused(self) -> Iterable[str]:
+        """The handlers that never ran."""
+        return ()
+
+    def running(self) -> str:
+        """The handler that runs, or ran last."""
+        return "a step"
+
+    def notes(self, limits: Limits) -> Iterable[str]:
+        """What was not tried, in sentences."""
+        return ()
+
+    def growing(self) -> Iterable[str]:
+        """What made most states new, in sentences."""
+        return ()
+
+    def sentence(self, action: Action) -> str:
+        """``action`` in words."""
+        if action.kind == "restart":
+            return f"{action.peer} crashes and restarts"
+        what = self.describe(action)
+        if action.sender:
+            more = {"lose": ", which is lost", "repeat": ", which will arrive again"}.get(action.kind, "")
+            return f"{action.sender} -> {action.peer}: {what}{more}"
+        return f"a client asks {action.peer} for {what}" if action.kind == "request" else what
+
+    def describe(self, action: Action) -> str:
+        """The message or the request of ``action`` in words; for a timer, the whole sentence."""
+
+    def live(self, invariants: Sequence[Callable[..., Any]]) -> Any:
+        """A new cluster of this protocol."""
+
+    def find(self, message: links.InFlight) -> int | None:
+        """The number of a message in a live cluster."""
+
+    def repeat(self, cluster: Any, action: Action, message: int) -> None:
+        """Let ``action`` happen in a live cluster. ``message``: its number there."""
+
+
+class Numbers:
+    """Gives equal keys the same number. ``values`` holds what belongs to each number."""
+
+    __slots__ = ("_known", "values")
+
+    def __init__(self) -> None:
+        self.values: list[Any] = []
+        self._known: dict[Any, int] = {}
+
+    def of(self, key: Any, value: Any) -> int:
+        """The number of ``key``. A new key gets the next number, and ``value``."""
+        number = self._known.get(key)
+        if number is None:
+            self.values.append(value)  # first, so that an interrupt between the two lines does no harm
+            number = self._known[key] = len(self.values) - 1
+        return number
+
+    def keys(self) -> Iterable[Any]:
+        """All keys, in the order of their numbers."""
+        return self._known.keys()
+
+    def find(self, key: Any) -> int | None:
+        """The number of ``key``, or None if it has none."""
+        return self._known.get(key)
