@@ -27,6 +27,7 @@ from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.state import CUTTING, faults
 from groupkit.timeline.still import rules_off
 from groupkit.timeline.timeline import Timeline
+from groupkit.timeline.timers import election_timeouts
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -82,12 +83,7 @@ def window(
     if not timeline.start <= around <= timeline.end:
         run = f"{timeline.start:g} to {timeline.end:g} s"
         raise ValueError(f"around={around:g} is outside the run, which goes from {run}")
-    meta = timeline.meta
-    config = meta.get("config") or {}
-    if "election_timeout" in config:
-        longest = config["election_timeout"] + config["election_timeout_jitter"]
-    else:  # a protocol of the user's
-        longest = 20 * Latencies.of_run(meta).extremes()[1]
+    longest = max(election_timeouts(timeline.meta), default=20 * Latencies.of_run(timeline.meta).extremes()[1])
     return max(timeline.start, around - longest / 2), min(timeline.end, around + longest * 2)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from statistics import median
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -28,6 +28,7 @@ from groupkit.plot.axes import (
 from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline.colours import term_colour
 from groupkit.timeline.history import DOWN
+from groupkit.timeline.protocols import recorded
 from groupkit.timeline.spans import role_spans
 from groupkit.timeline.state import faults, only_changes
 from groupkit.timeline.text import value_text
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from groupkit.plot.axes import Look, Scene
     from groupkit.timeline.timeline import Timeline
 
-# Kinds of messages of groupkit's Raft; all others are drawn like the quiet ones.
+# Kinds of messages that have a look of their own.
 VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
@@ -101,7 +102,8 @@ def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | N
 
 
 class Arrow(NamedTuple):
-    """A message. ``reach``: which part of the way it came (1.0: it arrived). ``no``: it refuses something."""
+    """A message. ``reach``: which part of the way it came (1.0: it arrived). ``no``: it refuses something.
+    ``family``: how it is drawn, see ``_draw_arrows``. ``text`` stands beside it."""
 
     kind: str
     term: int
@@ -111,7 +113,8 @@ class Arrow(NamedTuple):
     dst: int
     reach: float
     no: bool
-    entries: int
+    family: str
+    text: str
 
     def tip(self) -> tuple[float, float]:
         """Where it ends, (time, lane)."""
@@ -143,7 +146,7 @@ def _latency(timeline: Timeline) -> float:
 
 def _arrows(at: Scene, place: dict[str, int]) -> list[Arrow]:
     usual = _latency(at.timeline)
-    fates = at.timeline.recorder.fates
+    fates, explained = at.timeline.recorder.fates, recorded(at.timeline.recorder).messages
     found = []
     for number, sent, arrival, src, dst, message in at.timeline.recorder.messages:
         if sent > at.end:
@@ -158,11 +161,9 @@ def _arrows(at: Scene, place: dict[str, int]) -> list[Arrow]:
             reach = (at.timeline.end - sent) / (end - sent)
         payload = message.payload
         no = payload.get("granted") is False or payload.get("ok") is False
-        entries = carried(message)
-        lost = fate not in ARRIVED
-        found.append(
-            Arrow(f"lost {kind}" if lost else kind, message.term, sent, end, place[src], place[dst], reach, no, entries)
-        )
+        family = _family(kind, explained) if fate in ARRIVED else "lost"
+        text = kind if kind not in explained else str(carried(message) or "") if family == "entries" else ""
+        found.append(Arrow(kind, message.term, sent, end, place[src], place[dst], reach, no, family, text))
     return found
 
 
@@ -172,7 +173,7 @@ def _thinned(arrows: list[Arrow]) -> tuple[list[Arrow], str]:
     for kinds in LEFT_OUT_FIRST:
         if len(arrows) <= MOST_ARROWS:
             break
-        fewer = [arrow for arrow in arrows if arrow.kind not in kinds]
+        fewer = [arrow for arrow in arrows if arrow.kind not in kinds or arrow.family == "lost"]
         if len(fewer) < len(arrows):
             gone.append(f"{len(arrows) - len(fewer):,} {'/'.join(kinds[:2])}")
         arrows = fewer
@@ -219,22 +220,17 @@ def _lifelines(at: Scene, place: dict[str, int]) -> list[Line2D | Patch]:
 
 def _draw_arrows(at: Scene, arrows: Sequence[Arrow]) -> list[Line2D | Patch]:
     """Each arrow is a thin dark line on a thicker one in the colour of its term."""
-    kinds: dict[str, list[Arrow]] = {"vote": [], "entries": [], "other": [], "lost": []}
-    for arrow in arrows:
-        kinds[_family(arrow)].append(arrow)
     ink, dashes = at.theme.ink, (0, (3, 1.6))
-    own = "election" not in at.has  # a protocol of the user's
     looks: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
         "vote": (3.2, 0.9, dashes, ink, "vote"),
         "entries": (3.6, 1.2, "solid", ink, "entries"),
         "other": (0.0, 0.5, "solid", at.theme.faint, "heartbeat, answer, other"),
+        "named": (0.0, 0.9, "solid", ink, "message"),
         "lost": (0.0, 1.1, "solid", at.theme.red, "never arrived"),
     }
-    if own:
-        looks["other"] = (0.0, 0.9, "solid", ink, "message")
     legend: list[Line2D | Patch] = []
     for family, (glow, width, style, colour, label) in looks.items():
-        some = kinds[family]
+        some = [arrow for arrow in arrows if arrow.family == family]
         if not some:
             continue
         lines = [[(a.start, a.src), a.tip()] for a in some]
@@ -248,35 +244,30 @@ def _draw_arrows(at: Scene, arrows: Sequence[Arrow]) -> list[Line2D | Patch]:
         )
         mark: Look = {"marker": "x", "markersize": 5} if family == "lost" else {}
         legend.append(Line2D([], [], color=colour, linewidth=width + 0.4, linestyle=style, label=label, **mark))
-    tips = [a.tip() for a in kinds["lost"]]
+    tips = [a.tip() for a in arrows if a.family == "lost"]
     look: Look = {"marker": "x", "c": at.theme.red, "s": 26, "linewidths": 1.5, "zorder": 5}
     at.ax.scatter([x for x, _ in tips], [y for _, y in tips], **look)
-    _heads(at, [a for a in arrows if not a.kind.startswith("lost")])
-    if own:
-        _label(at, arrows, lambda arrow: arrow.kind.removeprefix("lost "))
-        _label_changes(at)
-    else:
-        _label(at, [a for a in kinds["entries"] if a.entries], lambda arrow: str(arrow.entries))
+    _heads(at, [a for a in arrows if a.family != "lost"])
+    _label(at, [a for a in arrows if a.text])
+    _label_changes(at)
     return legend
 
 
-def _family(arrow: Arrow) -> str:
-    if arrow.kind.startswith("lost"):
-        return "lost"
-    return "vote" if arrow.kind in VOTES else "entries" if arrow.kind in ENTRIES else "other"
+def _family(kind: str, explained: Sequence[str]) -> str:
+    return "vote" if kind in VOTES else "entries" if kind in ENTRIES else "other" if kind in explained else "named"
 
 
 def _heads(at: Scene, arrows: Sequence[Arrow]) -> None:
     """Arrow heads; of very many arrows only votes and entries have them."""
     if len(arrows) > MOST_HEADS:
-        arrows = [a for a in arrows if _family(a) != "other"][:MOST_HEADS]
+        arrows = [a for a in arrows if a.family in ("vote", "entries")][:MOST_HEADS]
     for arrow in arrows:
         x, y = arrow.tip()
         if arrow.reach < 1.0 or x > at.end:
             continue
         share = 0.7
         tail = (arrow.start + (x - arrow.start) * share, arrow.src + (y - arrow.src) * share)
-        quiet = _family(arrow) == "other" and "election" in at.has
+        quiet = arrow.family == "other"
         at.ax.add_patch(
             FancyArrowPatch(
                 tail, (x, y), arrowstyle="-|>", mutation_scale=6 if quiet else 9, shrinkA=0, shrinkB=0, linewidth=0.7,
@@ -298,7 +289,7 @@ def _label_changes(at: Scene) -> None:
         at.ax.annotate(text, place, (3, 5), textcoords="offset points", fontsize=8, color=at.theme.ink, zorder=6)
 
 
-def _label(at: Scene, arrows: Sequence[Arrow], text: Callable[[Arrow], str]) -> None:
+def _label(at: Scene, arrows: Sequence[Arrow]) -> None:
     """Write a text beside each arrow if there is room for all of them."""
     if len(arrows) > 60 or len(at.peers) > 12:
         return
@@ -306,6 +297,6 @@ def _label(at: Scene, arrows: Sequence[Arrow], text: Callable[[Arrow], str]) -> 
         x, y = arrow.start + (arrow.end - arrow.start) * 0.4, arrow.src + (arrow.dst - arrow.src) * 0.4
         if at.start <= x <= at.end:
             at.ax.annotate(
-                literal(text(arrow)), (x, y), (4, 0), textcoords="offset points", fontsize=7, color=at.theme.ink,
+                literal(arrow.text), (x, y), (4, 0), textcoords="offset points", fontsize=7, color=at.theme.ink,
                 zorder=5,
             )  # fmt: skip

@@ -29,7 +29,7 @@ from groupkit.timeline.history import history_of
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, recorded
 from groupkit.timeline.state import RunState, only_changes, with_commands, with_requests
 from groupkit.timeline.text import ENTRIES_SENT, SENT, entry_of, said, value_text, worth_saying
-from groupkit.timeline.timers import newest_timers_from, with_timers
+from groupkit.timeline.timers import election_timeouts, newest_timers_from, with_timers
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row, Sent
@@ -101,12 +101,15 @@ def _kept(sent: list[Sent]) -> tuple[list[Sent], str]:
 
 def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
     """What pictures need of the facts about a run. Empty are those that its protocol does not have; ``has``: which of
-    ``ATTRIBUTES`` its nodes have; ``off``: the safety rules that are switched off."""
-    meta, has = recorder.meta, attributes_of(recorder)
+    ``ATTRIBUTES`` its nodes have; ``records`` and ``messages``: its kinds of rows and of messages, see
+    ``protocols.py``; ``off``: the safety rules that are switched off."""
+    meta, has, protocol = recorder.meta, attributes_of(recorder), recorded(recorder)
     config, built = meta.get("config") or {}, Latencies.of_run(meta)
     return {
         "peers": list(peers),
         "has": [name for name in ATTRIBUTES if name in has],
+        "records": list(protocol.rows),
+        "messages": list(protocol.messages),
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(still.rules_off(meta)),
         "seed": meta.get("seed"),
@@ -114,6 +117,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "latency": list(built.default),
         "latencies": {f"{src}>{dst}": list(latency) for (src, dst), latency in built.special(peers).items()},
         "places": [built.places.get(str(name)) for name in peers] if built.places else [],
+        "timeouts": election_timeouts(meta) or None,
         "config": {name: value for name, value in config.items() if isinstance(value, int | float)},
     }
 

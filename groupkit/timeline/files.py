@@ -20,7 +20,7 @@ the number of events until then. The last two say how much the recorder had drop
 | ``["end", rows, messages, fates, waits]`` | how many there were |
 | ``["checksum", hex digits]`` | the last line: SHA-256 of all bytes before it |
 
-``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``values.encode``. A reason is a
+``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
 list of a code and plain values, see ``REASONS`` in ``text.py``. The same run gives the same bytes.
 
 Versions 1 to 3 are read too. Their rows of logs have the entries themselves. In versions 1 and 2 reasons are English
@@ -56,6 +56,8 @@ from groupkit.sim.recorder import Recorder, SavedMessage, Waits, said
 from groupkit.timeline import schema
 from groupkit.timeline.compare import digest, in_pieces
 from groupkit.timeline.old_versions import translate
+from groupkit.timeline.protocols import recorded
+from groupkit.timeline.timers import election_timeouts
 
 FORMAT = "groupkit timeline"
 VERSION = 4
@@ -255,7 +257,7 @@ class _Reading:
         self.newest = 0.0  # the time of the row or message before
         self.number = -1  # of the message before
         self.peers: frozenset[str] = frozenset()
-        self.raft = True
+        self.protocol = recorded(self.recorder)
         self.ended: list[Any] | None = None
 
     def refuse(self, what: str) -> NoReturn:
@@ -336,7 +338,7 @@ class _Reading:
             self.recorder.dropped_rows = schema.whole(data["dropped_rows"])
             self.recorder.dropped_messages = schema.whole(data["dropped_messages"])
             self.end_time, self.peers = end, frozenset(self.recorder.meta.get("peers", ()))
-            self.raft = "protocol" not in self.recorder.meta
+            self.protocol = recorded(self.recorder)
         except KeyError as error:
             self.refuse(f"the header is not complete: it has no {error}")
         except WRONG as error:
@@ -384,10 +386,11 @@ class _Reading:
             schema.optional(schema.name)(peer)
         if kind == "log" and len(details) > 1:
             details = (details[0], self.of_row(details[1]), *details[2:])
-        self.recorder.rows.append((self.moment(time), kind, peer, *schema.details(kind, peer, details, self.raft)))
+        row = (self.moment(time), kind, peer, *schema.details(kind, peer, details, self.protocol.rows))
+        self.recorder.rows.append(row)
 
     def say(self, kind: str, term: int, fields: dict[str, Any], text: str) -> None:
-        found = schema.payload(kind, fields, self.raft)
+        found = self.protocol.payload(kind, fields)
         self.says.append(SavedMessage(kind, schema.whole(term), found, schema.text(text)))
 
     def message(self, number: int, sent: float, arrival: float | None, src: str, dst: str, says: int) -> None:
@@ -414,8 +417,7 @@ class _Reading:
         began = found[::2].tolist()
         if began != sorted(began):
             raise ValueError("the times of a timer are not in order")
-        config = self.recorder.meta.get("config", {})
-        if not config.keys() >= {"election_timeout", "election_timeout_jitter"}:
+        if not election_timeouts(self.recorder.meta):
             raise ValueError("the header's configuration does not say how long election timeouts are")
         self.recorder.waits[schema.name(peer)] = Waits(schema.rate(factor), found)
 

@@ -18,7 +18,7 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline import spans, state
 from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
-from groupkit.timeline.protocols import recorded
+from groupkit.timeline.protocols import RAFT_MESSAGES, recorded
 from groupkit.timeline.state import Steps, committed_steps, log_steps
 from groupkit.timeline.text import SAY, reason_code, reason_text, sentence, split
 
@@ -27,11 +27,6 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
 
 ROLES = ("follower", "candidate", "leader", "observer", "down")
-KINDS = (
-    "prevote", "vote", "vote_reply", "append", "heartbeat", "append_reply", "commit", "snapshot", "fetch",
-    "fetched", "forward", "forward_reply", "read", "read_reply", "change_voters", "transfer", "refusal", "timeout_now",
-    "knock", "hello", "welcome", "proof", "bye",
-)  # fmt: skip
 FATES = ("delivered", "on its way", "lost", "cut", "down", "no bond", "dropped", "duplicate")
 
 
@@ -203,7 +198,7 @@ def messages(view: View, details: bool) -> pd.DataFrame:
             "arrived": np.where(there & (arrived <= view.end), arrived, np.nan),
             "src": category(src, view.peers),
             "dst": category(dst, view.peers),
-            "kind": category(kind, KINDS),
+            "kind": category(kind, RAFT_MESSAGES),
             "term": ints(term),
             "entries": ints(entries),
             "fate": coded(fate, names),

@@ -1,4 +1,4 @@
-"""What a recorded run of groupkit's Raft has, and one of a user's nodes. Frames and pictures ask these classes."""
+"""What a recorded run of groupkit's Raft has, and one of a user's nodes. Files, frames and pictures ask here."""
 
 from __future__ import annotations
 
@@ -6,9 +6,15 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from groupkit.sim.recorder import CARRYING, Recorder, kind_of, said
+from groupkit.timeline import schema
 from groupkit.timeline.text import reason_code, reason_text
 
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
+RAFT_MESSAGES = (
+    "prevote", "vote", "vote_reply", "append", "heartbeat", "append_reply", "commit", "snapshot", "fetch",
+    "fetched", "forward", "forward_reply", "read", "read_reply", "change_voters", "transfer", "refusal", "timeout_now",
+    "knock", "hello", "welcome", "proof", "bye",
+)  # fmt: skip
 
 
 class RecordedNodes:
@@ -17,6 +23,9 @@ class RecordedNodes:
     certain: frozenset[str] = frozenset()  # what it has even before the first row about it
     first_role = "peer"
     carrying: Mapping[str, str] = {}  # kind of a message -> its field with entries or commands
+    messages: tuple[str, ...] = ()  # the kinds that legends explain; pictures write other kinds beside the message
+    rows = schema.NODE_ROWS  # the kinds of rows that it records, and how those from a file are checked
+    payload = staticmethod(schema.node_payload)  # checks the fields of a message from a file
 
     def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
         """The term of a message, whether it says yes or no, and (if ``brief``) its text."""
@@ -39,6 +48,9 @@ class RecordedRaft:
     certain = frozenset([*ATTRIBUTES, "bond"])
     first_role = "follower"
     carrying = CARRYING
+    messages = RAFT_MESSAGES
+    rows = schema.ROWS
+    payload = staticmethod(schema.raft_payload)
 
     def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
         answer = getattr(message, "granted", getattr(message, "ok", None))

@@ -292,9 +292,8 @@ NEEDED: dict[str, tuple[str, ...]] = {  # fields that frames and pictures read, 
 }
 
 
-def details(kind: str, peer: str | None, values: tuple[Any, ...], raft: bool = True) -> list[Any]:
-    """What a row of this ``kind`` says after its time, kind and peer. ``raft``: it is one of groupkit's own Raft."""
-    rows = ROWS if raft else NODE_ROWS
+def details(kind: str, peer: str | None, values: tuple[Any, ...], rows: dict[str, tuple[Check, ...]]) -> list[Any]:
+    """What a row of this ``kind`` says after its time, kind and peer. ``rows``: those that its protocol records."""
     checks = rows.get(kind)
     if checks is None:
         raise wrong(kind, f"a kind of row: {', '.join(rows)}")
@@ -318,12 +317,17 @@ def _of(checks: dict[str, Check], what: str, value: Any) -> Any:
     return checks[what](value)
 
 
-def payload(kind: str, values: dict[str, Any], raft: bool = True) -> dict[str, Any]:
-    """The fields of a message of this ``kind``. Those of users' own protocols may have any names and values."""
-    if type(kind) is not str or not kind.isidentifier() or (raft and len(kind) > 40):
+def node_payload(kind: str, values: dict[str, Any]) -> dict[str, Any]:
+    """The fields of a message of a user's protocol, which may have any names and values."""
+    if type(kind) is not str or not kind.isidentifier():
         raise wrong(kind, "a kind of message")
-    if not raft:
-        return {name: decode(value) for name, value in values.items()}
+    return {name: decode(value) for name, value in values.items()}
+
+
+def raft_payload(kind: str, values: dict[str, Any]) -> dict[str, Any]:
+    """The fields of a message of groupkit's Raft."""
+    if type(kind) is not str or not kind.isidentifier() or len(kind) > 40:
+        raise wrong(kind, "a kind of message")
     missing = [name for name in NEEDED.get(kind, ()) if name not in values]
     if missing:
         raise ValueError(f"a {kind} message needs the field {missing[0]!r}")

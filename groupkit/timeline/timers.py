@@ -16,6 +16,14 @@ if TYPE_CHECKING:
 WITHOUT_TIMER = frozenset({"leader", "observer", "down"})  # roles
 
 
+def election_timeouts(meta: dict[str, Any]) -> list[float]:
+    """The shortest and the longest election timeout of a run, in seconds; empty if its configuration has none."""
+    match meta.get("config"):
+        case {"election_timeout": shortest, "election_timeout_jitter": jitter}:
+            return [shortest, shortest + jitter]
+    return []
+
+
 class _Timer:
     """The election timer of one peer. ``due``: when it runs out, in virtual seconds."""
 
@@ -70,8 +78,7 @@ def _resets(recorder: Recorder, peer: str, start: float, end: float) -> Iterator
 
 
 def _timer_row(recorder: Recorder, time: float, peer: str, timer: _Timer) -> Row:
-    config: dict[str, Any] = recorder.meta["config"]
-    longest = config["election_timeout"] + config["election_timeout_jitter"]
+    _, longest = election_timeouts(recorder.meta)
     return time, "timer", peer, (timer.due, longest * recorder.waits[peer].factor / timer.peer.rate)
 
 

@@ -11,10 +11,11 @@ from groupkit_widgets import Dashboard
 pytestmark = pytest.mark.browser
 
 PEERS = ["boss", "x", "y"]
+PROTOCOL = {"has": [], "records": ["state", "fault"], "messages": [], "timeouts": None}
 # What the kernel sends of a cluster in which boss asks x, and y is down.
 FULL = {
     "k": "full", "n": 1, "t": 1.0, "pace": 1, "paused": True, "ended": "", "faults": None, "script": [],
-    "meta": {"peers": PEERS, "has": [], "latency": [0.1, 0.1], "latencies": {}, "places": []},
+    "meta": {"peers": PEERS, **PROTOCOL, "latency": [0.1, 0.1], "latencies": {}, "places": []},
     "base": {"boss": {}, "x": {"role": None, "term": None, "committed": None}, "y": {"role": "down"}},
     "rows": [[0.5, "fault", "y", "kill"]], "wires": [], "since": 0, "oldest": 0, "mail": 0, "late": [], "fates": [],
     "msgs": [[7, 0.95, 1.05, "boss", "x", "can_commit", None, None, 0, "value=3"]],
@@ -112,7 +113,7 @@ def without_raft(timeline):
     data["rows"] = [row for row in data["rows"] if row[1] in ("fault", "wires")]
     data["msgs"] = [[*message[:5], "ping", None, None, 0, ""] for message in data["msgs"]]
     data["says"], data["line"], data["base"] = [], "3 peers", {name: {} for name in PEERS}
-    data["meta"].update(config={}, voters=[], has=[])
+    data["meta"].update(config={}, voters=[], **PROTOCOL)
     return data
 
 

@@ -176,21 +176,18 @@ const makeRow = (label, ...inside) => h("div", { class: "gk-row", role: "group",
 
 // Whether the election timeout suits the latency of the links, in words.
 function timingSummary(meta, cluster) {
-  if (!hasElections(meta)) return "";
-  const { config, peers } = meta;
+  const { config, peers, timeouts: [shortest] } = meta;
   if (peers.length < 2) return "a single peer needs no other votes";
   const oneWay = (src, dst) => latencyOf(cluster, meta, src, dst)[1];
   const trip = Math.max(...peers.flatMap((a, place) => peers.slice(place + 1).map((b) => oneWay(a, b) + oneWay(b, a))));
-  const { heartbeat_interval: heartbeat, election_timeout: shortest, election_timeout_jitter: jitter } = config;
-  const facts = `slowest round trip ${formatDuration(trip)}, election timeout ${timeoutText(config)}`;
+  const facts = `slowest round trip ${formatDuration(trip)}, election timeout ${rangeText(meta.timeouts)}`;
   if (trip >= shortest) return `${facts}: messages can take longer than the election timeout, expect repeated elections`;
-  if (heartbeat + trip >= shortest) return `${facts}: a heartbeat can come too late, expect repeated elections`;
-  if (jitter < trip) return `${facts}: the timeouts of the peers are close together, expect split votes`;
+  if (config.heartbeat_interval + trip >= shortest) return `${facts}: a heartbeat can come too late, expect repeated elections`;
+  if (config.election_timeout_jitter < trip) return `${facts}: the timeouts of the peers are close together, expect split votes`;
   return `${facts}: stable`;
 }
 
-const timeoutText = ({ election_timeout: shortest, election_timeout_jitter: jitter }) =>
-  `${formatDuration(shortest)} to ${formatDuration(shortest + jitter)}`;
+const rangeText = (durations) => durations.map(formatDuration).join(" to ");
 
 // -- Timings -------------------------------------------------------------------------------------------------------
 
@@ -267,10 +264,11 @@ class Timings {
       for (const [input, value] of [[this.low, low], [this.high, high]]) if (input.value !== formatMs(value)) input.value = formatMs(value);
       this.slider.value = sliderPlace(low);
     }
-    setAttribute(this.slider, "aria-valuetext", `${formatDuration(low)} to ${formatDuration(high)}`);
+    setAttribute(this.slider, "aria-valuetext", rangeText([low, high]));
     this.reset.hidden = usualSettings(store.latest, meta) === null;
+    for (const row of this.timerRows) row.hidden = !meta.timeouts;
+    if (!meta.timeouts) return;
     setText(this.summary, timingSummary(meta, store.latest));
-    for (const row of this.timerRows) row.hidden = !hasElections(meta);
-    if (hasElections(meta)) setText(this.fixed, `heartbeat ${formatDuration(meta.config.heartbeat_interval)}, election timeout ${timeoutText(meta.config)}`);
+    setText(this.fixed, `heartbeat ${formatDuration(meta.config.heartbeat_interval)}, election timeout ${rangeText(meta.timeouts)}`);
   }
 }

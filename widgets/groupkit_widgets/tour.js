@@ -73,7 +73,7 @@ class Tour {
 
   draw() {
     const { store, element } = this;
-    element.hidden = this.over !== false || !store.meta.writes || !hasElections(store.meta) || Boolean(store.ended);
+    element.hidden = this.over !== false || !store.meta.writes || Boolean(store.ended);
     store.explained = null;
     if (element.hidden) return;
     const step = TOUR[this.place];

@@ -1,9 +1,14 @@
 // The events as sentences, the newest on top. A click on a sentence shows the cluster as it was at that time.
 
 const SENTENCES = 120;
-const FILTERS = { all: "everything", votes: "elections and votes", writes: "writes and commits", faults: "faults and violations" };
-const OWN_FILTERS = { all: "everything", values: "attributes", print: "printed lines", faults: "faults and violations" };
-const FILTER_OF = { values: "values", print: "print", vote: "votes", election: "votes", defeated: "votes", state: "votes", unseated: "votes", rivals: "votes", command: "writes", log: "writes", fault: "faults", violation: "faults" };
+// [name, text, kinds of rows]. A filter is offered if the protocol records the first of its kinds.
+const FILTERS = [
+  ["votes", "elections and votes", ["vote", "election", "defeated", "state", "unseated", "rivals"]],
+  ["writes", "writes and commits", ["command", "log"]],
+  ["values", "attributes", ["values"]],
+  ["print", "printed lines", ["print"]],
+  ["faults", "faults and violations", ["fault", "violation"]],
+];
 const WITH_REASON = new Set(["vote", "election", "defeated", "unseated", "rivals", "command", "violation"]); // "what: why"
 
 class FeedPanel {
@@ -57,15 +62,16 @@ class FeedPanel {
     const { sentences, meta } = this.store;
     if (this.peer.options.length !== meta.peers.length + 1) {
       this.peer.replaceChildren(h("option", { value: "" }, "all peers"), ...meta.peers.map((name) => h("option", { value: name }, name)));
-      const filters = Object.entries(hasElections(meta) ? FILTERS : OWN_FILTERS);
+      const filters = [["all", "everything"], ...FILTERS.filter(([, , [first]]) => meta.records.includes(first))];
       this.kind.replaceChildren(...filters.map(([value, text]) => h("option", { value }, text)));
     }
     const newest = sentences.at(-1);
     if (this.newest === newest && this.dark === theme.dark) return;
     this.newest = newest;
     this.dark = theme.dark;
+    const kinds = FILTERS.find(([name]) => name === this.kind.value)?.[2];
     const wanted = sentences.filter(([, kind, peers]) =>
-      (!this.peer.value || peers.includes(this.peer.value)) && (this.kind.value === "all" || FILTER_OF[kind] === this.kind.value));
+      (!this.peer.value || peers.includes(this.peer.value)) && (!kinds || kinds.includes(kind)));
     this.show(mergeRepeated(wanted.slice(-SENTENCES * 2)).slice(-SENTENCES).reverse(), theme);
   }
 

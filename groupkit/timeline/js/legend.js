@@ -25,8 +25,7 @@ class Legend {
     const drawn = JSON.stringify([theme, shown, this.store.cluster().hasLeaders()]);
     if (this.drawn === drawn) return;
     this.drawn = drawn;
-    const facts = { elections: hasElections(this.store.meta), leaders: this.store.cluster().hasLeaders(), places: this.store.meta.places.length };
-    const signs = SIGNS.filter(([panel, , , needs]) => shown.includes(panel) && (!needs || facts[needs]));
+    const signs = SIGNS.filter(([panel, , , needs]) => shown.includes(panel) && (!needs || needs(this.store)));
     this.list.replaceChildren(...signs.map(([, draw, text]) => h("li", {}, sampleOf(draw, theme), h("span", {}, text))));
   }
 }
@@ -141,26 +140,29 @@ function sampleArrows(context, theme) {
 
 const TIMER = [null, 1, 1];
 
+const records = (kind) => (store) => store.meta.records.includes(kind);
+const sends = (kind) => (store) => store.meta.messages.includes(kind);
+
 // [panel, how its sample is drawn, text, what the protocol must have]
 const SIGNS = [
-  ["topology", samplePeer({ timer: TIMER }), "A follower. The number is its term, the arc its election timer.", "elections"],
-  ["topology", sampleValue, "The state of the peer's machine, such as the value of a counter.", "elections"],
-  ["topology", samplePeer({ role: "leader" }), "The leader. Each term has a colour.", "leaders"],
-  ["topology", samplePeer({ role: "candidate", ballot: [false, ["", "1"], ["2"]] }), "A candidate. Filled dots are votes for it, a crossed one is a refusal, a grey one is on its way.", "elections"],
+  ["topology", samplePeer({ timer: TIMER }), "A follower. The number is its term, the arc its election timer.", records("election")],
+  ["topology", sampleValue, "The state of the peer's machine, such as the value of a counter.", records("applied")],
+  ["topology", samplePeer({ role: "leader" }), "The leader. Each term has a colour.", (store) => store.cluster().hasLeaders()],
+  ["topology", samplePeer({ role: "candidate", ballot: [false, ["", "1"], ["2"]] }), "A candidate. Filled dots are votes for it, a crossed one is a refusal, a grey one is on its way.", records("vote")],
   ["topology", samplePeer({ role: "down" }), "A peer that is down. Click on a peer to stop it or to restart it."],
   ["topology", sampleMessages({ kind: "request" }, { kind: "reply", good: true }, { kind: "reply", good: false }), "Messages: a request, a yes, a no. One that is lost turns red."],
-  ["topology", sampleMessages({ kind: "heartbeat" }, { kind: "append", entries: 2 }), "The leader's messages: a heartbeat, and log entries.", "elections"],
+  ["topology", sampleMessages({ kind: "heartbeat" }, { kind: "append", entries: 2 }), "The leader's messages: a heartbeat, and log entries.", sends("heartbeat")],
   ["topology", sampleCut, "A link that is cut. Click on a link to cut it or to repair it."],
-  ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", "places"],
+  ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", (store) => store.meta.places.length],
   ["logs", sampleEntry([]), "A log entry that is committed, as far as this peer knows. Its colour is its term."],
   ["logs", sampleEntry([3, 2.5]), "An entry that is not committed yet."],
   ["logs", sampleEntry([1.5, 3], 0), "An entry that only other peers have."],
-  ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", "elections"],
-  ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", "elections"],
+  ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
+  ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["commits", sampleLines, "The committed index of each peer. The thick line is the leader's."],
   ["commits", sampleBar("red"), "A peer was down."],
   ["commits", sampleBar("faint"), "Links were cut."],
-  ["commits", sampleBar("amber"), "An election had no winner.", "elections"],
+  ["commits", sampleBar("amber"), "An election had no winner.", records("election")],
   ["leadership", sampleLeadership, "A peer led from here on."],
   ["spacetime", sampleArrows, "A message between two peers. Time goes from left to right."],
 ];

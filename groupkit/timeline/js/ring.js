@@ -60,7 +60,7 @@ class RingPanel {
       const held = peer.role === "observer" ? heldPart(peer, cluster.leader()) : 1;
       drawPeer(context, this.ring, theme, peer, { time, highlighted, facts: facts.get(peer.name), votes, held });
     }
-    if (!hasElections(store.meta)) this.drawKinds(context, theme);
+    this.drawKinds(context, theme);
     if (this.lasso) this.drawLasso(context, theme);
     this.drawHoveredMessage(context, theme);
     this.updateTargets(cluster, names);
@@ -110,12 +110,12 @@ class RingPanel {
     return found;
   }
 
-  // The kinds of messages of a user's protocol, if there are few and they are slow enough to read: outside of the ring.
+  // The kinds of messages that no legend explains, if there are few and they are slow enough to read: outside of the ring.
   drawKinds(context, theme) {
     const { cx, cy } = this.ring;
     if (this.drawnMessages.length > 12) return;
     for (const { x, y, message } of this.drawnMessages) {
-      if (!isClickable(message, this.store.rate)) continue;
+      if (this.store.meta.messages.includes(message.kind) || !isClickable(message, this.store.rate)) continue;
       const [from, to] = [message.src, message.dst].map((name) => this.ring.spots.get(name));
       const [midX, midY] = [(from.x + to.x) / 2 - cx, (from.y + to.y) / 2 - cy];
       const far = Math.hypot(midX, midY) || 1;
@@ -358,7 +358,7 @@ function peerItems(panel, name) {
   return [
     call("Kill", "kill", name),
     peer.frozen ? call("Thaw", "thaw", name) : call("Freeze", "freeze", name),
-    ...(hasElections(store.meta) ? [call("Let its election timer run out", "timeout_now", name)] : []),
+    ...(store.meta.records.includes("election") ? [call("Let its election timer run out", "timeout_now", name)] : []),
     rate === 1 ? call("Slow its clock to half the speed", "drift", name, 0.5) : call("Let its clock run at normal speed", "drift", name, 1),
     null,
     call("Isolate", "isolate", name),
@@ -427,14 +427,14 @@ function messageItems(store, message) {
   const inFlight = fate === "duplicate" && message.arrival > store.time;
   if (store.viewTime !== null || store.ended || !inFlight) return [["Close", () => {}]];
   const { number } = message;
-  const { election_timeout: timeout, election_timeout_jitter: jitter } = store.meta.config ?? {};
+  const { timeouts } = store.meta;
   const short = Number((usualLatency(store.latest, store.meta, message.src, message.dst)[1] * 4).toPrecision(1));
-  const long = timeout ? Number((timeout + jitter).toPrecision(3)) : short * 10;
+  const long = timeouts ? Number(timeouts[1].toPrecision(3)) : short * 10;
   const call = (text, ...args) => [text, () => store.call(...args)];
   return [
     call("Drop it", "drop_message", number),
     call(`Delay it by ${formatDuration(short)}`, "delay_message", number, short),
-    call(`Delay it by ${formatDuration(long)}${timeout ? ", the longest election timeout" : ""}`, "delay_message", number, long),
+    call(`Delay it by ${formatDuration(long)}${timeouts ? ", the longest election timeout" : ""}`, "delay_message", number, long),
     null,
     call("Send it twice", "duplicate_message", number),
     call(`Send a copy ${formatDuration(long)} later`, "duplicate_message", number, long),

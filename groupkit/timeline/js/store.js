@@ -471,9 +471,6 @@ const hasValue = (value) => value !== undefined && value !== null;
 
 const leadsText = (name, term) => (hasValue(term) ? `${name} leads term ${term}` : `${name} leads`);
 
-// Whether the run records elections, with their timers and votes, so that a picture can explain them.
-const hasElections = (meta) => hasValue(meta.config?.election_timeout);
-
 const APPLY_ROW = {
   state(cluster, peer, [, , , role, term, leader]) {
     Object.assign(peer, { role, term, leader });
