@@ -24,8 +24,8 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.colours import theme
 from groupkit.timeline.history import DOWN, Band, history_of
 from groupkit.timeline.protocols import attributes_of
-from groupkit.timeline.state import CUTTING, faults
-from groupkit.timeline.still import rules_off
+from groupkit.timeline.recording import rules_note
+from groupkit.timeline.state import CUTTING, faults, shown_role
 from groupkit.timeline.timeline import Timeline
 from groupkit.timeline.timers import election_timeouts
 
@@ -175,7 +175,7 @@ def rows_of(timeline: Timeline, has: frozenset[str]) -> Sequence[Row]:
     for row in rows:
         if row[1] == "state":
             time, kind, peer, role, term, leader = row
-            row = (time, kind, peer, "leader" if role == "peer" and leader == peer else role, term or 0, leader)
+            row = (time, kind, peer, shown_role(peer, role, leader), term or 0, leader)
         changed.append(row)
     return changed
 
@@ -309,10 +309,8 @@ def height_of(lanes: int) -> float:
 
 def add_title(at: Scene, title: str, above: float = 0) -> None:
     """A title with what a reader must know: rules off, missing records. It stands so many points ``above`` the axes."""
-    off = rules_off(at.timeline.meta)
-    extra = [f"rules off: {', '.join(off)}"] if off else []
-    extra += [at.timeline.note] if at.timeline.note else []
-    left_title(at.ax, "\n".join([title, *extra]), above)
+    lines = [title, rules_note(at.timeline.meta), at.timeline.note]
+    left_title(at.ax, "\n".join(filter(None, lines)), above)
 
 
 def left_title(ax: Axes, text: str, above: float = 0) -> None:

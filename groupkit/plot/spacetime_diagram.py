@@ -27,10 +27,11 @@ from groupkit.plot.axes import (
 )
 from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline.colours import term_colour
+from groupkit.timeline.feed import only_changes
 from groupkit.timeline.history import DOWN
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.spans import role_spans
-from groupkit.timeline.state import faults, only_changes
+from groupkit.timeline.state import faults
 from groupkit.timeline.text import value_text
 
 if TYPE_CHECKING:

@@ -66,10 +66,7 @@ class Texts:
         kind = type(value)
         if kind is tuple or kind is list:
             return f"({self.join(value)})"
-        text = self._known.get(id(value))
-        if text is None:
-            text = self._known[id(value)] = stable_repr(value)
-        return text
+        return self._once(value, stable_repr)
 
     def join(self, values: Iterable[Any]) -> str:
         try:
@@ -157,7 +154,7 @@ def _of_invariant(row: Row) -> bool:
 
 
 def _messages(recorder: Recorder, until: float) -> Iterator[Step]:
-    texts, planned = Texts(), _planned(recorder)
+    texts, planned = Texts(), planned_arrivals(recorder.rows)
     for number, sent, arrival, src, dst, message in recorder.messages:
         if sent <= until:
             arrival = planned.get(number, arrival)
@@ -165,9 +162,9 @@ def _messages(recorder: Recorder, until: float) -> Iterator[Step]:
             yield sent, text, f"{src} to {dst} at {sent:.6f} s: {message.brief()}"
 
 
-def _planned(recorder: Recorder) -> dict[int, float]:
-    """The first planned arrival of messages that were delayed on their way: the delay itself is a later row."""
+def planned_arrivals(rows: Iterable[Row]) -> dict[int, float]:
+    """The first planned arrival of messages that were delayed on their way by these rows."""
     planned: dict[int, float] = {}
-    for _, number, before, _ in delays(recorder.rows):
+    for _, number, before, _ in delays(rows):
         planned.setdefault(number, before)
     return planned

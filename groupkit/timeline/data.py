@@ -12,7 +12,7 @@ get frames with what is new. Times are virtual seconds.
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
-| ``says`` | the feed, see ``sentence_as_json`` |
+| ``says`` | the feed, see ``feed.py`` |
 | ``t`` | the time of the run |
 """
 
@@ -25,15 +25,16 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import carried, delays, kind_of
 from groupkit.timeline import still
 from groupkit.timeline.ballots import with_ballots
+from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.history import history_of
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, recorded
-from groupkit.timeline.state import RunState, only_changes, with_commands, with_requests
-from groupkit.timeline.text import ENTRIES_SENT, SENT, entry_of, said, value_text, worth_saying
+from groupkit.timeline.recording import rules_off
+from groupkit.timeline.state import RunState, shown_role
+from groupkit.timeline.text import entry_of, value_text
 from groupkit.timeline.timers import election_timeouts, newest_timers_from, with_timers
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row, Sent
-    from groupkit.timeline.history import History
     from groupkit.timeline.recording import Recording
     from groupkit.timeline.state import Links, PeerState
 
@@ -43,6 +44,22 @@ ROWS = 60_000  # of a longer run the newest
 MESSAGES = 40_000  # of more than that, heartbeats and their answers are left out, then the oldest
 TIMERS = 30_000  # of more election timers the newest
 SENTENCES = 6_000
+ENTRIES_SENT = 60  # of one row, the newest ones
+# The kinds of rows that change a picture.
+SENT = frozenset(
+    {
+        "state",
+        "log",
+        "committed",
+        "online",
+        "bond",
+        "fault",
+        "stall",
+        "violation",
+        "values",
+        "voters",
+    }
+)
 DETAILS_SENT = {"bond": 5, "fault": 4, "violation": 4}  # kind of a row -> values of it that are used
 
 
@@ -62,11 +79,8 @@ def whole_run(timeline: Recording) -> Frame:
     if timed > start:
         notes.append(f"To stay small, it shows election timers from {timed:.4g} s on.")
     state = RunState.after(before, peers, Latencies.of_run(recorder.meta))
-    base, links = peers_as_json(state, recorder), state.links.as_lists()
     shown = with_timers(with_ballots(rows, recorder, end), recorder, start, end, state)
-    asked = with_requests(rows, [entry for entry in recorder.inputs if entry[1] >= start])
-    sentences = [row for row in with_commands(only_changes(asked, {}), {}) if worth_saying(row)]
-    numbers = {one[0] for one in sent}
+    inputs = [entry for entry in recorder.inputs if entry[1] >= start]
     return {
         "k": "full",
         "n": 0,
@@ -74,15 +88,11 @@ def whole_run(timeline: Recording) -> Frame:
         "line": still.headline(timeline),
         "note": " ".join(notes),
         "meta": run_facts(recorder, peers),
-        "base": base,
-        "wires": links,
+        **beginning(state, recorder, start),
         "since": round(start, 6),
         "rows": list(rows_as_json([row for row in shown if row[1] != "timer" or row[0] >= timed], state.links)),
-        "found": found_since(history_of(recorder), start),
-        "msgs": [message_as_json(one, recorder, True) for one in sent],
-        "late": [late for late in late_as_json(rows) if late[0] in numbers],
-        "fates": fates_as_json(sent, recorder),
-        "says": [sentence_as_json(row) for row in sentences[-SENTENCES:]],
+        **messages_as_json(sent, recorder, brief=True),
+        "says": FeedWriter({}).sentences(rows, inputs, SENTENCES),
     }
 
 
@@ -111,7 +121,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "records": list(protocol.rows),
         "messages": list(protocol.messages),
         "voters": [str(name) for name in meta.get("voters") or ()],
-        "off": list(still.rules_off(meta)),
+        "off": list(rules_off(meta)),
         "seed": meta.get("seed"),
         "machine": str(meta.get("machine", "")),
         "latency": list(built.default),
@@ -125,23 +135,25 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
 # Peers
 
 
-def peers_as_json(state: RunState, recorder: Recorder) -> Frame:
-    """Every peer at one time, as ``ClusterState`` in ``js/store.js`` has it."""
-    has, protocol = attributes_of(recorder), recorded(recorder)
-    bonded = set(state.peers) if "bond" in protocol.certain else set()
-    return {
-        name: _peer_as_json(name, peer, has, peer.role or protocol.first_role, bonded - {name})
+def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
+    """What a picture needs before its first row: the peers and links in ``state``, and what was found that has not
+    ended before ``start`` (virtual seconds)."""
+    has, protocol, found = attributes_of(recorder), recorded(recorder), history_of(recorder).found
+    bonded = set(state.peers) if "bond" in protocol.rows else set()
+    peers = {
+        name: _peer_as_json(peer, has, shown_role(name, peer.role or protocol.first_role, peer.leader), bonded - {name})
         for name, peer in state.peers.items()
     }
+    lasting = [one.as_json(number) for number, one in enumerate(found) if one.end is None or one.end >= start]
+    return {"base": peers, "wires": state.links.as_lists(), "found": lasting}
 
 
-def _peer_as_json(name: str, peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
-    """What the protocol does not have is left out."""
-    role, term, leader = state_facts(name, role, peer.term, peer.leader)
+def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
+    """A peer as ``ClusterState`` in ``js/store.js`` has it. What the protocol does not have is left out."""
     found: Frame = {
         "role": role,
-        "term": term if "term" in has else None,
-        "leader": leader,
+        "term": peer.term if "term" in has else None,
+        "leader": peer.leader,
         "online": peer.online,
         "frozen": peer.frozen,
         "lost": sorted(others - peer.bonds),
@@ -155,12 +167,6 @@ def _peer_as_json(name: str, peer: PeerState, has: frozenset[str], role: str, ot
         entries = peer.log.newest(ENTRIES_SENT)
         found |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries), "last": peer.log.last}
     return found
-
-
-def state_facts(peer: str, role: str, term: int | None, leader: str | None) -> tuple[str, int | None, str | None]:
-    """Role, term and leader for pictures. In a protocol without roles, a peer leads that is its own ``leader``."""
-    leads = role == "peer" and leader == peer
-    return "leader" if leads else role, None if term is None else int(term), leader
 
 
 def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
@@ -187,7 +193,8 @@ def row_as_json(row: Row) -> list[Any]:
         due, longest = details[0]
         return [round(time, 6), kind, peer, [None, round(due, 4), round(longest, 4)]]
     if kind == "state":
-        return [round(time, 6), kind, peer, *state_facts(peer, *details)]
+        role, term, leader = details
+        return [round(time, 6), kind, peer, shown_role(peer, role, leader), term, leader]
     if kind == "values":
         return [round(time, 6), kind, peer, values_as_json(details[0])]
     if kind == "log":
@@ -197,24 +204,22 @@ def row_as_json(row: Row) -> list[Any]:
     return [round(time, 6), *row[1 : DETAILS_SENT.get(kind)]]
 
 
-def found_since(history: History, start: float) -> list[list[Any]]:
-    """What was found that has not ended before ``start`` (virtual seconds)."""
-    return [one.as_json(number) for number, one in enumerate(history.found) if one.end is None or one.end >= start]
-
-
 def entries_as_json(entries: Iterable[Any]) -> list[Any]:
     """Entries of a log as [term, text]."""
     return [list(entry_of(entry)) for entry in entries]
 
 
-def sentence_as_json(row: Row) -> list[Any]:
-    """[time, kind, peers it is about, sentence, term]; the time is that of its row, so that a click finds it."""
-    about, text, term = said(row)
-    kind = "change" if row[1] == "fault" and row[3] == "add_peer" else row[1]
-    return [round(row[0], 6), kind, about, text, term]
-
-
 # Messages
+
+
+def messages_as_json(sent: Sequence[Sent], recorder: Recorder, brief: bool) -> Frame:
+    """These messages, their delays and their fates."""
+    numbers = {one[0] for one in sent}
+    return {
+        "msgs": [message_as_json(one, recorder, brief) for one in sent],
+        "late": [late for late in late_as_json(recorder.rows) if late[0] in numbers],
+        "fates": [fate_as_json(one[0], *recorder.fates[one[0]]) for one in sent if one[0] in recorder.fates],
+    }
 
 
 def message_as_json(one: Sent, recorder: Recorder, brief: bool) -> list[Any]:
@@ -234,8 +239,3 @@ def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:
 def fate_as_json(number: int, fate: str, time: float) -> list[Any]:
     """What became of a message that was not delivered as planned: [number, fate, when]."""
     return [number, fate, round(time, 6)]
-
-
-def fates_as_json(sent: Iterable[Sent], recorder: Recorder) -> list[Any]:
-    """The fates of these messages."""
-    return [fate_as_json(one[0], *recorder.fates[one[0]]) for one in sent if one[0] in recorder.fates]

@@ -45,7 +45,7 @@ import sys
 import zlib
 from array import array
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import fields, is_dataclass
 from operator import is_
 from pathlib import Path
@@ -57,6 +57,7 @@ from groupkit.timeline import schema
 from groupkit.timeline.compare import digest, in_pieces
 from groupkit.timeline.old_versions import translate
 from groupkit.timeline.protocols import recorded
+from groupkit.timeline.state import SETTINGS
 from groupkit.timeline.timers import election_timeouts
 
 FORMAT = "groupkit timeline"
@@ -65,20 +66,26 @@ LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the s
 WRONG = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
 
 
-def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:
-    """Write the run to ``path``. An existing file is replaced only when the new one is complete."""
+@contextmanager
+def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
+    """A path to write to instead of ``path``. An existing file is replaced only when the new one is complete."""
     target = Path(path)
     partial = target.with_name(target.name + ".part")
-    checksum = hashlib.sha256()
     try:
-        with open(partial, "wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as packed:
-            for piece in in_pieces(_lines(recorder)):
-                checksum.update(piece)
-                packed.write(piece)
-            packed.write(f'["checksum","{checksum.hexdigest()}"]\n'.encode())
+        yield partial
         os.replace(partial, target)
     finally:
         partial.unlink(missing_ok=True)
+
+
+def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:
+    """Write the run to ``path``."""
+    checksum = hashlib.sha256()
+    with replacing(path) as partial, open(partial, "wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as packed:
+        for piece in in_pieces(_lines(recorder)):
+            checksum.update(piece)
+            packed.write(piece)
+        packed.write(f'["checksum","{checksum.hexdigest()}"]\n'.encode())
 
 
 def _lines(recorder: Recorder) -> Iterator[str]:
@@ -200,11 +207,9 @@ def load(path: str | os.PathLike[str]) -> Recorder:
             return reading.whole(io.BufferedReader(_Bounded(packed, room), 1 << 16))
     except EOFError:
         reading.cut_short()
-    except gzip.BadGzipFile as error:
-        if reading.line == 0:
+    except (gzip.BadGzipFile, zlib.error, UnicodeDecodeError) as error:
+        if isinstance(error, gzip.BadGzipFile) and reading.line == 0:
             reading.refuse("this is no groupkit timeline, which is gzip-compressed; timeline.save(path) writes one")
-        reading.refuse(f"the file is damaged ({error}); get another copy, or save the run again")
-    except (zlib.error, UnicodeDecodeError) as error:
         reading.refuse(f"the file is damaged ({error}); get another copy, or save the run again")
     except _TooLarge as error:
         reading.refuse(str(error))
@@ -356,7 +361,7 @@ class _Reading:
     def input(self, events: int, time: float, verb: str, arguments: Any) -> None:
         values = decode(schema.listed(arguments))
         if verb == "link":  # a name that is set as an attribute when the run is played again
-            schema.fields(schema.name, schema.name, schema.one_of(*schema.TUNED), decode)(arguments)
+            schema.fields(schema.name, schema.name, schema.one_of(*SETTINGS), decode)(arguments)
         self.recorder.inputs.append((schema.whole(events), schema.seconds(time), schema.text(verb), *values))
 
     def entries(self, entries: Any) -> None:

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import repeat
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import numpy.typing as npt
@@ -16,7 +16,7 @@ import pandas as pd
 from groupkit.plain import short_repr
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import carried, kind_of
-from groupkit.timeline import spans, state
+from groupkit.timeline import schema, spans, state
 from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
 from groupkit.timeline.protocols import RAFT_MESSAGES, recorded
 from groupkit.timeline.state import Steps, committed_steps, log_steps
@@ -24,94 +24,68 @@ from groupkit.timeline.text import SAY, reason_code, reason_text, sentence, spli
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
-    from groupkit.sim.recorder import Recorder
+    from groupkit.timeline.recording import Recording
 
-ROLES = ("follower", "candidate", "leader", "observer", "down")
-FATES = ("delivered", "on its way", "lost", "cut", "down", "no bond", "dropped", "duplicate")
-
-
-class View(NamedTuple):
-    """What frames are made of: the recorder, its peers in id order, and the first and last time (virtual seconds)."""
-
-    recorder: Recorder
-    peers: Sequence[str]
-    start: float
-    end: float
-
-    def places(self, peers: Iterable[str]) -> dict[str, Any]:
-        """The column ``place``: where each of ``peers`` is. Without places there is none."""
-        built = Latencies.of_run(self.recorder.meta)
-        found = {"place": category([built.places.get(str(peer)) for peer in peers], tuple(built.groups()))}
-        return found if built.places else {}
-
-    def without(self, frame: pd.DataFrame, *names: str) -> pd.DataFrame:
-        """The frame without these columns, if the protocol of the run has no terms."""
-        recorder = self.recorder
-        terms = "term" in recorded(recorder).certain or any(
-            row[1] == "state" and row[4] is not None for row in recorder.rows
-        )
-        return frame if terms else frame.drop(columns=list(names))
+FATES = ("delivered", "on its way", *schema.FATES)
 
 
-def events(view: View) -> pd.DataFrame:
-    rows = view.recorder.rows
+def events(run: Recording) -> pd.DataFrame:
+    rows = run.recorder.rows
     return pd.DataFrame(
         {
             "time": floats([row[0] for row in rows]),
             "kind": category([row[1] for row in rows], tuple(SAY)),
-            "peer": category([row[2] for row in rows], view.peers),
+            "peer": category([row[2] for row in rows], run.peers),
             "text": texts([sentence(row) for row in rows]),
         }
     )
 
 
-def committed(view: View, corners: bool) -> pd.DataFrame:
-    return _wide(view, committed_steps(view.recorder.rows, view.peers, view.start), corners)
+def committed(run: Recording, corners: bool) -> pd.DataFrame:
+    return _wide(run, committed_steps(run.recorder.rows, run.peers, run.start), corners)
 
 
-def log(view: View, terms: bool, corners: bool) -> pd.DataFrame:
-    return _wide(view, log_steps(view.recorder.rows, view.peers, view.start, terms=terms), corners)
+def log(run: Recording, terms: bool, corners: bool) -> pd.DataFrame:
+    return _wide(run, log_steps(run.recorder.rows, run.peers, run.start, terms=terms), corners)
 
 
-def _wide(view: View, lines: dict[str, Steps], corners: bool) -> pd.DataFrame:
+def _wide(run: Recording, lines: dict[str, Steps], corners: bool) -> pd.DataFrame:
     """Step lines side by side: a row for each time at which any of them changes, values filled forward."""
     times = {name: floats(line.times) for name, line in lines.items()}
-    every = np.unique(np.concatenate([floats([view.start, view.end]), *times.values()]))
+    every = np.unique(np.concatenate([floats([run.start, run.end]), *times.values()]))
     if corners:
         before = np.nextafter(every[1:], -np.inf)
         every = np.unique(np.concatenate([every, before]))
-    filled = {
-        name: ints(lines[name].values)[np.searchsorted(times[name], every, side="right") - 1] for name in view.peers
-    }
-    return pd.DataFrame(filled, index=pd.Index(every, name="time"), columns=pd.Index(list(view.peers), name="peer"))
+    filled = {name: ints(lines[name].values)[np.searchsorted(times[name], every, side="right") - 1] for name in lines}
+    return pd.DataFrame(filled, index=pd.Index(every, name="time"), columns=pd.Index(list(lines), name="peer"))
 
 
-def roles(view: View) -> pd.DataFrame:
-    found = spans.role_spans(view.recorder.rows, view.end)
+def roles(run: Recording) -> pd.DataFrame:
+    found = spans.role_spans(run.recorder.rows, run.end)
     peer, role, term, start, end, still = columns(found, *spans.RoleSpan._fields)
-    named = {"peer": category(peer, view.peers), "role": category(role, ROLES), "term": ints(term)}
-    return view.without(pd.DataFrame({**named, **_span(start, end), "open": bools(still)}), "term")
+    named = {"peer": category(peer, run.peers), "role": category(role, schema.ROLES), "term": ints(term)}
+    return _if_terms(run, pd.DataFrame({**named, **_span(start, end), "open": bools(still)}), "term")
 
 
-def leadership(view: View) -> pd.DataFrame:
-    found = history_of(view.recorder).leaderships(view.end)
+def leadership(run: Recording) -> pd.DataFrame:
+    found = history_of(run.recorder).leaderships(run.end)
     leader, term, start, end, still, most = columns(found, *Leadership._fields)
-    named = {"leader": category(leader, view.peers), **view.places(leader), "term": ints(term)}
+    named = {"leader": category(leader, run.peers), **_places(run, leader), "term": ints(term)}
     frame = pd.DataFrame({**named, **_span(start, end), "open": bools(still), "followers_max": ints(most)})
-    return view.without(frame, "term")
+    return _if_terms(run, frame, "term")
 
 
-def elections(view: View) -> pd.DataFrame:
-    found = history_of(view.recorder).elections(view.end)
+def elections(run: Recording) -> pd.DataFrame:
+    found = history_of(run.recorder).elections(run.end)
     peer, term, pre, start, end, yes, no, outcome, why = columns(found, *Election._fields)
-    named = {"peer": category(peer, view.peers), "term": ints(term), "pre": bools(pre)}
+    named = {"peer": category(peer, run.peers), "term": ints(term), "pre": bools(pre)}
     votes = {"votes_for": ints(yes), "votes_against": ints(no), "outcome": category(outcome, ELECTION_OUTCOMES)}
     return pd.DataFrame({**named, **_span(start, end), **votes, "why": reasons(why), "reason": codes(why)})
 
 
-def votes(view: View) -> pd.DataFrame:
+def votes(run: Recording) -> pd.DataFrame:
     rows = []
-    for row in view.recorder.rows:
+    for row in run.recorder.rows:
         if row[1] == "vote":
             rows.append(row)
         elif row[1] == "election":  # a candidate votes for itself
@@ -122,8 +96,8 @@ def votes(view: View) -> pd.DataFrame:
             "time": floats(time),
             "term": ints(term),
             "pre": bools(pre),
-            "candidate": category(candidate, view.peers),
-            "voter": category(voter, view.peers),
+            "candidate": category(candidate, run.peers),
+            "voter": category(voter, run.peers),
             "granted": bools(granted),
             "reason": codes(why),
             "why": reasons(why),
@@ -131,39 +105,39 @@ def votes(view: View) -> pd.DataFrame:
     )
 
 
-def voters(view: View) -> pd.DataFrame:
-    found = spans.voter_spans(view.recorder.rows, view.recorder.meta.get("voters") or (), view.end)
+def voters(run: Recording) -> pd.DataFrame:
+    found = spans.voter_spans(run.recorder.rows, run.recorder.meta.get("voters") or (), run.end)
     peer, now, before, start, end, still = columns(found, *spans.VoterSpan._fields)
-    named = {"peer": category(peer, view.peers), "voters": texts(now), "before": texts(before)}
+    named = {"peer": category(peer, run.peers), "voters": texts(now), "before": texts(before)}
     return pd.DataFrame({**named, **_span(start, end), "open": bools(still)})
 
 
-def bonds(view: View) -> pd.DataFrame:
-    found = spans.bond_spans(view.recorder.rows, view.end)
+def bonds(run: Recording) -> pd.DataFrame:
+    found = spans.bond_spans(run.recorder.rows, run.end)
     a, b, start, end, still, reason = columns(found, *spans.BondSpan._fields)
-    named = {"a": category(a, view.peers), "b": category(b, view.peers)}
+    named = {"a": category(a, run.peers), "b": category(b, run.peers)}
     return pd.DataFrame(
         {**named, **_span(start, end), "open": bools(still), "reason": reasons(reason), "code": codes(reason)}
     )
 
 
-def faults(view: View) -> pd.DataFrame:
-    found = state.faults(view.recorder.rows, view.peers, view.end)
+def faults(run: Recording) -> pd.DataFrame:
+    found = state.faults(run.recorder.rows, run.peers, run.end)
     verb, peer, args, start, end, still = columns(found, "verb", "peer", "args", "start", "end", "open")
-    named = {"time": floats(start), "verb": texts(verb), "peer": category(peer, view.peers)}
+    named = {"time": floats(start), "verb": texts(verb), "peer": category(peer, run.peers)}
     args_text = texts([split(a) if v == "partition" else ", ".join(map(short_repr, a)) for v, a in zip(verb, args)])
     return pd.DataFrame({**named, "args": args_text, **_span(start, end), "open": bools(still)})
 
 
-def commands(view: View) -> pd.DataFrame:
-    found = spans.submissions(view.recorder.rows)
+def commands(run: Recording) -> pd.DataFrame:
+    found = spans.submissions(run.recorder.rows)
     ident, origin, text, count, begun = columns(found, "ident", "origin", "command", "count", "submitted")
     indexed, done, term, index, outcome, why = columns(found, "indexed", "committed", "term", "index", "outcome", "why")
     return pd.DataFrame(
         {
             "ident": ints(ident),
-            "origin": category(origin, view.peers),
-            **view.places(origin),
+            "origin": category(origin, run.peers),
+            **_places(run, origin),
             "command": texts(text),
             "count": ints(count),
             "submitted": floats(begun),
@@ -179,13 +153,13 @@ def commands(view: View) -> pd.DataFrame:
     )
 
 
-def messages(view: View, details: bool) -> pd.DataFrame:
-    number, sent, arrival, src, dst, message = _unzip(view.recorder.sent, 6)
+def messages(run: Recording, details: bool) -> pd.DataFrame:
+    number, sent, arrival, src, dst, message = _unzip(run.recorder.sent, 6)
     kind, term, entries = _outlines(message)
     numbers, arrived = ints(number), floats(arrival)
-    fates = view.recorder.fates
+    fates = run.recorder.fates
     names = list(FATES) + sorted({what for what, _ in fates.values()}.difference(FATES))
-    fate = np.where(arrived <= view.end, FATES.index("delivered"), FATES.index("on its way")).astype(np.int32)
+    fate = np.where(arrived <= run.end, FATES.index("delivered"), FATES.index("on its way")).astype(np.int32)
     marked = ints(list(fates))
     place = np.minimum(np.searchsorted(numbers, marked), max(0, len(numbers) - 1))
     kept = numbers[place] == marked if len(numbers) else np.zeros(len(marked), bool)
@@ -195,26 +169,26 @@ def messages(view: View, details: bool) -> pd.DataFrame:
         {
             "number": numbers,
             "sent": floats(sent),
-            "arrived": np.where(there & (arrived <= view.end), arrived, np.nan),
-            "src": category(src, view.peers),
-            "dst": category(dst, view.peers),
+            "arrived": np.where(there & (arrived <= run.end), arrived, np.nan),
+            "src": category(src, run.peers),
+            "dst": category(dst, run.peers),
             "kind": category(kind, RAFT_MESSAGES),
             "term": ints(term),
             "entries": ints(entries),
             "fate": coded(fate, names),
         }
     )
-    for name, column in recorded(view.recorder).text_columns(message).items():
+    for name, column in recorded(run.recorder).text_columns(message).items():
         frame[name] = texts(column)
-    frame = view.without(frame, "term", "entries")
-    return pd.concat([frame, _fields(view, frame)], axis=1) if details else frame
+    frame = _if_terms(run, frame, "term", "entries")
+    return pd.concat([frame, _fields(run, frame)], axis=1) if details else frame
 
 
-def _fields(view: View, frame: pd.DataFrame) -> pd.DataFrame:
+def _fields(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:
     """A column for each field of the messages; missing where a message has no such field."""
-    fields = recorded(view.recorder).fields
+    fields = recorded(run.recorder).fields
     found: dict[str, list[Any]] = defaultdict(lambda: [None] * len(frame))
-    for place, (*_, message) in enumerate(view.recorder.messages):
+    for place, (*_, message) in enumerate(run.recorder.messages):
         for name, value in fields(message).items():
             found[name][place] = value
     taken = {name: f"{name}_" if name in frame else name for name in found}
@@ -222,10 +196,10 @@ def _fields(view: View, frame: pd.DataFrame) -> pd.DataFrame:
     return pd.DataFrame(columns, index=frame.index).convert_dtypes()
 
 
-def states(view: View) -> pd.DataFrame:
-    rows = [row for row in view.recorder.rows if row[1] == "values"]
+def states(run: Recording) -> pd.DataFrame:
+    rows = [row for row in run.recorder.rows if row[1] == "values"]
     values = [dict(row[3]) for row in rows]
-    frame = pd.DataFrame({"time": floats([row[0] for row in rows]), "peer": category([r[2] for r in rows], view.peers)})
+    frame = pd.DataFrame({"time": floats([row[0] for row in rows]), "peer": category([r[2] for r in rows], run.peers)})
     for name in dict.fromkeys(name for shown in values for name in shown):
         frame[name] = pd.Series([shown.get(name) for shown in values], dtype=object)
     return frame
@@ -256,6 +230,19 @@ def _unzip(items: Sequence[tuple[Any, ...]], width: int) -> Iterable[Sequence[An
 
 
 # Columns
+
+
+def _places(run: Recording, peers: Iterable[str]) -> dict[str, Any]:
+    """The column ``place``: where each of ``peers`` is. Without places there is none."""
+    built = Latencies.of_run(run.meta)
+    found = {"place": category([built.places.get(str(peer)) for peer in peers], tuple(built.groups()))}
+    return found if built.places else {}
+
+
+def _if_terms(run: Recording, frame: pd.DataFrame, *names: str) -> pd.DataFrame:
+    """The frame keeps these columns only if the protocol of the run has terms."""
+    terms = (row[1] == "state" and row[4] is not None for row in run.recorder.rows)
+    return frame if "term" in recorded(run.recorder).certain or any(terms) else frame.drop(columns=list(names))
 
 
 def category(values: Sequence[Any], known: Sequence[str]) -> pd.Categorical:

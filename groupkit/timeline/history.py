@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from weakref import WeakKeyDictionary
 
 from groupkit.sim.places import Latencies
-from groupkit.timeline.state import UNKNOWN, Links
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.state import UNKNOWN, Links, shown_role
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
@@ -141,7 +142,7 @@ class History:
 
     def _state(self, time: float, _: str, peer: str, role: str, term: int | None, leader: str | None) -> None:
         self._follow(peer, None if leader in (None, peer) or role == "down" else (str(leader), term or 0))
-        leads = role == "leader" or (role == "peer" and leader == peer)
+        leads = shown_role(peer, role, leader) == "leader"
         led = self._lasting.get((LEADER, peer))
         if led is not None and (not leads or self.found[led].details != (term,)):
             self._end(LEADER, peer, time)
@@ -307,8 +308,7 @@ def history_of(recorder: Recorder) -> History:
     history: History | None
     history, before, mark = _KNOWN.get(recorder, (None, None, 0))
     if history is None or place != before or mark > recorder.count:  # the recorder has written new rows in their place
-        start = float(recorder.rows[0][0]) if recorder.dropped_rows and recorder.rows else 0.0
-        history, mark = History(peers, start, Latencies.of_run(recorder.meta)), 0
+        history, mark = History(peers, Recording(recorder).start, Latencies.of_run(recorder.meta)), 0
     mark, rows = recorder.since(mark)
     for row in rows:
         history.take(row)

@@ -7,7 +7,6 @@ import gzip
 import hashlib
 import html
 import json
-import os
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 from groupkit.checks import seconds
 from groupkit.timeline import still
 from groupkit.timeline.data import whole_run
+from groupkit.timeline.recording import rules_note
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording
@@ -33,17 +33,6 @@ PICTURES: Final = (
 )
 SCRIPTS: Final = (*PICTURES, "replay.js")
 STYLES: Final = ("pictures.css", "replay.css")
-
-
-def write(timeline: Recording, path: str | os.PathLike[str], at: float | None = None) -> None:
-    """Write the page to ``path``. What was there before is replaced only when the new file is complete."""
-    target = Path(path)
-    partial = target.with_name(target.name + ".part")
-    try:
-        partial.write_text(page(timeline, at), encoding="utf-8", errors="replace", newline="\n")
-        os.replace(partial, target)
-    finally:
-        partial.unlink(missing_ok=True)
 
 
 def page(timeline: Recording, at: float | None = None) -> str:
@@ -100,8 +89,8 @@ def _title(timeline: Recording) -> str:
 
 def _without_script(timeline: Recording) -> str:
     """What the page shows until its script has started, or without JavaScript."""
-    off = ", ".join(still.rules_off(timeline.meta))
-    rules = f'<p class="off">rules off: {html.escape(off)}</p>\n' if off else ""
+    off = rules_note(timeline.meta)
+    rules = f'<p class="off">{html.escape(off)}</p>\n' if off else ""
     text = "".join(f"<p>{html.escape(line)}</p>\n" for line in (still.headline(timeline), timeline.note) if line)
     return (
         f'{rules}{text}<div class="still">{still.still(timeline)}</div>\n'

@@ -45,7 +45,7 @@ class RecordedNodes:
 class RecordedRaft:
     """The run of groupkit's Raft. See ``RecordedNodes``."""
 
-    certain = frozenset([*ATTRIBUTES, "bond"])
+    certain = frozenset(ATTRIBUTES)
     first_role = "follower"
     carrying = CARRYING
     messages = RAFT_MESSAGES

@@ -1,4 +1,4 @@
-"""The facts of a recorded run that every picture needs: its peers, its beginning and its end."""
+"""The facts of a recorded run that every picture needs: its peers, its beginning, its end and its rules."""
 
 from __future__ import annotations
 
@@ -65,3 +65,13 @@ class Recording:
             since = f", so messages begin at {kept[0][1]:.4g} s" if kept else ""
             parts.append(f"{messages:,} messages{since}")
         return f"The recorder dropped the oldest {' and '.join(parts)}." if parts else ""
+
+
+def rules_off(meta: dict[str, Any]) -> tuple[str, ...]:
+    """The names of the safety rules that were switched off in this run."""
+    return tuple(name for name, on in (meta.get("rules") or {}).items() if on is False)
+
+
+def rules_note(meta: dict[str, Any]) -> str:
+    """What every picture says about them, ``rules off: pre_vote``; empty if all rules are on."""
+    return f"rules off: {', '.join(rules_off(meta))}" if rules_off(meta) else ""

@@ -9,19 +9,19 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.plain import Stamp, decode, packed
+from groupkit.plain import Stamp, cut, decode, packed
+from groupkit.timeline.state import SETTINGS
 
 Check = Callable[[Any], Any]
 MOST = 2**53  # up to here JavaScript, which plays pages, has exact whole numbers
 LONGEST = 1e12  # virtual seconds
-FATES = frozenset({"lost", "cut", "down", "no bond", "dropped", "duplicate"})
-TUNED = ("latency", "loss", "duplicate", "reorder")  # what can be set for a link
+FATES = ("lost", "cut", "down", "no bond", "dropped", "duplicate")
+ROLES = ("follower", "candidate", "leader", "observer", "down")
 
 
 def wrong(value: Any, what: str) -> ValueError:
     """The error for a value that is not ``what``."""
-    text = repr(value)
-    return ValueError(f"{text if len(text) <= 60 else text[:59] + '…'} is not {what}")
+    return ValueError(f"{cut(repr(value), 60)} is not {what}")
 
 
 def whole(value: Any) -> int:
@@ -197,17 +197,16 @@ place = fields(term, whole, whole)  # term, first index, count
 
 def link_setting(value: Any) -> tuple[Any, ...]:
     """The other end of a link, which of its settings, and the new value."""
-    end, what, new = fields(name, one_of(*TUNED), lambda new: new)(value)
+    end, what, new = fields(name, one_of(*SETTINGS), lambda new: new)(value)
     return end, what, range_of_seconds(new) if what == "latency" else seconds(new)
 
 
 # The check of each field of rows, faults and messages. A file with a kind that is not listed here is refused.
 
-ROLE = one_of("follower", "candidate", "leader", "observer", "down")
 ROWS: dict[str, tuple[Check, ...]] = {
     "join": (text,),
     "leave": (),
-    "state": (ROLE, whole, optional(name)),
+    "state": (one_of(*ROLES), whole, optional(name)),
     "election": (whole, flag, reason),
     "vote": (name, whole, flag, flag, reason),
     "defeated": (whole, flag, names_as_list),

@@ -6,15 +6,14 @@ import math
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from heapq import merge
 from itertools import combinations, permutations
-from operator import attrgetter, itemgetter
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.places import Latencies
 
 if TYPE_CHECKING:
-    from groupkit.sim.recorder import Input, Row
+    from groupkit.sim.recorder import Row
 
 Pair = tuple[str, str]  # one direction of a link: source, destination
 UNKNOWN = Latencies((0.0, 0.0))  # where only changes matter
@@ -93,42 +92,9 @@ def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Ro
     return RunState.after(rows, peers).rows(time)
 
 
-def only_changes(rows: Iterable[Row], before: dict[str, dict[str, Any]]) -> Iterator[Row]:
-    """``rows``, but those about a node's attributes name only what has changed. ``before``: the attributes of each peer
-    so far, which are brought up to date. The first values of a peer are no change."""
-    for row in rows:
-        if row[1] != "values":
-            yield row
-            continue
-        time, kind, peer, values = row
-        was = before.get(peer)
-        before[peer] = dict(values)
-        if was is None:
-            continue
-        changed = [(name, value) for name, value in values if name not in was or was[name] != value]
-        changed = [one for one in changed if one[0] != "role" or type(one[1]) is not str]  # a row "state" says it too
-        if changed:
-            yield time, kind, peer, tuple(changed)
-
-
-def with_commands(rows: Iterable[Row], waiting: dict[tuple[str, int], Any]) -> Iterator[Row]:
-    """``rows``, but those about a commit end with the commands. ``waiting``: the commands of submissions that have no
-    outcome yet, which are brought up to date."""
-    for row in rows:
-        if row[1] == "command" and row[4] != "indexed":
-            time, kind, peer, number, what, info = row
-            if what == "submitted":
-                waiting[peer, number] = info[1]
-            elif (commands := waiting.pop((peer, number), None)) and what == "committed":
-                row = (time, kind, peer, number, what, (*info, commands))
-        yield row
-
-
-def with_requests(rows: Iterable[Row], inputs: Iterable[Input]) -> Iterator[Row]:
-    """``rows``, and between them ``(time, "request", peer, value)`` where a cell has asked a node of a user's
-    protocol."""
-    asked = ((entry[1], "request", entry[3], entry[4]) for entry in inputs if entry[2] == "request")
-    return merge(asked, rows, key=itemgetter(0))  # at one moment the request comes first
+def shown_role(peer: str, role: str, leader: str | None) -> str:
+    """The role of a peer in pictures. In a protocol without roles, a peer leads that is its own ``leader``."""
+    return "leader" if role == "peer" and leader == peer else role
 
 
 class PeerState:
@@ -217,12 +183,7 @@ class PeerLog:
 
 def entries_at(rows: Iterable[Row], peers: Sequence[str], time: float) -> dict[str, PeerLog]:
     """Each peer's log at ``time`` (virtual seconds)."""
-    state = RunState(peers)
-    for row in rows:
-        if row[0] > time:
-            break
-        if row[1] == "log":
-            state.take(row)
+    state = RunState.after((row for row in rows if row[1] == "log" and row[0] <= time), peers)
     return {name: peer.log for name, peer in state.peers.items()}
 
 

@@ -5,14 +5,16 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from html import escape
-from typing import TYPE_CHECKING, Any
+from itertools import combinations
+from typing import TYPE_CHECKING
 
 from groupkit.timeline import spans
 from groupkit.timeline.colours import DARK, LIGHT
 from groupkit.timeline.history import CUT, DOWN, FAILED, history_of
 from groupkit.timeline.protocols import attributes_of, recorded
+from groupkit.timeline.recording import rules_note
 from groupkit.timeline.state import RunState, Steps, committed_steps
-from groupkit.timeline.text import QUIET_ROLES, value_text
+from groupkit.timeline.text import QUIET_ROLES, counted, value_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.colours import Theme
@@ -27,30 +29,20 @@ def headline(timeline: Recording) -> str:
     rows, meta, certain = timeline.recorder.rows, timeline.meta, recorded(timeline.recorder).certain
     led = history_of(timeline.recorder).leaderships(timeline.end)
     committed = max((row[3] for row in rows if row[1] == "committed"), default=0)
-    parts = [_count(len(timeline.peers), "peer"), f"{timeline.start:.4g} to {timeline.end:.4g} s"]
+    parts = [counted(len(timeline.peers), "peer"), f"{timeline.start:.4g} to {timeline.end:.4g} s"]
     if led:
         terms = len({one.term for one in led if one.term})
-        leaders = _count(len({one.leader for one in led}), "peer")
-        parts.append(f"{_count(terms, 'term')} led by {leaders}" if terms else f"led by {leaders}")
+        leaders = counted(len({one.leader for one in led}), "peer")
+        parts.append(f"{counted(terms, 'term', ',')} led by {leaders}" if terms else f"led by {leaders}")
     elif "leader" in certain:
         parts.append("no leader")
     if committed or "committed" in certain:
         parts.append(f"{committed:,} committed")
-    parts += [_count(len(timeline.recorder.sent) + timeline.dropped.messages, "message"), f"seed {meta.get('seed')}"]
+    messages = len(timeline.recorder.sent) + timeline.dropped.messages
+    parts += [counted(messages, "message", ","), f"seed {meta.get('seed')}"]
     if meta.get("quorum") == "bonded":
         parts.append("bonded quorum")
-    if rules_off(meta):
-        parts.append(f"rules off: {', '.join(rules_off(meta))}")
-    return ", ".join(parts)
-
-
-def _count(count: int, noun: str) -> str:
-    return f"{count:,} {noun}{'' if count == 1 else 's'}"
-
-
-def rules_off(meta: dict[str, Any]) -> tuple[str, ...]:
-    """The names of the safety rules that were switched off in this run."""
-    return tuple(name for name, on in (meta.get("rules") or {}).items() if on is False)
+    return ", ".join(filter(None, [*parts, rules_note(meta)]))
 
 
 WIDTH, HEIGHT, RING = 900, 320, 240  # pixels; of the ring its width
@@ -73,10 +65,10 @@ def still(timeline: Recording, *, ring: bool = False, plot: bool = True, since: 
     inside = _ring(timeline) if ring else []
     if plot:
         inside += _Plot(timeline, RING if ring else 0, since).parts()
-    off = ", ".join(rules_off(timeline.meta))
+    off = rules_note(timeline.meta)
     if off:
         place = f'x="{width - 6}" y="14" text-anchor="end" font-weight="600"'
-        inside.append(f'<text class="off" {place}>{escape(f"rules off: {off}")}</text>')
+        inside.append(f'<text class="off" {place}>{escape(off)}</text>')
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" class="gk-still" viewBox="0 0 {width} {HEIGHT}" width="{width}" '
         f'height="{HEIGHT}" role="img" font-family="sans-serif" font-size="11"><title>{escape(headline(timeline))}'
@@ -118,7 +110,7 @@ def _colours(theme: Theme) -> str:
 
 
 def _term_class(term: int | None) -> str:
-    return f"t{(term - 1) % 6 + 1 if term else 0}"
+    return f"t{(term - 1) % len(LIGHT.terms) + 1 if term else 0}"
 
 
 # The plot over time
@@ -333,14 +325,13 @@ def _ring(timeline: Recording) -> list[str]:
 
 def _links(state: RunState, spots: dict[str, tuple[float, float, float]]) -> list[str]:
     found, up = [], [name for name, peer in state.peers.items() if peer.role != "down"]
-    for place, a in enumerate(up):
-        for b in up[place + 1 :]:
-            (ax, ay, _), (bx, by, _) = spots[a], spots[b]
-            look = 'class="link"'
-            if (a, b) in state.links.cut or (b, a) in state.links.cut:
-                long = math.hypot(bx - ax, by - ay)
-                look = f'class="link broken" stroke-dasharray="{long * 0.42:.1f} {long * 0.16:.1f}"'
-            found.append(f'<path {look} d="M{ax:.1f} {ay:.1f}L{bx:.1f} {by:.1f}"/>')
+    for a, b in combinations(up, 2):
+        (ax, ay, _), (bx, by, _) = spots[a], spots[b]
+        look = 'class="link"'
+        if (a, b) in state.links.cut or (b, a) in state.links.cut:
+            long = math.hypot(bx - ax, by - ay)
+            look = f'class="link broken" stroke-dasharray="{long * 0.42:.1f} {long * 0.16:.1f}"'
+        found.append(f'<path {look} d="M{ax:.1f} {ay:.1f}L{bx:.1f} {by:.1f}"/>')
     return found
 
 

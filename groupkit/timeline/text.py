@@ -123,16 +123,21 @@ REASONS: Final[dict[str, str]] = {
 NEVER_BONDS: Final = frozenset({"not_authorized", "other_key", "other_machine", "other_config"})
 
 
-def _count(count: int, noun: str) -> str:
+def counted(count: int, noun: str, digits: str = "") -> str:
+    """``1 entry``, ``2 entries``. ``digits``: the format of the number."""
     if count == 1:
         return f"{count} {noun}"
-    return f"{count} {noun[:-1] + 'ies' if noun.endswith('y') else noun + 's'}"
+    return f"{count:{digits}} {noun[:-1] + 'ies' if noun.endswith('y') else noun + 's'}"
 
 
-def some(commands: Any, most: int = 3) -> str:
+def some(commands: Any, most: int = 3, text: Callable[[Any], str] = short_repr) -> str:
     """The first few of ``commands`` as text, and how many more there are."""
-    shown = ", ".join(short_repr(command) for command in commands[:most])
+    shown = ", ".join(map(text, commands[:most]))
     return f"{shown}, … {len(commands) - most} more" if len(commands) > most else shown
+
+
+def _indexes(first: int, count: int) -> str:
+    return f"index {first}" if count == 1 else f"indexes {first}–{first + count - 1}"
 
 
 def _state(peer: Any, details: Details) -> str:
@@ -159,8 +164,7 @@ def _log(peer: Any, details: Details) -> str:
     start, entries, term, index = details
     if not entries:
         return f"{peer}'s log ends at index {index} (term {term}) now" if index else f"{peer}'s log is empty now"
-    where = f"index {start}" if len(entries) == 1 else f"indexes {start}–{start + len(entries) - 1}"
-    return f"{peer} logged {_count(len(entries), 'entry')} at {where}, the last of term {term}"
+    return f"{peer} logged {counted(len(entries), 'entry')} at {_indexes(start, len(entries))}, the last of term {term}"
 
 
 def _vote(peer: Any, details: Details) -> str:
@@ -228,12 +232,11 @@ def _command(peer: Any, details: Details) -> str:
     _, what, info = details
     if what == "submitted":
         count, commands = info
-        return f"{peer} was given {_count(count, 'command')}: {some(commands)}"
+        return f"{peer} was given {counted(count, 'command')}: {some(commands)}"
     if what == "indexed" or what == "committed":
         term, first, count = info
-        where = f"index {first}" if count == 1 else f"indexes {first}–{first + count - 1}"
         done = "has" if what == "indexed" else "knows as committed"
-        return f"{peer} {done} its {_count(count, 'command')} at {where} of term {term}"
+        return f"{peer} {done} its {counted(count, 'command')} at {_indexes(first, count)} of term {term}"
     says = {
         "lost": f"{peer}'s commands are lost",
         "unknown": f"{peer} does not know what became of its commands",
@@ -345,30 +348,15 @@ SAY: dict[str, Callable[[Any, Details], str]] = {
 }
 
 
-# Rows for live pictures and replay pages, as small JSON data.
+# Texts in pictures: commands, attributes, and the feed of sentences.
 
-# The kinds of rows that change a picture, and those that can appear in the feed of sentences.
-SENT = frozenset(
-    {
-        "state",
-        "log",
-        "committed",
-        "online",
-        "bond",
-        "fault",
-        "stall",
-        "violation",
-        "values",
-        "voters",
-    }
-)
+# The kinds of rows that can appear in the feed.
 _IN_FEED = frozenset(
     {
         "vote", "election", "defeated", "unseated", "rivals", "change", "changed", "transfer", "fault", "violation",
         "state", "log", "command", "print", "values", "request",
     }
 )  # fmt: skip
-ENTRIES_SENT = 60  # of one row, the newest ones
 _COMMAND_LENGTH = 60  # characters of a command
 _VALUE_LENGTH = 60  # characters of an attribute
 _MOST_SORTED = 1000  # elements of a set: pictures ask for its text many times a second
@@ -460,15 +448,10 @@ def said(row: Row) -> tuple[list[str], str, int]:
 
 
 def _client_text(peer: str, what: str, info: Details) -> str:
-    """A write or a commit. ``with_commands`` has added the commands to the commit."""
+    """A write or a commit. ``feed.py`` has added the commands to the commit."""
     if what == "submitted":
-        return f"{peer} receives {_commands(info[1])} from a client"
+        return f"{peer} receives {some(info[1], text=command_text)} from a client"
     term, first, count, *commands = info
-    where = f"index {first}" if count == 1 else f"indexes {first}–{first + count - 1}"
-    told = _commands(commands[0]) if commands else where
+    where = _indexes(first, count)
+    told = some(commands[0], text=command_text) if commands else where
     return f"{told} {'is' if count == 1 else 'are'} committed: {where}, term {term}"
-
-
-def _commands(commands: Sequence[Any], most: int = 3) -> str:
-    texts = [command_text(command) for command in commands[:most]]
-    return ", ".join([*texts, f"… {len(commands) - most} more"] if len(commands) > most else texts)

@@ -5,22 +5,20 @@ from __future__ import annotations
 import os
 import warnings
 from bisect import bisect_right
-from collections.abc import Sequence
 from html import escape
 from typing import TYPE_CHECKING, Self
 
 from groupkit.checks import require, seconds
-from groupkit.sim.recorder import Recorder, Waits, delays
+from groupkit.sim.recorder import Recorder, Waits
 from groupkit.timeline import files, still
-from groupkit.timeline.compare import difference, digest
-from groupkit.timeline.recording import Recording
+from groupkit.timeline.compare import difference, digest, planned_arrivals
+from groupkit.timeline.recording import Recording, rules_off
+from groupkit.timeline.violation import Violation, violations
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from groupkit.sim.recorder import Row, Sent
     from groupkit.timeline.compare import Difference
-    from groupkit.timeline.violation import Violation
 
 
 class RowsLetGo(UserWarning):
@@ -67,8 +65,6 @@ class Timeline(Recording):
     @property
     def violations(self) -> list[Violation]:
         """Every violation of a safety property, in order of time, each with the events that led to it."""
-        from groupkit.timeline.violation import violations
-
         return violations(self.recorder)
 
     def until(self, time: float) -> Timeline:
@@ -177,12 +173,11 @@ class Timeline(Recording):
         require("pandas")
         from groupkit.timeline import frames
 
-        view = frames.View(self.recorder, self.peers, self.start, self.end)
-        frame: pd.DataFrame = getattr(frames, name)(view, *options)
+        frame: pd.DataFrame = getattr(frames, name)(self, *options)
         frame.attrs = {
             "seed": self.meta.get("seed"),
             "quorum": self.meta.get("quorum"),
-            "rules_off": still.rules_off(self.meta),
+            "rules_off": rules_off(self.meta),
             "note": self.note,
         }
         if self.note:
@@ -201,7 +196,8 @@ class Timeline(Recording):
         """
         from groupkit.timeline import html
 
-        html.write(self, path, at)
+        with files.replacing(path) as partial:
+            partial.write_text(html.page(self, at), encoding="utf-8", errors="replace", newline="\n")
 
     @classmethod
     def load(cls, path: str | os.PathLike[str]) -> Self:
@@ -233,9 +229,9 @@ def until(recorder: Recorder, time: float) -> Recorder:
     cut.machine, cut.invariants = recorder.machine, recorder.invariants
     place = bisect_right(recorder.rows, end, key=lambda row: row[0])
     cut.rows = recorder.rows[:place]
-    messages = recorder.messages
-    cut.sent = messages[: bisect_right(messages, end, key=lambda sent: sent[1])]
-    _not_yet_delayed(cut.sent, recorder.rows[place:])
+    planned = planned_arrivals(recorder.rows[place:])  # these messages are not delayed yet
+    sent = recorder.messages[: bisect_right(recorder.messages, end, key=lambda one: one[1])]
+    cut.sent = [(*one[:2], planned[one[0]], *one[3:]) if one[0] in planned else one for one in sent]
     cut.fates = {number: fate for number, fate in recorder.fates.items() if fate[1] <= end}
     for peer, (factor, times) in recorder.waits.items():
         if peer not in later:
@@ -243,14 +239,3 @@ def until(recorder: Recorder, time: float) -> Recorder:
     cut.inputs = [entry for entry in recorder.inputs if entry[1] <= end]
     cut.dropped_rows, cut.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
     return cut
-
-
-def _not_yet_delayed(sent: list[Sent], later: Sequence[Row]) -> None:
-    """Messages that were delayed by ``later`` rows have their earlier arrival."""
-    seen = set()
-    for _, number, before, _ in delays(later):
-        if number not in seen:
-            seen.add(number)
-            place = bisect_right(sent, number, key=lambda one: one[0]) - 1
-            if place >= 0 and sent[place][0] == number:
-                sent[place] = (*sent[place][:2], before, *sent[place][3:])

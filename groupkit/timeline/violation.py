@@ -65,7 +65,7 @@ class Violation(BrokenProperty):
         """The 5 to 12 events that led to it, oldest first: what its peers logged, voted and committed at this index and
         in this term, and their faults. Each has ``time`` (s), ``kind``, ``peer`` and ``text``. Events that the recorder
         has dropped are missing."""
-        rows = self._kept().rows
+        rows = self._run().recorder.rows
         place = self._place(rows)
         itself = [row for row in rows[place + 1 : place + 2] if row[:2] == (self.time, "log") and row[2] in self.peers]
         return cause([*rows[:place], *itself], self)  # a log is recorded after its check
@@ -73,9 +73,7 @@ class Violation(BrokenProperty):
     @property
     def timeline(self) -> Timeline:
         """The run up to and at the moment of the violation: frames, plots, ``to_html`` and ``Replay`` end there."""
-        from groupkit.timeline.timeline import Timeline
-
-        return Timeline(self._kept()).until(self.time)
+        return self._run().until(self.time)
 
     def plot(self, *, ax: Axes | None = None, start: float | None = None, end: float | None = None) -> Axes:
         """The messages around the violation, with its moment marked; see ``groupkit.plot.spacetime``.
@@ -83,30 +81,28 @@ class Violation(BrokenProperty):
         ``start`` and ``end`` are virtual seconds. Without them the window begins with the events that led to it, or
         150 messages before it if that is later, and ends a little after it.
         """
-        from groupkit.timeline.timeline import Timeline
-
         # ``plot`` imports this package, so this package finds it only when it is called.
         diagram = importlib.import_module("groupkit.plot.spacetime_diagram")
-        recorder = self._kept()
+        run = self._run()
         if start is None:
-            before = [sent[1] for sent in recorder.sent if sent[1] <= self.time][-MESSAGES:]
+            before = [sent[1] for sent in run.recorder.sent if sent[1] <= self.time][-MESSAGES:]
             events = self.events
             start = max(before[0] if before else 0.0, events[0].time if events else 0.0)
             start = max(0.0, min(start, self.time - 0.05) - 0.01)
         if end is None:
             end = self.time + 0.1 * (self.time - start) + 0.005
-        drawn: Axes = diagram.spacetime_around(
-            Timeline(recorder), self.time, f"{self.property} violated", ax=ax, start=start, end=end
-        )
+        drawn: Axes = diagram.spacetime_around(run, self.time, f"{self.property} violated", ax=ax, start=start, end=end)
         return drawn
 
-    def _kept(self) -> Recorder:
+    def _run(self) -> Timeline:
+        from groupkit.timeline.timeline import Timeline  # it lists its violations, so it imports this module
+
         if self.recorder is None:
             raise LookupError(
                 f"this run was not recorded, so the events that led to {self!r} are not known: "
                 "make the cluster with record=True and run the same seed again"
             )
-        return self.recorder
+        return Timeline(self.recorder)
 
     def _place(self, rows: list[Any]) -> int:
         """The place of its own row."""

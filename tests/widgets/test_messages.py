@@ -6,7 +6,7 @@ import math
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
-from groupkit.timeline.text import ENTRIES_SENT
+from groupkit.timeline.data import ENTRIES_SENT
 from groupkit_widgets import messages
 from groupkit_widgets.messages import FrameWriter
 from tests.page import Page

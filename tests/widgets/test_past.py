@@ -33,6 +33,10 @@ def folded(first, rows):
     }
 
 
+def oldest(cluster):
+    return FrameWriter(cluster, says=False, messages=False).full(cluster)["oldest"]
+
+
 @pytest.mark.parametrize("wanted", [0.0, 9.7, 21.0])
 def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monkeypatch):
     monkeypatch.setattr(messages, "ROWS_A_PIECE", 50)
@@ -60,9 +64,9 @@ def test_a_run_without_its_beginning_is_shown_from_its_first_row():
         recorder = cluster.recorder
         recorder.keep_rows = len(recorder.rows) - 10
         recorder.trim()
-        assert recorder.dropped_rows and messages.oldest(cluster) == recorder.rows[0][0] > 0
+        assert recorder.dropped_rows and oldest(cluster) == recorder.rows[0][0] > 0
         pieces = list(messages.past_rows(cluster, 0.0, 30.0))
-        assert pieces[0]["since"] == messages.oldest(cluster)
+        assert pieces[0]["since"] == oldest(cluster)
         both = [folded(p[0], [row for piece in p for row in piece["rows"]]) for p in (pieces, whole)]
         assert both[0] == both[1]
 
@@ -91,7 +95,7 @@ def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(
             recorder = cluster.recorder
             recorder.keep_rows = len(recorder.rows) - 10
             recorder.trim()
-            (first,) = messages.past_rows(cluster, 0.0, messages.oldest(cluster))
+            (first,) = messages.past_rows(cluster, 0.0, oldest(cluster))
             reported = [row[3] for row in first["rows"] if row[1] == "wires"]
             assert reported[-1] == links_seen(cluster), "nothing was set since"
             Page(old.full(cluster)).agrees_with(cluster)

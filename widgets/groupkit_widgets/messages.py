@@ -12,19 +12,18 @@ from typing import TYPE_CHECKING, Any
 from groupkit.sim.places import Latencies
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.data import (
+    SENT,
+    beginning,
     fate_as_json,
-    fates_as_json,
-    found_since,
     late_as_json,
     message_as_json,
-    peers_as_json,
+    messages_as_json,
     rows_as_json,
     run_facts,
-    sentence_as_json,
 )
+from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.history import History, history_of
-from groupkit.timeline.state import Links, RunState, only_changes, with_commands, with_requests
-from groupkit.timeline.text import SENT, worth_saying
+from groupkit.timeline.state import Links, RunState
 from groupkit.timeline.timers import newest_timers_from, with_timers
 
 if TYPE_CHECKING:
@@ -58,8 +57,7 @@ class FrameWriter:
         self._flying: dict[int, float] = {}  # number -> arrival, of messages on their way
         self._copies: set[int] = set()  # those of them that were sent as extra copies
         self._live: dict[str, tuple[Any, ...]] = {}
-        self._values: dict[str, dict[str, Any]] = {}  # the attributes that nodes show, as the feed knows them
-        self._submitted: dict[tuple[str, int], Any] = {}  # commands without an outcome, as the feed knows them
+        self._feed = FeedWriter({})
         self._sent: tuple[Any, ...] = ()  # time, pace, paused, ended, random faults of the last frame that was sent
 
     def full(self, network: Network) -> Frame:
@@ -70,26 +68,24 @@ class FrameWriter:
         kept = recorder.rows[first - recorder.dropped_rows :]
         self._mark = recorder.count
         self._message_mark = recorder.dropped_messages + len(recorder.messages)
-        self._live, self._flying, self._copies, self._submitted = {}, {}, set(), {}
-        self._values = {name: dict(peer.values) for name, peer in self._base.peers.items() if peer.values}
-        links = self._links.as_lists()
+        self._live, self._flying, self._copies = {}, {}, set()
+        self._feed = FeedWriter({name: dict(peer.values) for name, peer in self._base.peers.items() if peer.values})
         since = kept[0][0] if kept else view["now"]
         self._input_mark = bisect_left(recorder.inputs, since, key=lambda entry: entry[1])
         timed = newest_timers_from(recorder, view["now"], TIMERS_AT_START)
         timers = with_timers(kept, recorder, since, view["now"], self._base)
         rows = [row for row in timers if row[1] != "timer" or row[0] >= timed]
-        frame = self._frame(recorder, view, rows, self._newest(network), fresh=True)
-        frame["found"] = found_since(self._history, since if kept and first else 0.0)
+        frame = self._frame(recorder, view, rows, self._newest(network), SENTENCES_AT_START)
+        start = since if kept and first else 0.0
         newest = recorder.messages[-MESSAGES_AT_ONCE:]
         return {
             **frame,
             "k": "full",
             "news": True,
             "meta": run_facts(recorder, sorted(view["peers"])),
-            "base": peers_as_json(self._base, recorder),
-            "wires": links,
-            "since": since if kept and first else 0.0,
-            "oldest": oldest(network),
+            **beginning(self._base, recorder, start),
+            "since": start,
+            "oldest": network.timeline.start,
             "mail": round(newest[0][1], 6) if len(newest) == MESSAGES_AT_ONCE else 0.0,
         }
 
@@ -102,7 +98,7 @@ class FrameWriter:
         if len(rows) > ROWS_AT_ONCE or again:
             return self.full(network)
         self._message_mark, sent = recorder.messages_since(self._message_mark)
-        frame = self._frame(recorder, view, rows, sent[-MESSAGES_AT_ONCE:], fresh=False)
+        frame = self._frame(recorder, view, rows, sent[-MESSAGES_AT_ONCE:])
         if len(sent) > MESSAGES_AT_ONCE:
             frame["mail"] = round(sent[-MESSAGES_AT_ONCE][1], 6)  # only from here on are the messages complete
         flags = (frame["pace"], frame["paused"], frame["ended"], frame["faults"])
@@ -137,17 +133,14 @@ class FrameWriter:
         self._links = self._base.links.copy()
 
     def _frame(
-        self, recorder: Recorder, view: Frame, rows: Iterable[Row], sent: Iterable[Any], *, fresh: bool
+        self, recorder: Recorder, view: Frame, rows: list[Row], sent: Iterable[Any], sentences: int | None = None
     ) -> Frame:
-        rows = list(rows)
         pace = view["pace"]
-        feed = with_commands(only_changes(rows, self._values), self._submitted)
-        feed = with_requests(feed, recorder.inputs[self._input_mark :])
+        inputs = recorder.inputs[self._input_mark :]
         self._input_mark = len(recorder.inputs)
         history = self._history = history_of(recorder)
         found = dict.fromkeys(history.changes[self._found_mark :])
         self._found_mark = len(history.changes)
-        sentences = [row for row in feed if worth_saying(row)] if self._says else []
         return {
             "k": "delta",
             "t": round(view["now"], 6),
@@ -160,7 +153,7 @@ class FrameWriter:
             "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._messages else [],
             "late": self._late(rows) if self._messages else [],
             "fates": self._fates(recorder, view["now"]),
-            "says": [sentence_as_json(row) for row in (sentences[-SENTENCES_AT_START:] if fresh else sentences)],
+            "says": self._feed.sentences(rows, inputs, sentences) if self._says else [],
         }
 
     def _live_rows(self, view: Frame) -> list[Any]:
@@ -213,12 +206,6 @@ class FrameWriter:
         return found
 
 
-def oldest(network: Network) -> float:
-    """How far back the recorder goes, in virtual seconds."""
-    recorder = network.recorder
-    return float(recorder.rows[0][0]) if recorder.dropped_rows and recorder.rows else 0.0
-
-
 def _first_shown(recorder: Recorder, left: int) -> int:
     rows, place = recorder.rows, len(recorder.rows)
     while place and left:
@@ -246,14 +233,8 @@ def past_rows(network: Network, wanted: float, until: float) -> Iterator[Frame]:
     first = bisect_left(kept, wanted, hi=end, key=lambda row: row[0])
     first = max(0, first - ROWS_BEFORE)
     state = RunState.after(kept[:first], sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta))
-    piece: Frame = {
-        "k": "past",
-        "base": peers_as_json(state, recorder),
-        "wires": state.links.as_lists(),
-        "since": 0.0 if first == 0 and not recorder.dropped_rows else kept[first][0] if first < len(kept) else 0.0,
-        "until": until,
-        "found": found_since(history_of(recorder), kept[first][0] if first < len(kept) else 0.0),
-    }
+    start = kept[first][0] if first < len(kept) else 0.0
+    piece = {**beginning(state, recorder, start), "since": start if first else network.timeline.start, "until": until}
     chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
     since = chosen[0][0] if chosen else until
     timed = with_timers(chosen, recorder, since, until + 5e-7, state)  # ``until`` was rounded
@@ -261,8 +242,8 @@ def past_rows(network: Network, wanted: float, until: float) -> Iterator[Frame]:
     while not last:
         rows = list(islice(timed, ROWS_A_PIECE))
         last = len(rows) < ROWS_A_PIECE
-        yield {**piece, "rows": list(rows_as_json(rows, state.links)), "last": last}
-        piece = {"k": "past"}
+        yield {"k": "past", **piece, "rows": list(rows_as_json(rows, state.links)), "last": last}
+        piece = {}
 
 
 def messages_around(network: Network, wanted: float) -> Frame:
@@ -274,14 +255,11 @@ def messages_around(network: Network, wanted: float) -> Frame:
     first = max(first, place - MESSAGES_A_PIECE // 2)
     chosen = sent[first : first + MESSAGES_A_PIECE]
     last = first + len(chosen)
-    numbers = {one[0] for one in chosen}
     return {
         "k": "mail",
         "from": round(chosen[0][1], 6) if chosen and (first or recorder.dropped_messages) else 0.0,
         "to": round(sent[last][1], 6) if last < len(sent) else None,
-        "msgs": [message_as_json(one, recorder, False) for one in chosen],
-        "fates": fates_as_json(chosen, recorder),
-        "late": [late for late in late_as_json(recorder.rows) if late[0] in numbers],
+        **messages_as_json(chosen, recorder, brief=False),
     }
 
 

@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING
 
 from groupkit.timeline import still
 from groupkit.timeline.protocols import recorded
+from groupkit.timeline.recording import rules_note
 from groupkit.timeline.state import RunState
-from groupkit.timeline.text import value_text
+from groupkit.timeline.text import counted, value_text
 
 if TYPE_CHECKING:
     from groupkit import Network
@@ -27,10 +28,10 @@ def picture(network: Network, parts: tuple[str, ...]) -> str:
 def text(network: Network) -> str:
     """A few lines for where no picture can be shown. What the protocol does not have is left out."""
     timeline, ended = network.timeline, network.view(wires=False)["ended"]
-    certain, off = recorded(timeline.recorder).certain, still.rules_off(timeline.meta)
+    certain, off = recorded(timeline.recorder).certain, rules_note(timeline.meta)
     peers = RunState.after(timeline.recorder.rows, timeline.peers).peers
     leaders = [f"{name} leads{_term(peer)}" for name, peer in peers.items() if peer.role == "leader"]
-    facts = [f"{len(peers)} peer{'s'[: len(peers) != 1]} at {timeline.end:.2f} s"]
+    facts = [f"{counted(len(peers), 'peer')} at {timeline.end:.2f} s"]
     facts += [", ".join(leaders) or "no leader"] if leaders or "leader" in certain else []
     lines = [": ".join(facts) + (f"; ended: {ended}" if ended else "")]
     for name, peer in list(peers.items())[:MOST]:
@@ -40,7 +41,7 @@ def text(network: Network) -> str:
         role = "up" if peer.role == "peer" else peer.role or "follower"
         lines.append(", ".join([f"  {name}: {role}{_term(peer, ',')}", *facts]))
     lines += [f"  … {len(peers) - MOST} more"] if len(peers) > MOST else []
-    lines += [f"  rules off: {', '.join(off)}"] if off else []
+    lines += [f"  {off}"] if off else []
     return "\n".join([*lines, "(the last state)" if ended else "(a live picture: run the notebook to see it move)"])
 
 
