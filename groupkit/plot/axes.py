@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import math
-import sys
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
-from numbers import Real
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import matplotlib.pyplot as plt
@@ -17,7 +15,7 @@ from matplotlib.colors import to_rgb
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.text import Text
-from matplotlib.transforms import IdentityTransform, ScaledTranslation
+from matplotlib.transforms import ScaledTranslation
 
 from groupkit.checks import is_number
 from groupkit.sim.places import Latencies
@@ -25,6 +23,7 @@ from groupkit.timeline.colours import theme
 from groupkit.timeline.history import DOWN, Band, history_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note
+from groupkit.timeline.spans import RoleSpan, role_spans
 from groupkit.timeline.state import CUTTING, faults, shown_role
 from groupkit.timeline.timeline import Timeline
 from groupkit.timeline.timers import election_timeouts
@@ -36,6 +35,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.state import Fault, Steps
 
 Look = dict[str, Any]  # keyword arguments of matplotlib
+Entry = Line2D | Patch  # of a legend
 WIDTH = 9.0  # inches, of a figure made here
 GAP = 4.0  # points around a title
 HATCH_DOWN, HATCH_FAILED = "xx", ".."
@@ -66,9 +66,9 @@ def check_axes(ax: Any) -> None:
 
 def check_scale(scale: Any) -> None:
     """Refuse what is no finite number."""
-    if isinstance(scale, bool) or not isinstance(scale, Real):
+    if not is_number(scale):
         raise TypeError(f"scale is a number to multiply the values by, not {scale!r}")
-    if not abs(float(scale)) <= sys.float_info.max:
+    if not math.isfinite(scale):
         raise ValueError(f"scale is a finite number to multiply the values by, not {scale!r}")
 
 
@@ -90,7 +90,7 @@ def window(
 class Scene(NamedTuple):
     """One plot: its axes, colours and data, from ``start`` to ``end`` (virtual seconds).
 
-    ``has``: which of ``state.ATTRIBUTES`` the protocol of this run records.
+    ``has``: which of ``protocols.ATTRIBUTES`` the protocol of this run records.
     """
 
     ax: Axes
@@ -110,16 +110,28 @@ class Scene(NamedTuple):
     @property
     def dpi(self) -> float:
         """The figure's dots per inch."""
-        return dpi_of(self.ax)
+        return float(self.ax.figure.dpi)
 
     @property
     def led(self) -> list[Leadership]:
         """Every leadership of the run."""
         return history_of(self.timeline.recorder).leaderships(self.timeline.end)
 
+    @property
+    def roles(self) -> list[RoleSpan]:
+        """Every stretch of one role in one term, with the roles that pictures show."""
+        states = (row for row in self.rows if row[1] == "state")
+        shown = ((t, kind, peer, shown_role(peer, role, leader), term) for t, kind, peer, role, term, leader in states)
+        return role_spans(shown, self.timeline.end)
+
     def bands(self, kind: str) -> list[Band]:
-        """What ``history.py`` has found of one kind in the whole run."""
-        return history_of(self.timeline.recorder).bands(kind, self.timeline.end, self.timeline.start)
+        """What ``history.py`` has found of one kind, as far as it is visible. The bands are not clipped."""
+        found = history_of(self.timeline.recorder).bands(kind, self.timeline.end, self.timeline.start)
+        return [band for band in found if self.inside(band.start, band.end)]
+
+    def fitting(self, choices: Sequence[str], size: float, pixels: float) -> str:
+        """The first of ``choices`` that fits into so many pixels in this font size; "" if none does."""
+        return next((text for text in choices if len(text) * size * 0.6 * self.dpi / 72 <= pixels), "")
 
     def pixels(self, seconds: float) -> float:
         """How many pixels wide so many seconds are."""
@@ -156,7 +168,7 @@ def scene(timeline: Timeline, ax: Axes | None, start: float | None, end: float |
     ax.set_xlim(first, last)
     ax.set_xlabel("virtual time (s)")
     has = attributes_of(timeline.recorder)
-    return Scene(ax, theme_of(ax), timeline, rows_of(timeline, has), has, peers_by_place(timeline), first, last)
+    return Scene(ax, theme_of(ax), timeline, timeline.recorder.rows, has, peers_by_place(timeline), first, last)
 
 
 def peers_by_place(timeline: Timeline) -> Sequence[str]:
@@ -164,20 +176,6 @@ def peers_by_place(timeline: Timeline) -> Sequence[str]:
     places = Latencies.of_run(timeline.meta).places
     order = list(dict.fromkeys(places.values()))
     return sorted(timeline.peers, key=lambda peer: order.index(places[peer]) if peer in places else len(order))
-
-
-def rows_of(timeline: Timeline, has: frozenset[str]) -> Sequence[Row]:
-    """The rows of a run. Without terms they get term 0, and without roles a peer leads that is its own ``leader``."""
-    rows = timeline.recorder.rows
-    if {"term", "role"} <= has:
-        return rows
-    changed: list[Row] = []
-    for row in rows:
-        if row[1] == "state":
-            time, kind, peer, role, term, leader = row
-            row = (time, kind, peer, shown_role(peer, role, leader), term or 0, leader)
-        changed.append(row)
-    return changed
 
 
 def literal(text: str) -> str:
@@ -188,15 +186,10 @@ def literal(text: str) -> str:
 def theme_of(ax: Axes) -> Theme:
     """The theme that suits the background of ``ax``."""
     face: Any = ax.get_facecolor()
-    if face[3] < 0.5 and ax.figure is not None:
+    if face[3] < 0.5:
         face = ax.figure.get_facecolor()
     red, green, blue = to_rgb(face)
     return theme(0.2126 * red + 0.7152 * green + 0.0722 * blue < 0.5)
-
-
-def dpi_of(ax: Axes) -> float:
-    """The dots per inch of the figure that ``ax`` is in."""
-    return 100.0 if ax.figure is None else float(ax.figure.dpi)
 
 
 def bars(
@@ -224,7 +217,7 @@ def axis_bars(at: Scene, stretches: Iterable[tuple[float, float]], lane: int, co
     return Patch(facecolor=colour, linewidth=0, label=label)
 
 
-def draw_cuts(at: Scene, label: bool = True, y: float = BAR * 1.4) -> list[Line2D | Patch]:
+def draw_cuts(at: Scene, label: bool = True, y: float = BAR * 1.4) -> list[Entry]:
     """A bar along the time axis while links are cut, with the verb and the sides. Returns entries for the legend."""
     cuts = [f for f in faults(at.rows, at.peers, at.timeline.end) if f.verb in CUTTING and at.inside(f.start, f.end)]
     if not cuts:
@@ -238,7 +231,7 @@ def draw_cuts(at: Scene, label: bool = True, y: float = BAR * 1.4) -> list[Line2
             named.append([fault])
     for place, several in enumerate(named):
         until = min([max(f.end for f in several), *(later[0].start for later in named[place + 1 :])])
-        fitting_text(at, several[0].start, until, [cuts_text(several), several[0].verb, "cut"], y=y)
+        fitting_text(at, several[0].start, until, [cuts_text(several), several[0].verb, "cut"], y, at.theme.ink)
     return [legend]
 
 
@@ -270,19 +263,20 @@ def down_sets(at: Scene) -> list[Band]:
     return found
 
 
-def fitting_text(at: Scene, start: float, end: float, choices: Sequence[str], y: float, **look: Any) -> None:
+def fitting_text(at: Scene, start: float, end: float, choices: Sequence[str], y: float, colour: str) -> None:
     """Write the first of ``choices`` that fits into a stretch of time, at ``y`` (a share of the axes' height)."""
-    if not at.inside(start, end):
-        return
     left, right = at.clip(start, end)
-    size = look.pop("fontsize", 8)
-    per_letter = size * 0.6 * at.dpi / 72
-    for text in choices:
-        if len(text) * per_letter <= at.pixels(right - left):
-            look = {"ha": "left", "va": "bottom", "color": at.theme.ink, **look}
-            where = (left + right) / 2 if look["ha"] == "center" else left + at.seconds(3)
-            at.ax.text(where, y, literal(text), fontsize=size, transform=at.ax.get_xaxis_transform(), **look)
-            return
+    if text := at.fitting(choices, 8, at.pixels(right - left)):
+        look: Look = {"ha": "left", "va": "bottom", "color": colour, "fontsize": 8}
+        at.ax.text(left + at.seconds(3), y, literal(text), transform=at.ax.get_xaxis_transform(), **look)
+
+
+def marks(at: Scene, points: Sequence[tuple[float, float]], label: str, clip: bool = True, **look: Any) -> list[Entry]:
+    """A marker at each visible (time, y). Returns entries for the legend."""
+    shown = [point for point in points if at.start <= point[0] <= at.end]
+    look |= {"linestyle": "none", "markeredgecolor": at.theme.ink}
+    at.ax.plot(*zip(*shown), zorder=6, clip_on=clip, **look)
+    return [Line2D([], [], label=label, **look)] if shown else []
 
 
 def lanes(at: Scene, names: Sequence[str]) -> dict[str, int]:
@@ -315,7 +309,7 @@ def add_title(at: Scene, title: str, above: float = 0) -> None:
 
 def left_title(ax: Axes, text: str, above: float = 0) -> None:
     """A title on the left. One that the user sets later, ``ax.set_title()``, goes above it."""
-    height = float(ax.get_window_extent().height) / dpi_of(ax) * 72
+    height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
     ax.inset_axes((0, 1, 1, (above + GAP) / max(1.0, height))).set_axis_off()  # matplotlib puts titles above insets
     title = ax.set_title(literal(text), loc="left", fontsize=10, verticalalignment="top")
     title.__class__ = _LeftTitle
@@ -329,15 +323,13 @@ class _LeftTitle(Text):
         ax = self.axes
         if not isinstance(ax, Axes):
             return y
-        return y - GAP * dpi_of(ax) / 72 / max(1.0, float(ax.get_window_extent().height))
+        return y - GAP * ax.figure.dpi / 72 / max(1.0, float(ax.get_window_extent().height))
 
 
-def add_legend(at: Scene, entries: Sequence[Line2D | Patch], points: float = 38) -> None:
+def add_legend(at: Scene, entries: Sequence[Entry], points: float = 38) -> None:
     """A legend so many ``points`` below the axes: under the label of the time axis."""
     if entries:
-        below = (
-            ScaledTranslation(0, -points / 72, at.ax.figure.dpi_scale_trans) if at.ax.figure else IdentityTransform()
-        )
+        below = ScaledTranslation(0, -points / 72, at.ax.figure.dpi_scale_trans)
         at.ax.legend(
             handles=list(entries), loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=at.ax.transAxes + below,
             ncols=7, frameon=False, fontsize=8, borderaxespad=0, columnspacing=1.4, handletextpad=0.6,

@@ -29,6 +29,7 @@ from groupkit.plot.axes import (
     height_of,
     lanes,
     literal,
+    marks,
     peers_by_place,
     scene,
     short_names,
@@ -39,12 +40,11 @@ from groupkit.plot.axes import (
 from groupkit.timeline import spans
 from groupkit.timeline.colours import ink_on_term, term_colour
 from groupkit.timeline.history import DOWN, FAILED, NOBODY, history_of
-from groupkit.timeline.spans import role_spans
 from groupkit.timeline.state import committed_steps, entries_at
 from groupkit.timeline.text import command_text
 
 if TYPE_CHECKING:
-    from groupkit.plot.axes import Look, Points, Scene
+    from groupkit.plot.axes import Entry, Look, Points, Scene
     from groupkit.timeline.history import Election, Leadership
     from groupkit.timeline.spans import RoleSpan
     from groupkit.timeline.state import Steps
@@ -52,9 +52,9 @@ if TYPE_CHECKING:
 
 MOST_WIN_LINES = 20  # of more wins there are only ticks, no lines from top to bottom
 DASHES = ("solid", (0, (6, 2)), (0, (2, 1.5)), (0, (7, 2, 1.5, 2)), (0, (1, 1)), (0, (10, 3)))
-Entry = Line2D | Patch
 ROLE_HIGH = {"follower": 0.3, "candidate": 0.5, "observer": 0.18}  # in lanes; a leader has 0.7
 Slot = tuple[Any, ...] | None  # an entry as it is recorded: its term, its command
+UNCOMMITTED, MISSING = (0, (3, 2)), (0, (1, 2))  # dashes of the border of a log entry
 MOST_COLUMNS = 36
 MOST_HORIZONTAL = 12  # columns; the labels of more are vertical
 
@@ -121,7 +121,7 @@ def leadership(
         _draw_leadership(at, span, place[span.leader])
     legend = _downs(at, place)
     legend += _lane_wins(at, led, place)
-    gaps = [at.clip(gap.start, gap.end) for gap in at.bands(NOBODY) if at.inside(gap.start, gap.end)]
+    gaps = [at.clip(gap.start, gap.end) for gap in at.bands(NOBODY)]
     y = (place[NOBODY] - 0.2, 0.4)
     bars(at, gaps, y, facecolor=at.theme.none, edgecolor=at.theme.faint, linewidth=0.8)
     failed = _failed_elections(at)
@@ -154,7 +154,7 @@ def roles(
     start, end = window(timeline, start, end, around)
     at = scene(timeline, ax, start, end, height=height_of(len(timeline.peers)))
     place = lanes(at, at.peers)
-    found = role_spans(at.rows, timeline.end)
+    found = at.roles
     for spell in found:
         if spell.role not in ("leader", "down"):
             _spell(at, spell, place[spell.peer])
@@ -247,7 +247,7 @@ def elections(
     for column, ballot in enumerate(shown):
         _column(at, column, ballot, place)
     _labels(at, shown)
-    _crosses(at, shown, place)
+    _crosses(whole, shown, place)
     real = [ballot.election for ballot in ballots if not ballot.election.pre]
     omitted = f"; the newest {len(shown)} columns of {len(ballots)}" if len(shown) < len(ballots) else ""
     add_title(at, f"Elections: {len(real)} held, {sum(e.outcome == 'won' for e in real)} won{omitted}")
@@ -273,14 +273,14 @@ class Ballot(NamedTuple):
     answers: dict[str, bool]
 
 
-def _background(at: Scene, led: list[Leadership]) -> list[Line2D | Patch]:
+def _background(at: Scene, led: list[Leadership]) -> list[Entry]:
     """Terms, won and failed elections, cut links and peers that are down. Returns entries for the legend."""
-    legend: list[Line2D | Patch] = []
+    legend: list[Entry] = []
     for span in spans.terms_on_top(led) if "term" in at.has else ():
         colour = term_colour(span.term, at.theme.dark)
         bars(at, [(span.start, span.end)], full=True, facecolor=colour, alpha=0.12, linewidth=0, zorder=0)
     for start, end, choices in spans.captions(led) if "term" in at.has else _leaders_by_name(led):
-        fitting_text(at, start, end, choices, y=1.01, color=at.theme.ink)
+        fitting_text(at, start, end, choices, y=1.01, colour=at.theme.ink)
     wins = [span.start for span in led if at.start <= span.start <= at.end]
     if wins:
         legend.append(_win_ticks(at, wins))
@@ -293,13 +293,13 @@ def _background(at: Scene, led: list[Leadership]) -> list[Line2D | Patch]:
         legend.append(axis_bars(at, [(band.start, band.end) for band in sets], 2, at.theme.red, "peer down"))
         for band in sets:
             who = f"{band.label} peers" if band.label.isdigit() else band.label
-            fitting_text(at, band.start, band.end, [f"{who} down", band.label], y=BAR * 7.5, color=at.theme.red)
+            fitting_text(at, band.start, band.end, [f"{who} down", band.label], y=BAR * 7.5, colour=at.theme.red)
     return legend
 
 
 def _failed_elections(at: Scene) -> list[tuple[float, float]]:
     """The visible times of elections without a winner."""
-    return [at.clip(band.start, band.end) for band in spans.union(at.bands(FAILED)) if at.inside(band.start, band.end)]
+    return [at.clip(band.start, band.end) for band in spans.union(at.bands(FAILED))]
 
 
 def _leaders_by_name(led: list[Leadership]) -> list[tuple[float, float, list[str]]]:
@@ -310,32 +310,17 @@ def _leaders_by_name(led: list[Leadership]) -> list[tuple[float, float, list[str
 
 def _win_ticks(at: Scene, times: Sequence[float]) -> Line2D:
     """A gold tick at the top for each election won. Returns its entry for the legend."""
-    look: Look = {"color": at.theme.gold, "marker": "v", "markersize": 7, "linestyle": "none"}
-    edge: Look = {"markeredgecolor": at.theme.ink, "markeredgewidth": 0.6}
-    at.ax.plot(
-        times,
-        np.full(len(times), 0.985),
-        transform=at.ax.get_xaxis_transform(),
-        clip_on=False,
-        zorder=6,
-        **look,
-        **edge,
-    )
+    look: Look = {"color": at.theme.gold, "marker": "v", "linestyle": "none"}
+    look |= {"markeredgecolor": at.theme.ink, "markeredgewidth": 0.6}
+    along = at.ax.get_xaxis_transform()
+    at.ax.plot(times, np.full(len(times), 0.985), transform=along, clip_on=False, zorder=6, markersize=7, **look)
     if len(times) <= MOST_WIN_LINES:
         line: Look = {"color": at.theme.gold, "linewidth": 0.9, "alpha": 0.5, "zorder": 0.8}
-        at.ax.vlines(times, 0, 1, transform=at.ax.get_xaxis_transform(), **line)
-    return Line2D(
-        [],
-        [],
-        label="wins an election" if "election" in at.has else "begins to lead",
-        color=at.theme.gold,
-        marker="v",
-        linestyle="none",
-        **edge,
-    )
+        at.ax.vlines(times, 0, 1, transform=along, **line)
+    return Line2D([], [], label="wins an election" if "election" in at.has else "begins to lead", **look)
 
 
-def _leaders(at: Scene, lines: dict[str, Points], led: list[Leadership]) -> list[Line2D | Patch]:
+def _leaders(at: Scene, lines: dict[str, Points], led: list[Leadership]) -> list[Entry]:
     shown = [span for span in led if at.inside(span.start, span.end)]
     for span in shown:
         start, end = at.clip(span.start, span.end)
@@ -361,7 +346,7 @@ def _peers(at: Scene, lines: dict[str, Points]) -> None:
     for place, (peer, line) in enumerate(lines.items()):
         up, down = [], []
         edge = at.start
-        for band in [b for b in away if b.label == peer and at.inside(b.start, b.end)]:
+        for band in [b for b in away if b.label == peer]:
             begin, stop = at.clip(band.start, band.end)
             up.append((edge, begin))
             down.append((begin, np.nextafter(stop, begin)))  # it falls to 0 only at the restart
@@ -379,7 +364,7 @@ def _peers(at: Scene, lines: dict[str, Points]) -> None:
             )
 
 
-def _reverted(at: Scene) -> list[Line2D | Patch]:
+def _reverted(at: Scene) -> list[Entry]:
     """Steps down in red, with one label for those close together."""
     found = [fall for fall in history_of(at.timeline.recorder).reverted if at.start <= fall[0] <= at.end]
     if not found:
@@ -472,21 +457,16 @@ def _draw_leadership(at: Scene, span: Leadership, lane: int) -> None:
 
 def _write(at: Scene, start: float, end: float, lane: int, term: int, choices: Sequence[str], size: float) -> None:
     """Write the first of ``choices`` that fits into the middle of a bar."""
-    if not at.inside(start, end):
-        return
     start, end = at.clip(start, end)
-    room = at.pixels(end - start) - 14
-    for text in choices:
-        if len(text) * size * 0.6 * at.dpi / 72 <= room:
-            ink = ink_on_term(term, at.theme.dark)
-            look: Look = {"ha": "center", "va": "center", "fontsize": size, "color": ink, "zorder": 4, "clip_on": True}
-            at.ax.text((start + end) / 2, lane, literal(text), **look)
-            return
+    if text := at.fitting(choices, size, at.pixels(end - start) - 14):
+        ink = ink_on_term(term, at.theme.dark)
+        look: Look = {"ha": "center", "va": "center", "fontsize": size, "color": ink, "zorder": 4, "clip_on": True}
+        at.ax.text((start + end) / 2, lane, literal(text), **look)
 
 
 def _downs(at: Scene, place: dict[str, int]) -> list[Entry]:
     """A red-crossed bar in its lane while a peer is down."""
-    bands = [b for b in at.bands(DOWN) if b.label in place and at.inside(b.start, b.end)]
+    bands = [b for b in at.bands(DOWN) if b.label in place]
     look: Look = {"facecolor": at.theme.none, "edgecolor": at.theme.red, "hatch": HATCH_DOWN, "linewidth": 0.8}
     for band in bands:
         bars(at, [(band.start, band.end)], (place[band.label] - 0.25, 0.5), zorder=1.6, alpha=0.8, **look)
@@ -494,10 +474,9 @@ def _downs(at: Scene, place: dict[str, int]) -> list[Entry]:
 
 
 def _lane_wins(at: Scene, led: Sequence[Leadership], place: dict[str, int]) -> list[Entry]:
-    won = [span for span in led if at.start <= span.start <= at.end]
-    look: Look = {"color": at.theme.gold, "marker": "v", "linestyle": "none", "markeredgecolor": at.theme.ink}
-    at.ax.plot([r.start for r in won], [place[r.leader] - 0.42 for r in won], zorder=6, clip_on=False, **look)
-    return [Line2D([], [], label="wins" if "election" in at.has else "begins to lead", **look)] if won else []
+    wins = [(span.start, place[span.leader] - 0.42) for span in led]
+    label = "wins" if "election" in at.has else "begins to lead"
+    return marks(at, wins, label, clip=False, color=at.theme.gold, marker="v")
 
 
 def _columns(
@@ -518,11 +497,11 @@ def _columns(
 
 
 def _draw_cells(at: Scene, cells: Sequence[Cell], commands: bool) -> None:
-    for style in ("solid", (0, (3, 2)), (0, (1, 2))):
+    for style in ("solid", UNCOMMITTED, MISSING):
         some = [cell for cell in cells if _border(cell) == style]
         boxes = [_box(cell.column, cell.lane) for cell in some]
         faces = [_face(at, cell) for cell in some]
-        edge, width = (at.theme.faint, 0.9) if style == (0, (1, 2)) else (at.theme.ink, 1.3)
+        edge, width = (at.theme.faint, 0.9) if style == MISSING else (at.theme.ink, 1.3)
         at.ax.add_collection(
             PolyCollection(boxes, facecolors=faces, edgecolors=edge, linewidths=width, linestyles=style, zorder=2)
         )
@@ -542,7 +521,7 @@ def _draw_cells(at: Scene, cells: Sequence[Cell], commands: bool) -> None:
 
 
 def _border(cell: Cell) -> Any:
-    return (0, (1, 2)) if not cell.there else "solid" if cell.committed else (0, (3, 2))
+    return MISSING if not cell.there else "solid" if cell.committed else UNCOMMITTED
 
 
 def _face(at: Scene, cell: Cell) -> str:
@@ -563,7 +542,7 @@ def _command(command: Any, room: float, size: float) -> str:
 
 def _label_roles(at: Scene, moment: float) -> None:
     """After the name of each peer: leads, stands, down."""
-    roles = {s.peer: s.role for s in role_spans(at.rows, at.timeline.end) if s.start <= moment}
+    roles = {s.peer: s.role for s in at.roles if s.start <= moment}
     words = {"leader": " leads", "candidate": " stands", "down": " down"}
     shown = [at.peers[int(place)] for place in at.ax.get_yticks()]
     size = at.ax.get_yticklabels()[0].get_fontsize() if shown else 10
@@ -576,7 +555,7 @@ def _label_roles(at: Scene, moment: float) -> None:
 
 def _log_legend(at: Scene, cells: Sequence[Cell]) -> list[Patch]:
     solid = "committed there" if "committed" in at.has else "entry"
-    labels: dict[Any, str] = {"solid": solid, (0, (3, 2)): "not committed there yet", (0, (1, 2)): "missing"}
+    labels: dict[Any, str] = {"solid": solid, UNCOMMITTED: "not committed there yet", MISSING: "missing"}
     used = {_border(cell) for cell in cells}
     return [
         Patch(facecolor="none", edgecolor=at.theme.ink, linestyle=style, linewidth=1.2, label=label)
@@ -653,7 +632,7 @@ def _labels(at: Scene, shown: Sequence[Ballot]) -> None:
             tick.set_fontweight("bold")
 
 
-def _ballot_legend(at: Scene) -> list[Line2D | Patch]:
+def _ballot_legend(at: Scene) -> list[Entry]:
     none, ink = at.theme.none, at.theme.ink
 
     def mark(label: str, marker: str, face: str, edge: str) -> Line2D:

@@ -14,7 +14,9 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormatter, NullLocator
 
-from groupkit.plot.axes import WIDTH, check_axes, check_scale, dpi_of, left_title, literal, theme_of
+from groupkit.plain import cut
+from groupkit.plot.axes import WIDTH, check_axes, check_scale, left_title, literal, theme_of
+from groupkit.timeline.text import counted
 
 LONGEST = 40  # characters of a label
 DASHES: tuple[Any, ...] = ("-", (0, (5, 2)), (0, (1, 1.5)), (0, (6, 2, 1, 2)), (0, (3, 1)), (0, (8, 2, 1, 2, 1, 2)))
@@ -102,7 +104,7 @@ def heatmap(
         raise ValueError(f"how={how!r} gives no finite number of {value!r} for any cell")
     above, beside = labels(columns), labels(rows)
     across = max(len(label) for label in above)
-    flat = across * len(columns) <= 11 * (WIDTH - 2 if ax is None else ax.get_window_extent().width / dpi_of(ax))
+    flat = across * len(columns) <= 11 * (WIDTH - 2 if ax is None else ax.get_window_extent().width / ax.figure.dpi)
     if ax is None:
         ax = plt.figure(figsize=_size(len(columns), len(rows), across, flat), layout="constrained").subplots()
     image = ax.imshow(table, aspect="auto", cmap=PALETTE)
@@ -116,8 +118,7 @@ def heatmap(
         bright = not np.isfinite(number) or number - lowest >= 0.6 * (highest - lowest)
         ink = theme_of(ax).ink if not np.isfinite(number) else "black" if bright else "white"
         ax.text(column, row, f"{number:.3g}", ha="center", va="center", color=ink, fontsize=9)
-    if ax.figure is not None:
-        ax.figure.colorbar(image, ax=ax, shrink=0.9)
+    ax.figure.colorbar(image, ax=ax, shrink=0.9)
     name = how if isinstance(how, str) else getattr(how, "__name__", "summary")
     _title(ax, frame, runs, f"{name} of {value}{'' if scale == 1.0 else f' × {scale:g}'}")
     return ax
@@ -144,16 +145,12 @@ def _missing(value: Any) -> bool:
 def labels(values: Sequence[Any]) -> list[str]:
     """Short and different labels. For objects of one dataclass: the fields in which they differ."""
     whole = [_whole(value, values) for value in values]
-    cut = [_cut(text) for text in whole]
-    if len(set(cut)) == len(set(whole)):
-        return cut
+    short = [cut(text, LONGEST) for text in whole]
+    if len(set(short)) == len(set(whole)):
+        return short
     same = next(place for place, letters in enumerate(zip(*whole)) if len(set(letters)) > 1)
     start = max(0, same - 8)
     return [text if len(text) <= LONGEST else f"…{text[start : start + LONGEST]}" for text in whole]
-
-
-def _cut(text: str) -> str:
-    return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
 
 
 def _whole(value: Any, values: Sequence[Any]) -> str:
@@ -221,7 +218,7 @@ def _summary(part: pd.Series[Any], how: str | Callable[[Any], float]) -> float:
 def _title(ax: Axes, frame: pd.DataFrame, runs: pd.DataFrame, text: str, extra: Sequence[str] = ()) -> None:
     failed = int(frame["error"].notna().sum()) if "error" in frame.columns else 0
     missing = len(frame) - len(runs) - failed
-    parts = [f"{text}: {len(runs):,} run{'' if len(runs) == 1 else 's'}"]
+    parts = [f"{text}: {counted(len(runs), 'run', ',')}"]
     parts += [f"{failed:,} ended in an error"] if failed else []
     parts += [f"{missing:,} without a value"] if missing else []
     parts += [*extra, *(["interrupted"] if frame.attrs.get("interrupted") else [])]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from matplotlib.axes import Axes
 from matplotlib.collections import LineCollection
 from matplotlib.lines import Line2D
-from matplotlib.patches import FancyArrowPatch, Patch
+from matplotlib.patches import FancyArrowPatch
 
 from groupkit.checks import is_whole
 from groupkit.plot.axes import (
@@ -21,6 +21,7 @@ from groupkit.plot.axes import (
     height_of,
     lanes,
     literal,
+    marks,
     scene,
     theme_of,
     window,
@@ -30,12 +31,11 @@ from groupkit.timeline.colours import term_colour
 from groupkit.timeline.feed import only_changes
 from groupkit.timeline.history import DOWN
 from groupkit.timeline.protocols import recorded
-from groupkit.timeline.spans import role_spans
 from groupkit.timeline.state import faults
 from groupkit.timeline.text import value_text
 
 if TYPE_CHECKING:
-    from groupkit.plot.axes import Look, Scene
+    from groupkit.plot.axes import Entry, Look, Scene
     from groupkit.timeline.timeline import Timeline
 
 # Kinds of messages that have a look of their own.
@@ -44,7 +44,7 @@ ENTRIES = ("append", "snapshot", "fetched", "forward")
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
 MOST_ARROWS = 700
 MOST_HEADS = 400
-ARRIVED = ("delivered", "duplicate", "on its way")
+ARRIVED = ("delivered", "duplicate")
 
 
 def spacetime(
@@ -181,9 +181,9 @@ def _thinned(arrows: list[Arrow]) -> tuple[list[Arrow], str]:
     return arrows, f"; not drawn: {', '.join(gone)}" if gone else ""
 
 
-def _lifelines(at: Scene, place: dict[str, int]) -> list[Line2D | Patch]:
+def _lifelines(at: Scene, place: dict[str, int]) -> list[Entry]:
     away = [b for b in at.bands(DOWN) if b.label in place]
-    for spell in role_spans(at.rows, at.timeline.end):
+    for spell in at.roles:
         if spell.role == "down" or spell.peer not in place:
             continue
         lane = place[spell.peer]
@@ -201,25 +201,13 @@ def _lifelines(at: Scene, place: dict[str, int]) -> list[Line2D | Patch]:
     for band in away:
         look = {"facecolor": at.theme.red, "linewidth": 0.0, "alpha": 0.35}
         bars(at, [(band.start, band.end)], (place[band.label] - 0.015, 0.03), zorder=0.9, **look)
-    crash: Look = {
-        "color": at.theme.red,
-        "marker": "X",
-        "linestyle": "none",
-        "markersize": 8,
-        "markeredgecolor": at.theme.ink,
-    }
-    again: Look = {"color": at.theme.paper, "marker": "o", "linestyle": "none", "markeredgecolor": at.theme.ink}
-    crashes = [(b.start, place[b.label]) for b in away if at.start <= b.start <= at.end]
-    restarts = [(b.end, place[b.label]) for b in away if at.start <= b.end <= at.end and b.end < at.timeline.end]
-    legend: list[Line2D | Patch] = []
-    for points, look, label in ((crashes, crash, "crash"), (restarts, again, "restart")):
-        if points:
-            at.ax.plot([p[0] for p in points], [p[1] for p in points], zorder=6, **look)
-            legend.append(Line2D([], [], label=label, **look))
-    return legend
+    crashes = [(b.start, place[b.label]) for b in away]
+    restarts = [(b.end, place[b.label]) for b in away if b.end < at.timeline.end]
+    legend = marks(at, crashes, "crash", color=at.theme.red, marker="X", markersize=8)
+    return legend + marks(at, restarts, "restart", color=at.theme.paper, marker="o")
 
 
-def _draw_arrows(at: Scene, arrows: Sequence[Arrow]) -> list[Line2D | Patch]:
+def _draw_arrows(at: Scene, arrows: Sequence[Arrow]) -> list[Entry]:
     """Each arrow is a thin dark line on a thicker one in the colour of its term."""
     ink, dashes = at.theme.ink, (0, (3, 1.6))
     looks: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
@@ -229,7 +217,7 @@ def _draw_arrows(at: Scene, arrows: Sequence[Arrow]) -> list[Line2D | Patch]:
         "named": (0.0, 0.9, "solid", ink, "message"),
         "lost": (0.0, 1.1, "solid", at.theme.red, "never arrived"),
     }
-    legend: list[Line2D | Patch] = []
+    legend: list[Entry] = []
     for family, (glow, width, style, colour, label) in looks.items():
         some = [arrow for arrow in arrows if arrow.family == family]
         if not some:
