@@ -97,8 +97,6 @@ class ControlsPanel {
     setAttribute(this.more, "aria-expanded", !this.drawer.element.hidden);
     this.drawer.draw();
   }
-
-  close() {}
 }
 
 PANELS.controls = ControlsPanel;
@@ -179,7 +177,7 @@ function timingSummary(meta, cluster) {
   const { config, peers, timeouts: [shortest] } = meta;
   if (peers.length < 2) return "a single peer needs no other votes";
   const oneWay = (src, dst) => latencyOf(cluster, meta, src, dst)[1];
-  const trip = Math.max(...peers.flatMap((a, place) => peers.slice(place + 1).map((b) => oneWay(a, b) + oneWay(b, a))));
+  const trip = Math.max(...pairsOf(peers).map(([a, b]) => oneWay(a, b) + oneWay(b, a)));
   const facts = `slowest round trip ${formatDuration(trip)}, election timeout ${rangeText(meta.timeouts)}`;
   if (trip >= shortest) return `${facts}: messages can take longer than the election timeout, expect repeated elections`;
   if (config.heartbeat_interval + trip >= shortest) return `${facts}: a heartbeat can come too late, expect repeated elections`;
@@ -197,7 +195,6 @@ const SPREAD = 1.5; // highest over lowest latency, where the user chose only on
 
 const sliderPlace = (latency) =>
   String(clamp(Math.round((Math.log10(Math.max(latency, LOWEST_LATENCY) / LOWEST_LATENCY) / DECADES) * 100), 0, 100));
-const formatMs = (seconds) => String(Number((seconds * 1000).toPrecision(3)));
 
 class Timings {
   constructor(store, showText) {

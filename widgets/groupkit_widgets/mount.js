@@ -106,34 +106,31 @@ class View extends Picture {
   constructor(store, names, element, show) {
     const keys = { "data-lm-suppress-shortcuts": "true", "data-jp-suppress-context-menu": "true" };
     super(store, h("div", { class: "gk", "data-state": "empty", ...keys }));
-    const requestDraw = () => (this.dirty = true);
+    const { requestDraw } = this;
     const axis = new TimeAxis(store); // of all plots but the messages, which need a shorter time
-    this.names = names;
-    this.panels = names.map((name) => new PANELS[name](store, requestDraw, name === "spacetime" ? new TimeAxis(store) : axis));
-    this.status = h("div", { class: "gk-alt", role: "status", "aria-live": "polite" });
+    const panelOf = (name) => new PANELS[name](store, requestDraw, name === "spacetime" ? new TimeAxis(store) : axis);
+    this.panels = Object.fromEntries(names.map((name) => [name, panelOf(name)]));
     this.error = h("div", { class: "gk-error", role: "alert" });
     this.rules = h("div", { class: "gk-rules", hidden: true }, h("strong", { class: "gk-off" }));
     this.caption = new Caption(store);
-    this.legend = new Legend(store, names, requestDraw);
     this.head = h("div", { class: "gk-head" }, this.caption.element);
     this.switches = new Map(); // name of a panel -> its button
     this.open = new Set(show ?? remembered("panels") ?? []);
-    const parts = names.length > 1 ? this.layOutDashboard(requestDraw) : this.layOutPart();
+    const parts = names.length > 1 ? this.layOutDashboard() : this.layOutPart(names[0]);
     this.head.append(this.legend.button);
     this.root.append(this.rules, ...parts, this.error, this.status);
-    this.root.addEventListener("keydown", (event) => this.key(event));
     element.append(this.root);
     if (!views.has(store)) views.set(store, new Set());
     views.get(store).add(this);
   }
 
   // The ring leads. The plots and the logs stand beside it, or below it where there is no room; the sentences are below.
-  layOutDashboard(requestDraw) {
-    const [controls, ring, ...others] = this.panels.map((panel) => panel.element);
+  layOutDashboard() {
+    const [controls, ring, ...others] = Object.values(this.panels).map((panel) => panel.element);
     const feed = others.pop();
-    this.tour = new Tour(this.store, requestDraw);
+    this.tour = new Tour(this.store, this.requestDraw);
     for (const [name, text] of Object.entries(SWITCHES)) {
-      this.panels[this.names.indexOf(name)].element.hidden = !this.open.has(name); // or it would be there for a moment
+      this.panels[name].element.hidden = !this.open.has(name); // or it would be there for a moment
       this.switches.set(name, h("button", { type: "button", class: "gk-quiet", "data-panel": name, onclick: () => this.toggle(name) }, text));
     }
     this.head.append(h("div", { class: "gk-switches", role: "group", "aria-label": "Panels" }, ...this.switches.values()));
@@ -144,13 +141,13 @@ class View extends Picture {
 
   // A dashboard may stand beside the text. `home`: where its cell shows it; `shownAt`: when the cell did so.
   findPlace(home, shownAt) {
-    const panel = this.names.length > 1 ? SidePanel.around(home) : null;
+    const panel = this.switches.size ? SidePanel.around(home) : null;
     if (panel) this.place = new Place(panel, this, home, shownAt);
   }
 
-  layOutPart() {
+  layOutPart(name) {
     this.head.append(this.caption.state);
-    return [this.head, this.panels[0].element, this.legend.element];
+    return [this.head, this.panels[name].element, this.legend.element];
   }
 
   toggle(name) {
@@ -159,9 +156,8 @@ class View extends Picture {
     this.dirty = true;
   }
 
-  isShown(panel, cluster) {
-    const name = this.names[this.panels.indexOf(panel)];
-    return super.isShown(panel, cluster) && (!this.switches.has(name) || this.open.has(name));
+  isShown(name, cluster) {
+    return super.isShown(name, cluster) && (!this.switches.has(name) || this.open.has(name));
   }
 
   draw(time) {
@@ -169,14 +165,13 @@ class View extends Picture {
     this.tour?.draw(); // before the ring, which marks the peer that it speaks of
     this.caption.draw();
     super.draw(time);
-    this.legend.draw(this.theme, this.names.filter((_, place) => !this.panels[place].element.hidden));
   }
 
   // Which panels the protocol has, and which of them stand beside the ring.
   arrange(cluster) {
     const beside = this.legend.element.hidden ? [] : ["legend"];
     for (const [name, button] of this.switches) {
-      button.hidden = !super.isShown(this.panels[this.names.indexOf(name)], cluster);
+      button.hidden = !super.isShown(name, cluster);
       setAttribute(button, "aria-pressed", this.open.has(name));
       if (!button.hidden && this.open.has(name) && name !== "feed") beside.push(name);
     }
@@ -194,21 +189,17 @@ class View extends Picture {
     if (!store.latest || (time - this.drawnAt < (this.reducedMotion ? 200 : FRAME) && !(store.urgent && changed))) return;
     this.updateTheme(time);
     const moving = store.viewTime === null ? store.running && store.silence < BUSY : store.playing > 0;
-    const { state, text } = stateOf(store);
-    if (!moving && !this.dirty && !changed && this.state === state && time - this.drawnAt < REFRESH) return;
+    const { state } = stateOf(store);
+    if (!moving && this.state === state && !this.needsDrawing(time)) return;
     store.advance((time - this.drawnAt) / 1000);
     store.urgent = false;
     if (state === "ended" && this.state !== state) this.place?.ended();
     this.state = state;
     this.draw(time);
-    const cluster = store.cluster();
-    const leader = cluster.leader();
     const { off } = store.meta;
     if (this.rules.hidden !== !off?.length) this.rules.hidden = !off?.length;
     setText(this.rules.firstChild, `rules off: ${off?.join(", ")}`);
-    const facts = { state, theme: this.theme.dark ? "dark" : "light", now: store.clock().toFixed(6), leader: leader?.name, term: leader?.term };
-    for (const [name, value] of Object.entries(facts)) setAttribute(this.root, `data-${name}`, value);
-    setText(this.status, cluster.leaderSentence());
+    setData(this.root, { state });
     setText(this.error, store.error?.text ?? "");
     if (store.error && performance.now() - store.error.time > 12000) store.error = null;
   }

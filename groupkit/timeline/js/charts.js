@@ -4,59 +4,40 @@ const MANY = 12; // peers; the lines of more are drawn pale
 const DOWN_LANES = 5; // bars above each other for peers that are down
 
 // Committed index over time: a step line for each peer, above a band for each term.
-class CommitPlotPanel {
+class CommitPlotPanel extends TimePanel {
   constructor(store, requestDraw, axis) {
-    Object.assign(this, { store, requestDraw, axis });
-    this.tip = h("div", { class: "gk-tip", role: "status" });
-    this.box = h("div", { class: "gk-commits", role: "img", tabindex: "0", "aria-label": "Committed index over time" });
-    this.surface = new Surface(this.box, "gk-commits-canvas", requestDraw);
-    this.box.append(this.tip);
+    super(store, requestDraw, axis, { class: "gk-commits", role: "img", tabindex: "0", "aria-label": "Committed index over time" });
+    this.addTip();
     this.element = h("div", { class: "gk-panel gk-commits-panel" },
       h("div", { class: "gk-title" }, "Committed index"),
       zoomButtons(this.box, axis),
       this.box);
-    this.reducedMotion = prefersReducedMotion();
-    this.pointer = null; // its x
-    addScrubbing(this.surface.canvas, axis, store);
-    this.box.addEventListener("pointermove", (event) => this.setPointer(event.clientX - this.box.getBoundingClientRect().left));
-    this.box.addEventListener("pointerleave", () => this.setPointer(null));
   }
 
   hasData(cluster) {
     return [...cluster.peers.values()].some((peer) => hasValue(peer.committed));
   }
 
-  setPointer(x) {
-    this.pointer = x;
-    this.requestDraw();
-  }
-
   draw(theme) {
-    const { axis, surface, store } = this;
-    const context = surface.begin();
-    axis.fit(surface.width);
+    const { axis, store } = this;
+    const context = this.begin();
+    axis.fit(this.width);
     this.top = 18;
-    this.bottom = surface.height - 20;
+    this.bottom = this.height - 20;
     this.fitIndexes();
-    const clipped = (draw, width) => {
-      context.save();
-      context.beginPath();
-      context.rect(axis.left, 0, axis.right - axis.left + width, surface.height);
-      context.clip();
-      draw();
-      context.restore();
-    };
-    clipped(() => this.drawBackground(context, theme), 1);
+    this.clipToAxis(context, 1);
+    this.drawBackground(context, theme);
+    context.restore();
     this.drawGrid(context, theme);
-    clipped(() => {
-      const many = store.history.steps.size > MANY;
-      if (!many) this.drawLeaderLines(context, theme, 7);
-      this.drawLines(context, theme);
-      if (many) this.drawLeaderLines(context, theme, 3); // above the others: below many lines it would be hidden
-      this.drawReverts(context, theme);
-      this.drawDownLabels(context, theme);
-      drawCursor(context, axis, theme, this.bottom);
-    }, 2);
+    this.clipToAxis(context, 2);
+    const many = store.history.steps.size > MANY;
+    if (!many) this.drawLeaderLines(context, theme, 7);
+    this.drawLines(context, theme);
+    if (many) this.drawLeaderLines(context, theme, 3); // above the others: below many lines it would be hidden
+    this.drawReverts(context, theme);
+    this.drawDownLabels(context, theme);
+    drawCursor(context, axis, theme, this.bottom);
+    context.restore();
     this.drawEndLabels(context, theme);
     this.drawPointer(context, theme);
     this.describe(store.cluster());
@@ -101,15 +82,9 @@ class CommitPlotPanel {
       context.globalAlpha = 1;
     }
     for (const { start } of history.leaderships) this.drawWin(context, theme, start);
-    const bar = ({ start, end }, lane, colour) => {
-      const place = axis.clip(start, end);
-      if (!place) return;
-      context.fillStyle = colour;
-      context.fillRect(place[0], bottom - 3 - lane * 4, Math.max(2, place[1] - place[0]), 3);
-    };
-    for (const cut of history.cuts) bar(cut, 0, theme.faint);
-    for (const failed of history.failedElections) bar(failed, 1, theme.amber);
-    history.downtimes.forEach((down, number) => bar(down, 2 + (number % DOWN_LANES), theme.red));
+    this.drawPeriods(context, history.cuts, bottom - 3, theme.faint);
+    this.drawPeriods(context, history.failedElections, bottom - 7, theme.amber);
+    history.downtimes.forEach((down, number) => this.drawPeriods(context, [down], bottom - 11 - (number % DOWN_LANES) * 4, theme.red));
   }
 
   drawWin(context, theme, time) {
@@ -125,22 +100,13 @@ class CommitPlotPanel {
   drawGrid(context, theme) {
     const { axis, top, bottom } = this;
     const font = `11px ${theme.font}`;
-    context.strokeStyle = theme.line;
-    context.lineWidth = 1;
     const step = Math.max(1, niceStep((this.range[1] - this.range[0]) / Math.max(2, (bottom - top) / 34)));
-    context.beginPath();
     for (let index = Math.max(0, Math.ceil(this.range[0] / step) * step); index <= this.range[1]; index += step) {
       const y = Math.round(this.y(index)) + 0.5;
-      context.moveTo(axis.left, y);
-      context.lineTo(axis.right, y);
+      strokeLines(context, theme.line, 1, [[axis.left, y], [axis.right, y]]);
       label(context, String(index), axis.left - 6, y, font, theme.faint, "right");
     }
-    context.stroke();
-    const ticks = axis.ticks();
-    for (const time of ticks.found) {
-      const x = axis.x(time);
-      if (x >= axis.left - 1 && x <= axis.right - 12) label(context, tickText(time, ticks.step), x, bottom + 11, font, theme.faint);
-    }
+    for (const [x, text] of axis.ticks()) label(context, text, x, bottom + 11, font, theme.faint);
   }
 
   // Equal lines are drawn side by side. Returns how far the line at `place` is moved.
@@ -215,12 +181,7 @@ class CommitPlotPanel {
     for (const { names, time, from, to } of groupReverts(this.store.history.reverted, 6 / axis.scale)) {
       if (time < axis.start) continue;
       const x = axis.x(time);
-      context.strokeStyle = theme.red;
-      context.lineWidth = 3;
-      context.beginPath();
-      context.moveTo(x, this.y(from));
-      context.lineTo(x, this.y(to));
-      context.stroke();
+      strokeLines(context, theme.red, 3, [[x, this.y(from)], [x, this.y(to)]]);
       drawArrow(context, [x, this.y(to) - 4], Math.PI / 2, 6, theme.red);
       const text = `${listNames(names, 5)}: ${from} → ${to}`;
       context.font = `600 11px ${theme.font}`;
@@ -258,7 +219,7 @@ class CommitPlotPanel {
       groups.get(key).names.push(name);
     }
     const x = Math.min(axis.x(axis.now) + 7, axis.right + 7);
-    const room = this.surface.width - x - 2;
+    const room = this.width - x - 2;
     let y = this.top - 20;
     for (const { index, down, names } of [...groups.values()].sort((a, b) => b.index - a.index || a.down - b.down)) {
       y = Math.max(y + 13, this.y(index));
@@ -273,18 +234,14 @@ class CommitPlotPanel {
 
   // A line at the pointer, and the facts of that time.
   drawPointer(context, theme) {
-    const { axis, pointer } = this;
-    const inside = pointer !== null && pointer >= axis.left && pointer <= Math.min(axis.right, axis.x(axis.now));
+    const { axis } = this;
+    const [pointer] = this.pointer ?? [-1];
+    const inside = pointer >= axis.left && pointer <= Math.min(axis.right, axis.x(axis.now));
     setAttribute(this.tip, "data-open", inside ? "yes" : "no");
     if (!inside) return;
-    context.strokeStyle = theme.accent;
-    context.lineWidth = 1;
-    context.beginPath();
-    context.moveTo(pointer, this.top);
-    context.lineTo(pointer, this.bottom);
-    context.stroke();
+    strokeLines(context, theme.accent, 1, [[pointer, this.top], [pointer, this.bottom]]);
     setText(this.tip, describeTime(this.store, axis.time(pointer)));
-    const left = pointer > axis.right * 0.6 ? `right:${this.surface.width - pointer + 8}px` : `left:${pointer + 8}px`;
+    const left = pointer > axis.right * 0.6 ? `right:${this.width - pointer + 8}px` : `left:${pointer + 8}px`;
     setAttribute(this.tip, "style", left);
   }
 
@@ -296,10 +253,6 @@ class CommitPlotPanel {
     const highest = Math.max(0, ...peers.map((peer) => peer.committed));
     const names = peers.filter((peer) => peer.committed === highest).map((peer) => peer.name);
     setAttribute(this.box, "aria-label", `Committed index over time: ${highest} on ${listNames(names)}. Plus and minus zoom`);
-  }
-
-  close() {
-    this.surface.close();
   }
 }
 
@@ -343,43 +296,37 @@ const MOST_ARROWS = 150; // more messages are pale lines
 const MOST_NAMED = 40; // of more messages the kinds are not written
 
 // The space-time diagram: a line for each peer, and messages as arrows between them.
-class SpaceTimePanel {
+class SpaceTimePanel extends TimePanel {
   constructor(store, requestDraw, axis) {
-    Object.assign(this, { store, requestDraw, axis });
-    this.box = h("div", { class: "gk-spacetime", role: "img", tabindex: "0", "aria-label": "Messages over time" });
-    this.surface = new Surface(this.box, "gk-spacetime-canvas", requestDraw);
+    super(store, requestDraw, axis, { class: "gk-spacetime", role: "img", tabindex: "0", "aria-label": "Messages over time" });
     this.note = h("span", {});
     this.element = h("div", { class: "gk-panel gk-spacetime-panel" },
       h("div", { class: "gk-title" }, "Messages", this.note), zoomButtons(this.box, axis), this.box);
     axis.usualSpan = () => this.fittingSpan();
-    addScrubbing(this.surface.canvas, axis, store);
   }
 
   draw(theme) {
-    const { axis, surface, store } = this;
-    const context = surface.begin();
-    axis.fit(surface.width);
+    const { axis, store } = this;
+    const context = this.begin();
+    axis.fit(this.width);
     const names = [...store.latest.peers.keys()];
-    const tall = (surface.height - 24) / names.length;
+    const tall = (this.height - 24) / names.length;
     this.lanes = new Map(names.map((name, place) => [name, 4 + tall * (place + 0.55)]));
     this.texts = []; // where texts stand
     this.drawTimes(context, theme);
     for (const name of names) {
       context.font = `600 ${clamp(tall, 6, 12)}px ${theme.font}`;
-      const shown = shorten(context, name, surface.width - axis.right - 12);
+      const shown = shorten(context, name, this.width - axis.right - 12);
       if (tall >= 8) label(context, shown, axis.right + 8, this.lanes.get(name), context.font, theme.ink, "left");
     }
-    context.save();
-    context.beginPath();
-    context.rect(axis.left, 0, axis.right - axis.left + 5, surface.height);
-    context.clip();
+    this.clipToAxis(context, 5);
     this.drawLanes(context, theme);
     const from = firstAfter(store.messages, axis.start - store.longestFlight, (message) => message.sent);
     const messages = store.messages.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
     for (const message of messages) this.drawArrow(context, theme, message, messages.length);
     if (tall >= 20) this.drawChanges(context, theme);
     if (messages.length <= MOST_NAMED) for (const message of messages) this.drawKind(context, theme, message);
-    drawCursor(context, axis, theme, surface.height - 20);
+    drawCursor(context, axis, theme, this.height - 20);
     context.restore();
     setText(this.note, messages.length > MOST_ARROWS && store.rate > 0.1 ? "– slow down to see single ones" : "");
     setAttribute(this.box, "aria-label", `Messages over time: ${plural(messages.length, "message")}. Plus and minus zoom`);
@@ -394,51 +341,34 @@ class SpaceTimePanel {
   }
 
   drawTimes(context, theme) {
-    const { axis, surface } = this;
-    const { step, found } = axis.ticks();
-    for (const time of found) {
-      const x = Math.round(axis.x(time));
-      if (x < axis.left - 1 || x > axis.right - 12) continue;
+    for (const [exact, text] of this.axis.ticks()) {
+      const x = Math.round(exact);
       context.fillStyle = theme.line;
-      context.fillRect(x, 0, 1, surface.height - 20);
-      label(context, tickText(time, step), x, surface.height - 9, `11px ${theme.font}`, theme.faint);
+      context.fillRect(x, 0, 1, this.height - 20);
+      label(context, text, x, this.height - 9, `11px ${theme.font}`, theme.faint);
     }
   }
 
   // The line of a peer is dotted while it is down; a cross is a crash, a circle a restart.
   drawLanes(context, theme) {
     const { axis, store, lanes } = this;
-    const line = (y, from, to) => {
+    const line = (y, from, to, colour, width) => {
       const place = axis.clip(from, to);
-      if (!place) return;
-      context.beginPath();
-      context.moveTo(place[0], y);
-      context.lineTo(place[1], y);
-      context.stroke();
+      if (place) strokeLines(context, colour, width, [[place[0], y], [place[1], y]]);
     };
     for (const [name, y] of lanes) {
       const downtimes = store.history.downtimes.filter(({ peer }) => peer === name);
-      context.strokeStyle = theme.faint;
-      context.lineWidth = 2;
       let from = store.history.start;
       for (const { start, end } of [...downtimes, { start: Infinity }]) {
-        line(y, from, start);
+        line(y, from, start, theme.faint, 2);
         from = end;
       }
-      context.lineWidth = 1;
-      context.strokeStyle = theme.red;
       context.setLineDash([2, 4]);
-      for (const { start, end } of downtimes) line(y, start, end);
+      for (const { start, end } of downtimes) line(y, start, end, theme.red, 1);
       context.setLineDash([]);
       for (const { start, end } of downtimes) {
         if (start >= axis.start) drawCross(context, axis.x(start), y, 5, theme.red);
-        if (end < axis.start || end > axis.now) continue;
-        context.beginPath();
-        context.arc(axis.x(end), y, 4, 0, TAU);
-        context.fillStyle = theme.paper;
-        context.fill();
-        context.strokeStyle = theme.ink;
-        context.stroke();
+        if (end >= axis.start && end <= axis.now) drawCircle(context, axis.x(end), y, 4, theme.paper, theme.ink, 1.5);
       }
     }
   }
@@ -446,9 +376,8 @@ class SpaceTimePanel {
   // Where the arrow of a message begins and ends so far: [x, y, x, y, whether it was lost]
   wayOf(message) {
     const { axis, lanes, store } = this;
-    const { fate } = store.fates.get(message.number) ?? { fate: "duplicate" };
-    const lost = fate !== "duplicate";
-    const part = Math.min(progressOf(message, axis.now), lost && fate !== "down" ? 0.5 : 1);
+    const lost = store.lossOf(message);
+    const part = Math.min(progressOf(message, axis.now), lost && lost.fate !== "down" ? 0.5 : 1);
     const [from, to] = [lanes.get(message.src), lanes.get(message.dst)];
     return [axis.x(message.sent), from, axis.x(message.sent + (message.arrival - message.sent) * part), from + (to - from) * part, lost];
   }
@@ -457,12 +386,7 @@ class SpaceTimePanel {
     const [x, y, endX, endY, lost] = this.wayOf(message);
     const colour = lost ? theme.red : termColour(theme, message.term);
     context.globalAlpha = count > MOST_ARROWS ? clamp(40 / count, 0.03, 0.35) : 0.9;
-    context.strokeStyle = colour;
-    context.lineWidth = count > MOST_ARROWS ? 0.8 : 1.4;
-    context.beginPath();
-    context.moveTo(x, y);
-    context.lineTo(endX, endY);
-    context.stroke();
+    strokeLines(context, colour, count > MOST_ARROWS ? 0.8 : 1.4, [[x, y], [endX, endY]]);
     const angle = Math.atan2(endY - y, endX - x);
     const tip = [endX - 5 * Math.cos(angle), endY - 5 * Math.sin(angle)];
     if (lost) drawCross(context, endX, endY, 3, theme.red);
@@ -482,10 +406,7 @@ class SpaceTimePanel {
     for (const { peer, time, text } of this.store.history.changes) {
       if (time < this.axis.start) continue;
       const [x, y] = [this.axis.x(time), this.lanes.get(peer)];
-      context.fillStyle = theme.ink;
-      context.beginPath();
-      context.arc(x, y, 2.5, 0, TAU);
-      context.fill();
+      drawCircle(context, x, y, 2.5, theme.ink);
       this.write(context, theme, text, x + 3, y - 9, theme.ink);
     }
   }
@@ -499,25 +420,18 @@ class SpaceTimePanel {
     this.texts.push({ x, right, y });
     label(context, shown, x, y, context.font, colour, "left", theme.paper);
   }
-
-  close() {
-    this.surface.close();
-  }
 }
 
 PANELS.spacetime = SpaceTimePanel;
 
 // Who led when: one bar for each leadership. A click or an arrow key shows the cluster as it was then.
-class LeadershipPanel {
+class LeadershipPanel extends TimePanel {
   constructor(store, requestDraw, axis) {
-    Object.assign(this, { store, requestDraw, axis });
-    this.box = h("div", {
+    super(store, requestDraw, axis, {
       class: "gk-leadership", role: "slider", tabindex: "0", "aria-label": "Leadership over time; arrow keys look back",
       "aria-valuemin": "0",
     });
-    this.surface = new Surface(this.box, "gk-leadership-canvas", requestDraw);
     this.element = h("div", { class: "gk-panel gk-leadership-panel" }, h("div", { class: "gk-title" }, "Leadership"), this.box);
-    addScrubbing(this.surface.canvas, axis, store);
     this.box.addEventListener("keydown", (event) => this.key(event));
   }
 
@@ -538,16 +452,13 @@ class LeadershipPanel {
   }
 
   draw(theme) {
-    const { axis, surface, store } = this;
+    const { axis, store } = this;
     const { history } = store;
-    const context = surface.begin();
-    axis.fit(surface.width);
-    const { height } = surface;
+    const context = this.begin();
+    axis.fit(this.width);
+    const { height } = this;
     const [top, bottom] = [10, height - 3];
-    context.save();
-    context.beginPath();
-    context.rect(axis.left, 0, axis.right - axis.left + 1, height);
-    context.clip();
+    this.clipToAxis(context, 1);
     const since = axis.x(Math.max(axis.start, history.start));
     const until = axis.x(Math.min(axis.now, axis.end));
     context.fillStyle = theme.faint;
@@ -555,12 +466,7 @@ class LeadershipPanel {
     const { lanes, count } = lanesOf(history.leaderships, axis);
     const tall = (bottom - top) / count;
     for (const [leadership, lane] of lanes) this.drawBar(context, theme, leadership, top + lane * tall, tall);
-    for (const { start, end } of history.failedElections) {
-      const place = axis.clip(start, end);
-      if (!place) continue;
-      context.fillStyle = theme.amber;
-      context.fillRect(place[0], bottom - 3, Math.max(2, place[1] - place[0]), 3);
-    }
+    this.drawPeriods(context, history.failedElections, bottom - 3, theme.amber);
     for (const [{ start }, lane] of lanes) {
       if (start < axis.start) continue;
       context.fillStyle = theme.gold;
@@ -595,10 +501,6 @@ class LeadershipPanel {
     setAttribute(this.box, "aria-valuenow", store.clock().toFixed(1));
     setAttribute(this.box, "aria-valuetext", `${formatTime(store.clock())} ${store.cluster().leaderSentence()}`);
   }
-
-  close() {
-    this.surface.close();
-  }
 }
 
 PANELS.leadership = LeadershipPanel;
@@ -608,9 +510,7 @@ function drawViolation(context, theme, x, height, left) {
   context.fillStyle = theme.red;
   context.fillRect(x - 1, 0, 2, height);
   const middle = Math.max(x, left + 7); // the whole "!" is visible, also at time 0
-  context.beginPath();
-  context.arc(middle, height - 8, 7, 0, TAU);
-  context.fill();
+  drawCircle(context, middle, height - 8, 7, theme.red);
   label(context, "!", middle, height - 8, `700 11px ${theme.font}`, theme.paper, "center");
 }
 

@@ -31,6 +31,17 @@ function setAttribute(element, name, value) {
   if (element.getAttribute(name) !== text) element.setAttribute(name, text);
 }
 
+// The facts that styles and tests read: each becomes an attribute "data-…".
+function setData(element, facts) {
+  for (const [name, value] of Object.entries(facts)) setAttribute(element, `data-${name}`, value);
+}
+
+// Where the pointer of `event` is in `element`: [x, y].
+function pointIn(element, event) {
+  const box = element.getBoundingClientRect();
+  return [event.clientX - box.left, event.clientY - box.top];
+}
+
 const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
 // What this browser remembers of earlier visits. Where it may keep nothing, each visit is the first.
@@ -81,18 +92,22 @@ function hideStill(id) {
 
 // -- Pictures ------------------------------------------------------------------------------------------------------
 
-// Panels that are drawn again when something changes, but only while they are visible. A subclass sets `panels`, and its
-// `update(time)` is called for each frame of the browser.
+// Panels that are drawn again when something changes, but only while they are visible. A subclass sets `panels` (name ->
+// panel) and lays them out, with `legend` and `status`. Its `update(time)` is called for each frame of the browser.
 class Picture {
   constructor(store, root) {
     Object.assign(this, { store, root });
     this.dirty = true; // a panel asked to be drawn
+    this.requestDraw = () => (this.dirty = true);
+    this.legend = new Legend(store, this.requestDraw);
+    this.status = h("div", { class: "gk-alt", role: "status", "aria-live": "polite" });
     this.drawnVersion = -1; // of the store
     this.drawnAt = 0;
     this.visible = false;
     root.tabIndex = -1; // a click beside the buttons takes the focus, too
     keepReadersCell(root);
     root.addEventListener("keydown", (event) => this.leave(event));
+    root.addEventListener("keydown", (event) => this.key(event));
     this.observer = new IntersectionObserver((entries) => this.updateVisibility(entries.at(-1).isIntersecting));
     this.observer.observe(root);
     this.pageChanged = () => this.updateVisibility(this.inView);
@@ -143,8 +158,12 @@ class Picture {
   }
 
   // Whether a panel is visible. Those for which the protocol has no data are not.
-  isShown(panel, cluster) {
-    return panel.hasData?.(cluster) !== false;
+  isShown(name, cluster) {
+    return this.panels[name].hasData?.(cluster) !== false;
+  }
+
+  needsDrawing(time) {
+    return this.dirty || this.drawnVersion !== this.store.version || time - this.drawnAt >= REFRESH;
   }
 
   draw(time) {
@@ -152,11 +171,15 @@ class Picture {
     this.drawnVersion = this.store.version;
     this.dirty = false;
     const cluster = this.store.cluster();
-    for (const panel of this.panels) {
-      const hidden = !this.isShown(panel, cluster);
-      if (panel.element.hidden !== hidden) panel.element.hidden = hidden;
-      if (!hidden) panel.draw(this.theme);
+    const shown = Object.keys(this.panels).filter((name) => this.isShown(name, cluster));
+    for (const [name, panel] of Object.entries(this.panels)) {
+      panel.element.toggleAttribute("hidden", !shown.includes(name));
+      if (!panel.element.hidden) panel.draw(this.theme);
     }
+    this.legend.draw(this.theme, shown);
+    const leader = cluster.leader();
+    setData(this.root, { theme: this.theme.dark ? "dark" : "light", now: this.store.clock().toFixed(6), leader: leader?.name, term: leader?.term });
+    setText(this.status, cluster.leaderSentence());
   }
 
   close() {
@@ -164,7 +187,7 @@ class Picture {
     cancelAnimationFrame(this.request);
     this.observer.disconnect();
     document.removeEventListener("visibilitychange", this.pageChanged);
-    for (const panel of this.panels) panel.close();
+    for (const panel of Object.values(this.panels)) panel.close?.();
     this.root.remove();
   }
 }
@@ -213,13 +236,16 @@ function termColour(theme, term) {
 // -- Numbers and names as text -------------------------------------------------------------------------------------
 
 const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
+const pairsOf = (items) => items.flatMap((one, place) => items.slice(place + 1).map((other) => [one, other]));
 const plural = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 // A point in time: "1.25 s"
 const formatTime = (time) => `${time.toFixed(time < 10 ? 2 : 1)} s`;
 
+const formatMs = (seconds) => String(Number((seconds * 1000).toPrecision(3)));
+
 // A duration: "12 ms", "1.6 s"
-const formatDuration = (time) => (time < 1 ? `${Number((time * 1000).toPrecision(3))} ms` : `${Number(time.toPrecision(3))} s`);
+const formatDuration = (time) => (time < 1 ? `${formatMs(time)} ms` : `${Number(time.toPrecision(3))} s`);
 
 function formatPace(pace) {
   if (pace === Infinity) return "as fast as possible";
@@ -256,16 +282,29 @@ function firstAfter(list, value, key = (item) => item[0]) {
 
 // -- Canvas --------------------------------------------------------------------------------------------------------
 
-// A canvas that fills its box, sharp on any screen.
-class Surface {
-  constructor(box, name, requestDraw) {
-    this.box = box;
-    this.canvas = h("canvas", { class: name, "aria-hidden": "true" });
-    box.append(this.canvas);
+// A panel with a canvas that fills its `box`, sharp on any screen. `attributes`: those of the box.
+class CanvasPanel {
+  constructor(store, requestDraw, attributes) {
+    Object.assign(this, { store, requestDraw });
+    this.canvas = h("canvas", { class: `${attributes.class}-canvas`, "aria-hidden": "true" });
+    this.box = h("div", attributes, this.canvas);
+    this.reducedMotion = prefersReducedMotion();
     this.width = this.height = 0;
     this.observer = new ResizeObserver(() => requestDraw());
-    this.observer.observe(box);
+    this.observer.observe(this.box);
     this.canvas.addEventListener("contextrestored", requestDraw);
+  }
+
+  // Adds the element `tip`, for a text beside the pointer. `pointer` is [x, y], or null while it is outside.
+  addTip() {
+    const move = (pointer) => {
+      this.pointer = pointer;
+      this.requestDraw();
+    };
+    this.pointer = null;
+    this.tip = this.box.appendChild(h("div", { class: "gk-tip", role: "status" }));
+    this.box.addEventListener("pointermove", (event) => move(pointIn(this.box, event)));
+    this.box.addEventListener("pointerleave", () => move(null));
   }
 
   // Clears the canvas. Returns its context, which takes lengths in CSS pixels.
@@ -302,6 +341,32 @@ function label(context, text, x, y, font, colour, align = "center", paper = null
   context.fillText(text, x, y);
 }
 
+// Each of `lines` is a list of points, [x, y].
+function strokeLines(context, colour, width, ...lines) {
+  context.strokeStyle = colour;
+  context.lineWidth = width;
+  context.beginPath();
+  for (const [first, ...rest] of lines) {
+    context.moveTo(...first);
+    for (const point of rest) context.lineTo(...point);
+  }
+  context.stroke();
+}
+
+// `fill`: a colour, or null. With the colour `edge` it has an outline of this `width`.
+function drawCircle(context, x, y, radius, fill, edge = null, width = 1) {
+  context.beginPath();
+  context.arc(x, y, radius, 0, TAU);
+  if (fill) {
+    context.fillStyle = fill;
+    context.fill();
+  }
+  if (!edge) return;
+  context.strokeStyle = edge;
+  context.lineWidth = width;
+  context.stroke();
+}
+
 function drawArrow(context, [x, y], angle, size, colour) {
   context.save();
   context.translate(x, y);
@@ -333,15 +398,9 @@ function drawCrown(context, theme, x, y, size) {
 }
 
 function drawCross(context, x, y, size, colour) {
-  context.strokeStyle = colour;
-  context.lineWidth = Math.max(1.5, size * 0.18);
+  const [left, right, top, bottom] = [x - size, x + size, y - size, y + size];
   context.lineCap = "round";
-  context.beginPath();
-  context.moveTo(x - size, y - size);
-  context.lineTo(x + size, y + size);
-  context.moveTo(x + size, y - size);
-  context.lineTo(x - size, y + size);
-  context.stroke();
+  strokeLines(context, colour, Math.max(1.5, size * 0.18), [[left, top], [right, bottom]], [[right, top], [left, bottom]]);
   context.lineCap = "butt";
 }
 
@@ -416,11 +475,15 @@ class TimeAxis {
     this.store.version += 1;
   }
 
+  // Round times that have room for their text: [x, text].
   ticks() {
     const step = niceStep(this.span / Math.max(2, (this.right - this.left) / 90));
+    const digits = step >= 1 ? 0 : Math.min(4, Math.ceil(-Math.log10(step)));
     const found = [];
-    for (let at = Math.ceil(this.start / step) * step; at <= this.end; at += step) if (at >= 0) found.push(at);
-    return { step, found };
+    for (let at = Math.ceil(this.start / step) * step; at <= this.end; at += step) {
+      if (at >= 0 && this.x(at) <= this.right - 12) found.push([this.x(at), `${at.toFixed(digits)} s`]);
+    }
+    return found;
   }
 }
 
@@ -429,22 +492,39 @@ function niceStep(rough) {
   return ten * ([1, 2, 5, 10].find((one) => one * ten >= rough) ?? 10);
 }
 
-function tickText(time, step) {
-  return `${time.toFixed(step >= 1 ? 0 : Math.min(4, Math.ceil(-Math.log10(step))))} s`;
-}
+// A plot over time. A click or a drag shows the cluster as it was at that time.
+class TimePanel extends CanvasPanel {
+  constructor(store, requestDraw, axis, attributes) {
+    super(store, requestDraw, attributes);
+    this.axis = axis;
+    const look = (event) => {
+      const time = axis.time(pointIn(this.canvas, event)[0]);
+      store.lookAt(time >= axis.now ? null : time);
+    };
+    this.canvas.addEventListener("pointerdown", (event) => {
+      if (event.button !== 0) return;
+      this.canvas.setPointerCapture(event.pointerId);
+      look(event);
+    });
+    this.canvas.addEventListener("pointermove", (event) => event.buttons & 1 && look(event));
+  }
 
-// A click or a drag on a plot shows the cluster as it was at that time.
-function addScrubbing(element, axis, store) {
-  const look = (event) => {
-    const time = axis.time(event.clientX - element.getBoundingClientRect().left);
-    store.lookAt(time >= axis.now ? null : time);
-  };
-  element.addEventListener("pointerdown", (event) => {
-    if (event.button !== 0) return;
-    element.setPointerCapture(event.pointerId);
-    look(event);
-  });
-  element.addEventListener("pointermove", (event) => event.buttons & 1 && look(event));
+  // Until `context.restore()`, nothing is drawn left of the axis, or more than `beyond` pixels right of it.
+  clipToAxis(context, beyond) {
+    context.save();
+    context.beginPath();
+    context.rect(this.axis.left, 0, this.axis.right - this.axis.left + beyond, this.height);
+    context.clip();
+  }
+
+  // A thin bar for each of `periods`, {start, end}.
+  drawPeriods(context, periods, y, colour) {
+    context.fillStyle = colour;
+    for (const { start, end } of periods) {
+      const place = this.axis.clip(start, end);
+      if (place) context.fillRect(place[0], y, Math.max(2, place[1] - place[0]), 3);
+    }
+  }
 }
 
 // Buttons and keys that show more or less time.
@@ -462,10 +542,5 @@ function zoomButtons(element, axis) {
 function drawCursor(context, axis, theme, height) {
   if (axis.store.viewTime === null) return;
   const x = axis.x(axis.store.viewTime);
-  context.strokeStyle = theme.accent;
-  context.lineWidth = 2;
-  context.beginPath();
-  context.moveTo(x, 0);
-  context.lineTo(x, height);
-  context.stroke();
+  strokeLines(context, theme.accent, 2, [[x, 0], [x, height]]);
 }

@@ -92,8 +92,6 @@ class FeedPanel {
     for (const item of [...children]) if (!kept.has(item)) item.remove();
     items.forEach((item, place) => children[place] === item || this.list.insertBefore(item, children[place] ?? null));
   }
-
-  close() {}
 }
 
 PANELS.feed = FeedPanel;

@@ -4,9 +4,8 @@ const SAMPLE_WIDTH = 56;
 const SAMPLE_HEIGHT = 36;
 
 class Legend {
-  // `names`: the panels that it explains.
-  constructor(store, names, requestDraw) {
-    Object.assign(this, { store, names, requestDraw });
+  constructor(store, requestDraw) {
+    Object.assign(this, { store, requestDraw });
     this.list = h("ul", {});
     this.element = h("section", { class: "gk-legend", "aria-label": "Legend", hidden: true }, this.list);
     this.button = h("button", { type: "button", class: "gk-quiet gk-help", "aria-label": "What the signs mean", title: "What the signs mean", "aria-expanded": "false", onclick: () => this.toggle() }, "?");
@@ -20,7 +19,7 @@ class Legend {
   }
 
   // `shown`: the names of the panels that are visible now.
-  draw(theme, shown = this.names) {
+  draw(theme, shown) {
     if (this.element.hidden) return;
     const drawn = JSON.stringify([theme, shown, this.store.cluster().hasLeaders()]);
     if (this.drawn === drawn) return;
@@ -86,15 +85,8 @@ const sampleBar = (colour) => (context, theme) => {
 };
 
 function sampleCut(context, theme) {
-  context.strokeStyle = theme.red;
-  context.lineWidth = 1.4;
-  context.beginPath();
-  for (const [from, to] of [[4, 22], [34, 52]]) {
-    context.moveTo(from, 20);
-    context.lineTo(to, 20);
-  }
-  context.stroke();
-  for (const x of [22, 34]) drawTick(context, [x, 20], 0);
+  strokeLines(context, theme.red, 1.4, [[4, 20], [22, 20]], [[34, 20], [52, 20]]);
+  for (const x of [22, 34]) strokeLines(context, theme.red, 1.4, tickAt([x, 20], 0));
 }
 
 function samplePlace(context, theme) {
@@ -105,14 +97,8 @@ function samplePlace(context, theme) {
 
 function sampleLines(context, theme) {
   for (const [colour, width, shift] of [[termColour(theme, 2), 6, 0], [theme.ink, 1.1, 0], [theme.ink, 1.1, 4]]) {
-    context.strokeStyle = colour;
-    context.lineWidth = width;
-    context.beginPath();
-    context.moveTo(4, 28 + shift / 2);
-    context.lineTo(24 + shift, 28 + shift / 2);
-    context.lineTo(24 + shift, 14 + shift / 2);
-    context.lineTo(52, 14 + shift / 2);
-    context.stroke();
+    const [x, low, high] = [24 + shift, 28 + shift / 2, 14 + shift / 2];
+    strokeLines(context, colour, width, [[4, low], [x, low], [x, high], [52, high]]);
   }
 }
 
@@ -126,15 +112,10 @@ function sampleLeadership(context, theme) {
 }
 
 function sampleArrows(context, theme) {
-  context.strokeStyle = context.fillStyle = theme.faint;
+  context.fillStyle = theme.faint;
   context.fillRect(4, 8, 48, 2);
   context.fillRect(4, 32, 48, 2);
-  context.strokeStyle = termColour(theme, 2);
-  context.lineWidth = 1.4;
-  context.beginPath();
-  context.moveTo(12, 9);
-  context.lineTo(40, 31);
-  context.stroke();
+  strokeLines(context, termColour(theme, 2), 1.4, [[12, 9], [40, 31]]);
   drawArrow(context, [37, 29], Math.atan2(22, 28), 5, termColour(theme, 2));
 }
 

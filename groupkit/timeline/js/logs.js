@@ -3,24 +3,17 @@
 const FLASH = 700; // milliseconds that a newly committed entry is bright
 const HEADER = 18; // pixels above the first row
 
-class LogsPanel {
+class LogsPanel extends CanvasPanel {
   constructor(store, requestDraw) {
-    Object.assign(this, { store, requestDraw });
+    super(store, requestDraw, { class: "gk-logs", role: "img", tabindex: "0", "aria-label": "Logs" });
     this.showTerms = false; // instead of commands
     this.cell = 27; // the width of one
     this.scrolledBack = 0; // indexes
     this.committed = new Map(); // peer -> its committed index when it was drawn last
     this.flashes = new Map(); // peer -> {from, to, time}
-    this.pointer = null;
-    this.reducedMotion = prefersReducedMotion();
-    this.tip = h("div", { class: "gk-tip", role: "status" });
     this.toggle = h("button", { type: "button", class: "gk-small", "aria-pressed": "false", title: "Show the term of each entry instead of its command", onclick: () => this.toggleTerms() }, "terms");
-    this.box = h("div", { class: "gk-logs", role: "img", tabindex: "0", "aria-label": "Logs" });
-    this.surface = new Surface(this.box, "gk-logs-canvas", requestDraw);
-    this.box.append(this.tip);
+    this.addTip();
     this.element = h("div", { class: "gk-panel gk-logs-panel" }, h("div", { class: "gk-title" }, "Logs", this.toggle), this.box);
-    this.box.addEventListener("pointermove", (event) => this.setPointer(event));
-    this.box.addEventListener("pointerleave", () => this.setPointer(null));
     this.box.addEventListener("keydown", (event) => this.key(event));
   }
 
@@ -53,21 +46,15 @@ class LogsPanel {
     event.preventDefault();
   }
 
-  setPointer(event) {
-    const box = this.box.getBoundingClientRect();
-    this.pointer = event ? [event.clientX - box.left, event.clientY - box.top] : null;
-    this.requestDraw();
-  }
-
   draw(theme) {
     const cluster = this.store.cluster();
     const peers = [...cluster.peers.values()].filter((peer) => peer.entries);
     const row = peers.length <= 9 ? 24 : peers.length <= 26 ? 13 : peers.length <= 50 ? 7 : 4;
     setAttribute(this.box, "style", `height:${peers.length * row + 20}px`);
-    const context = this.surface.begin();
-    const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, this.surface.width * 0.3));
+    const context = this.begin();
+    const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, this.width * 0.3));
     const cell = this.cellWidth(context, theme, peers, row);
-    const room = Math.max(1, Math.floor((this.surface.width - left - 4) / cell));
+    const room = Math.max(1, Math.floor((this.width - left - 4) / cell));
     const last = Math.max(0, ...peers.map((peer) => peer.last));
     const end = Math.max(room, last + 1 - this.scrolledBack);
     const grid = { left, cell, row, first: end - room + 1, end, last };
@@ -184,12 +171,8 @@ class LogsPanel {
     if (!entry) return;
     const state = hasValue(peer.committed) ? ` (${index <= peer.committed ? "committed" : `${peer.name} does not know it as committed`})` : "";
     setText(this.tip, `${peer.name}, index ${index}, term ${entry[0]}: ${entry[1]}${state}`);
-    const side = x > this.surface.width / 2 ? `right:${this.surface.width - x + 8}px` : `left:${x + 8}px`;
+    const side = x > this.width / 2 ? `right:${this.width - x + 8}px` : `left:${x + 8}px`;
     setAttribute(this.tip, "style", `${side};top:${y + 14}px`);
-  }
-
-  close() {
-    this.surface.close();
   }
 }
 

@@ -88,17 +88,15 @@ function drawPlaceNames(context, ring, theme, cluster, meta, places) {
     const { x, y } = between(middle[0], middle.at(-1), 0.5);
     const far = Math.hypot(x - ring.cx, y - ring.cy) || 1;
     const half = (context.measureText(text).width / 2) * Math.abs((x - ring.cx) / far);
-    return { text, ...between({ x, y }, { x: ring.cx, y: ring.cy }, Math.min(1, (ring.radius + 18 + half) / far)) };
+    return { names, text, ...between({ x, y }, { x: ring.cx, y: ring.cy }, Math.min(1, (ring.radius + 18 + half) / far)) };
   });
   for (const { text, x, y } of marks) label(context, text, x, y, font, theme.faint, "center", theme.paper);
   if (places.length > MOST_PLACES) return;
-  places.forEach((one, number) => {
-    for (let other = number + 1; other < places.length; other++) {
-      const ends = ring.big ? shortestLine(ring, one, places[other]) : [marks[number], marks[other]];
-      const { x, y } = between(...ends, places.length > 3 ? 0.4 : 0.5); // lines that cross have their texts apart
-      label(context, latencyText(cluster, meta, one, places[other]), x, y, `11px ${theme.font}`, theme.ink, "center", theme.paper);
-    }
-  });
+  for (const [one, other] of pairsOf(marks)) {
+    const ends = ring.big ? shortestLine(ring, one.names, other.names) : [one, other];
+    const { x, y } = between(...ends, places.length > 3 ? 0.4 : 0.5); // lines that cross have their texts apart
+    label(context, latencyText(cluster, meta, one.names, other.names), x, y, `11px ${theme.font}`, theme.ink, "center", theme.paper);
+  }
 }
 
 // Where the line from a peer of `one` to a peer of `other` begins and ends.
@@ -116,7 +114,7 @@ function latencyText(cluster, meta, one, other) {
   if (!ways.length) return "";
   const latencies = ways.map((ends) => latencyOf(cluster, meta, ...ends));
   const [low, high] = [Math.min(...latencies.map(([low]) => low)), Math.max(...latencies.map(([, high]) => high))];
-  const [shortest, longest] = [low, high].map((seconds) => Number((seconds * 1000).toPrecision(3)));
+  const [shortest, longest] = [low, high].map(formatMs);
   return shortest === longest ? `${longest} ms` : `${shortest}–${longest} ms`;
 }
 
@@ -158,47 +156,32 @@ function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, odd }) 
   const up = cluster.bonded(a, b);
   if (!cuts && !up) return;
   const partition = cuts && cluster.cut(a, b) === "partition";
-  context.strokeStyle = hovered ? theme.accent : cuts ? theme.red : theme.faint;
-  context.lineWidth = hovered ? 2.5 : cuts && !partition ? 1.4 : 1;
+  const colour = hovered ? theme.accent : cuts ? theme.red : theme.faint;
+  const width = hovered ? 2.5 : cuts && !partition ? 1.4 : 1;
   context.globalAlpha = hovered ? 1 : partition ? alpha * 0.5 : cuts ? Math.max(alpha, 0.75) * (up ? 1 : 0.6) : alpha;
   context.setLineDash(odd && !cuts ? [6, 4] : []);
-  context.beginPath();
   const at = (part) => [from.x + (to.x - from.x) * part, from.y + (to.y - from.y) * part];
   if (cuts === 2) {
-    context.moveTo(...at(0));
-    context.lineTo(...at(0.42));
-    context.moveTo(...at(0.58));
-    context.lineTo(...at(1));
-    context.stroke();
-    if (!partition) for (const part of [0.42, 0.58]) drawTick(context, at(part), Math.atan2(to.y - from.y, to.x - from.x));
+    strokeLines(context, colour, width, [at(0), at(0.42)], [at(0.58), at(1)]);
+    const angle = Math.atan2(to.y - from.y, to.x - from.x);
+    if (!partition) for (const part of [0.42, 0.58]) strokeLines(context, colour, width, tickAt(at(part), angle));
   } else if (cuts === 1) {
     const open = cluster.cut(a, b) ? [1, 0] : [0, 1]; // messages still go from open[0] to open[1]
-    context.moveTo(...at(open[0]));
-    context.lineTo(...at(0.5));
-    context.stroke();
+    strokeLines(context, colour, width, [at(open[0]), at(0.5)]);
     context.globalAlpha *= 0.3;
-    context.beginPath();
-    context.moveTo(...at(0.5));
-    context.lineTo(...at(open[1]));
-    context.stroke();
+    strokeLines(context, colour, width, [at(0.5), at(open[1])]);
     context.globalAlpha = Math.max(alpha, 0.75);
     const angle = Math.atan2(at(open[1])[1] - at(open[0])[1], at(open[1])[0] - at(open[0])[0]);
-    drawArrow(context, at(0.5), angle, 7, context.strokeStyle);
+    drawArrow(context, at(0.5), angle, 7, colour);
   } else {
-    context.moveTo(...at(0));
-    context.lineTo(...at(1));
-    context.stroke();
+    strokeLines(context, colour, width, [at(0), at(1)]);
   }
   context.setLineDash([]);
   context.globalAlpha = 1;
 }
 
-function drawTick(context, [x, y], angle) {
-  context.beginPath();
-  context.moveTo(x - 4 * Math.sin(angle), y + 4 * Math.cos(angle));
-  context.lineTo(x + 4 * Math.sin(angle), y - 4 * Math.cos(angle));
-  context.stroke();
-}
+// A short line across one that runs at this angle.
+const tickAt = ([x, y], angle) => [4, -4].map((side) => [x - side * Math.sin(angle), y + side * Math.cos(angle)]);
 
 // -- Peers ---------------------------------------------------------------------------------------------------------
 
@@ -297,12 +280,8 @@ function drawTimer(context, theme, { peer, x, y, r, down, time }) {
   const [, due, longest] = peer.timer;
   const left = clamp((due - time) / longest, 0, 1);
   const radius = r + clamp(r * 0.24, 2, 5.5);
-  context.lineWidth = clamp(r * 0.14, 1, 3);
-  context.strokeStyle = theme.faint;
   context.globalAlpha = 0.22;
-  context.beginPath();
-  context.arc(x, y, radius, 0, TAU);
-  context.stroke();
+  drawCircle(context, x, y, radius, null, theme.faint, clamp(r * 0.14, 1, 3));
   context.globalAlpha = 1;
   context.strokeStyle = left < 0.2 ? theme.amber : theme.faint;
   context.beginPath();
@@ -311,10 +290,7 @@ function drawTimer(context, theme, { peer, x, y, r, down, time }) {
 }
 
 function drawPause(context, theme, x, y, size) {
-  context.beginPath();
-  context.arc(x, y, size, 0, TAU);
-  context.fillStyle = theme.accent;
-  context.fill();
+  drawCircle(context, x, y, size, theme.accent);
   context.fillStyle = "#fff";
   context.fillRect(x - size * 0.45, y - size * 0.5, size * 0.3, size);
   context.fillRect(x + size * 0.15, y - size * 0.5, size * 0.3, size);
@@ -332,15 +308,8 @@ function drawVotes(context, theme, { ring, peer, x, y, votes }) {
     if (!spot) continue;
     const angle = voter === peer.name ? Math.atan2(y - ring.cy, x - ring.cx) : Math.atan2(spot.y - y, spot.x - x);
     const [px, py] = [x + radius * Math.cos(angle), y + radius * Math.sin(angle)];
-    context.beginPath();
-    context.arc(px, py, size, 0, TAU);
-    context.lineWidth = 1;
-    context.fillStyle = theme.paper;
-    if (granted.includes(voter)) context.fillStyle = theme.ink;
-    else if (votes.open.has(voter)) context.fillStyle = theme.faint;
-    context.fill();
-    context.strokeStyle = refused.includes(voter) ? theme.red : theme.ink;
-    context.stroke();
+    const fill = granted.includes(voter) ? theme.ink : votes.open.has(voter) ? theme.faint : theme.paper;
+    drawCircle(context, px, py, size, fill, refused.includes(voter) ? theme.red : theme.ink);
     if (refused.includes(voter)) drawCross(context, px, py, size * 0.6, theme.red);
   }
 }
@@ -408,13 +377,12 @@ function drawMessages(context, ring, theme, store, time, reducedMotion) {
     const [from, to] = [ring.spots.get(message.src), ring.spots.get(message.dst)];
     if (!from || !to) continue;
     const lane = laneOf(from, to, ring.radius);
-    const fate = store.fates.get(message.number);
-    const lost = fate && fate.fate !== "duplicate";
+    const lost = store.lossOf(message);
     const duration = message.arrival - message.sent;
     const progress = progressOf(message, time);
-    const dropped = lost && fate.fate === "dropped" && fate.time > message.sent; // by hand, while it was on its way
-    const lostAt = dropped ? progressOf(message, fate.time) : lost && fate.fate !== "down" ? 0.5 : 1;
-    const end = dropped ? fate.time : message.sent + duration * lostAt;
+    const dropped = lost && lost.fate === "dropped" && lost.time > message.sent; // by hand, while it was on its way
+    const lostAt = dropped ? progressOf(message, lost.time) : lost && lost.fate !== "down" ? 0.5 : 1;
+    const end = dropped ? lost.time : message.sent + duration * lostAt;
     if (lost && time > end - 1e-6) { // times are rounded: a message dropped while the clock is paused bursts at once
       if (!reducedMotion) drawBurst(context, theme, lane, lostAt, Math.max(0, time - end) / pace / BURST);
     } else if (time > message.arrival) {
@@ -449,61 +417,28 @@ const isReply = ({ kind, good }) => typeof good === "boolean" || /_reply$|^fetch
 
 // Filled: a request; hollow: a reply, with + or − for yes or no; a small ring: a heartbeat; beads: log entries.
 function drawMessage(context, theme, message, x, y, colour, angle) {
-  context.lineWidth = 1.6;
-  context.strokeStyle = colour;
-  context.fillStyle = colour;
-  context.beginPath();
+  const rim = theme.dark ? "rgba(0,0,0,.5)" : "rgba(0,0,0,.4)";
   if (message.kind === "heartbeat") {
-    context.arc(x, y, 3, 0, TAU);
-    context.stroke();
+    drawCircle(context, x, y, 3, null, colour, 1.6);
   } else if (message.entries > 0) {
     for (let number = Math.min(5, message.entries) - 1; number >= 0; number--) {
-      context.beginPath();
-      context.arc(x - number * 7 * Math.cos(angle), y - number * 7 * Math.sin(angle), 3.8, 0, TAU);
-      context.fill();
-      drawRim(context, theme);
+      drawCircle(context, x - number * 7 * Math.cos(angle), y - number * 7 * Math.sin(angle), 3.8, colour, rim, 0.8);
     }
   } else if (isReply(message)) {
-    context.arc(x, y, 5, 0, TAU);
-    context.fillStyle = theme.paper;
-    context.fill();
-    context.stroke();
-    if (typeof message.good === "boolean") drawSign(context, message.good, x, y);
+    drawCircle(context, x, y, 5, theme.paper, colour, 1.6);
+    const minus = [[x - 2.5, y], [x + 2.5, y]];
+    if (message.good === true) strokeLines(context, colour, 1.4, minus, [[x, y - 2.5], [x, y + 2.5]]);
+    if (message.good === false) strokeLines(context, colour, 1.4, minus);
   } else {
-    context.arc(x, y, 5, 0, TAU);
-    context.fill();
-    drawRim(context, theme);
+    drawCircle(context, x, y, 5, colour, rim, 0.8);
   }
-}
-
-function drawRim(context, theme) {
-  context.lineWidth = 0.8;
-  context.strokeStyle = theme.dark ? "rgba(0,0,0,.5)" : "rgba(0,0,0,.4)";
-  context.stroke();
-}
-
-function drawSign(context, plus, x, y) {
-  context.lineWidth = 1.4;
-  context.beginPath();
-  context.moveTo(x - 2.5, y);
-  context.lineTo(x + 2.5, y);
-  if (plus) {
-    context.moveTo(x, y - 2.5);
-    context.lineTo(x, y + 2.5);
-  }
-  context.stroke();
 }
 
 function drawTrace(context, theme, lane, message, age) {
   if (age >= 1) return;
   const faint = message.kind === "heartbeat" || message.kind === "append_reply" ? 0.35 : 0.8;
   context.globalAlpha = (1 - age) * faint;
-  context.strokeStyle = termColour(theme, message.term);
-  context.lineWidth = message.entries > 0 ? 3 : 1.8;
-  context.beginPath();
-  context.moveTo(...lane.at(Math.min(0.9, age)));
-  context.lineTo(...lane.at(1));
-  context.stroke();
+  strokeLines(context, termColour(theme, message.term), message.entries > 0 ? 3 : 1.8, [lane.at(Math.min(0.9, age)), lane.at(1)]);
   context.globalAlpha = 1;
 }
 
@@ -511,14 +446,7 @@ function drawBurst(context, theme, lane, progress, age) {
   if (age >= 1) return;
   const [x, y] = lane.at(progress);
   context.globalAlpha = 1 - age;
-  context.strokeStyle = theme.red;
-  context.lineWidth = 1.6;
-  context.beginPath();
-  for (let ray = 0; ray < 6; ray++) {
-    const angle = (ray / 6) * TAU + 0.4;
-    context.moveTo(x + (2 + 5 * age) * Math.cos(angle), y + (2 + 5 * age) * Math.sin(angle));
-    context.lineTo(x + (4 + 9 * age) * Math.cos(angle), y + (4 + 9 * age) * Math.sin(angle));
-  }
-  context.stroke();
+  const ray = (angle) => [2 + 5 * age, 4 + 9 * age].map((far) => [x + far * Math.cos(angle), y + far * Math.sin(angle)]);
+  strokeLines(context, theme.red, 1.6, ...[0, 1, 2, 3, 4, 5].map((number) => ray((number / 6) * TAU + 0.4)));
   context.globalAlpha = 1;
 }

@@ -6,41 +6,33 @@ function startReplay(element, data) {
   return () => replay.close();
 }
 
-const LEGEND_OF_REPLAY = ["topology", "commits", "spacetime", "logs"];
-
 class Replay extends Picture {
   constructor(element, data) {
-    const store = new ReplayStore(data);
-    const requestDraw = () => (this.dirty = true);
+    super(new ReplayStore(data), h("div", { class: "gk gk-replay", "data-lm-suppress-shortcuts": "true" }));
+    const { store, requestDraw, legend } = this;
     const panels = {
-      ring: new ReplayRing(store, requestDraw),
-      plot: new ReplayPlot(store, requestDraw, new ReplayAxis(store)),
+      topology: new ReplayRing(store, requestDraw),
+      commits: new ReplayPlot(store, requestDraw, new ReplayAxis(store)),
       spacetime: new ReplaySpaceTime(store, requestDraw, new ReplayAxis(store)),
       feed: new FeedPanel(store, requestDraw),
       logs: new LogsPanel(store, requestDraw),
       player: new PlayerPanel(store, requestDraw),
     };
-    const legend = new Legend(store, LEGEND_OF_REPLAY, requestDraw);
     const box = (name, panel) => h("div", { class: name }, panel.element);
     const { off } = data.meta;
-    const status = h("div", { class: "gk-alt", role: "status", "aria-live": "polite" });
-    super(store, h("div", { class: "gk gk-replay", tabindex: "-1", "data-lm-suppress-shortcuts": "true" },
+    this.root.append(
       h("div", { class: "gk-facts" },
         off.length ? h("strong", { class: "gk-off" }, `rules off: ${off.join(", ")}`) : null,
         h("span", {}, data.line),
         legend.button,
         data.note ? h("em", {}, data.note) : null),
       legend.element,
-      h("div", { class: "gk-body" }, box("gk-left", panels.ring),
-        h("div", { class: "gk-right" }, panels.plot.element, panels.spacetime.element),
+      h("div", { class: "gk-body" }, box("gk-left", panels.topology),
+        h("div", { class: "gk-right" }, panels.commits.element, panels.spacetime.element),
         h("div", { class: "gk-low" }, box("gk-cell", panels.feed), box("gk-cell", panels.logs))),
-      panels.player.element, status));
-    this.named = panels;
-    this.panels = Object.values(panels);
-    this.legend = legend;
-    this.status = status;
+      panels.player.element, this.status);
+    this.panels = panels;
     this.frameAt = 0;
-    this.root.addEventListener("keydown", (event) => this.key(event));
     element.append(this.root);
   }
 
@@ -51,19 +43,10 @@ class Replay extends Picture {
     this.frameAt = time;
     if (store.playing) store.advance(Math.min(passed, 250) / 1000);
     this.updateTheme(time);
-    if (!this.dirty && this.drawnVersion === store.version && time - this.drawnAt < REFRESH) return;
+    if (!this.needsDrawing(time)) return;
     this.draw(time);
-    const { ring, plot, spacetime, logs } = this.named;
-    const shown = [ring, plot, spacetime, logs].map((panel, place) => !panel.element.hidden && LEGEND_OF_REPLAY[place]);
-    this.legend.draw(this.theme, shown.filter(Boolean));
-    const leader = store.cluster().leader();
-    const facts = {
-      state: store.playing ? "playing" : store.over ? "ended" : "paused",
-      now: store.playhead.toFixed(6), end: store.time.toFixed(6), speed: store.pace,
-      theme: this.theme.dark ? "dark" : "light", leader: leader?.name, term: leader?.term,
-    };
-    for (const [name, value] of Object.entries(facts)) setAttribute(this.root, `data-${name}`, value);
-    setText(this.status, store.cluster().leaderSentence());
+    const state = store.playing ? "playing" : store.over ? "ended" : "paused";
+    setData(this.root, { state, end: store.time.toFixed(6), speed: store.pace });
   }
 
   // Space plays. Arrows step, with Shift by a twentieth of the run. Page keys go from one election win to the next.
@@ -235,7 +218,7 @@ class ReplayRing extends RingPanel {
 class ReplayPlot extends CommitPlotPanel {
   draw(theme) {
     super.draw(theme);
-    paleFuture(this.surface, this.axis, theme, this.top, this.bottom);
+    paleFuture(this, theme, this.top, this.bottom);
   }
 }
 
@@ -253,13 +236,13 @@ class ReplaySpaceTime extends SpaceTimePanel {
 
   draw(theme) {
     super.draw(theme);
-    paleFuture(this.surface, this.axis, theme, 0, this.surface.height - 20);
+    paleFuture(this, theme, 0, this.height - 20);
   }
 }
 
 // Draws what comes after the playhead in pale colours.
-function paleFuture(surface, axis, theme, top, bottom) {
-  const context = surface.canvas.getContext("2d");
+function paleFuture({ canvas, axis }, theme, top, bottom) {
+  const context = canvas.getContext("2d");
   const x = clamp(axis.x(axis.store.playhead) + 1, axis.left, axis.right);
   context.fillStyle = theme.paper;
   context.globalAlpha = 0.5;
@@ -317,25 +300,14 @@ class Scrubber extends LeadershipPanel {
 
   draw(theme) {
     super.draw(theme);
-    const { axis, surface, store } = this;
-    const context = surface.canvas.getContext("2d");
-    const { height } = surface;
-    for (const [periods, lane, colour] of [[store.history.downtimes, 1, theme.red], [store.history.cuts, 2, theme.faint]]) {
-      context.fillStyle = colour;
-      for (const { start, end } of periods) {
-        const place = axis.clip(start, end);
-        if (place) context.fillRect(place[0], height - lane * 4, Math.max(2, place[1] - place[0]), 3);
-      }
-    }
-    paleFuture(surface, axis, theme, 0, height);
+    const { axis, height, store } = this;
+    const context = this.canvas.getContext("2d");
+    this.drawPeriods(context, store.history.downtimes, height - 4, theme.red);
+    this.drawPeriods(context, store.history.cuts, height - 8, theme.faint);
+    paleFuture(this, theme, 0, height);
     const x = clamp(axis.x(store.playhead), axis.left, axis.right);
     context.fillStyle = theme.accent;
     context.fillRect(x - 1.5, 4, 3, height - 4);
-    context.beginPath();
-    context.arc(x, 7, 6, 0, TAU);
-    context.fill();
-    context.strokeStyle = theme.paper;
-    context.lineWidth = 2;
-    context.stroke();
+    drawCircle(context, x, 7, 6, theme.accent, theme.paper, 2);
   }
 }

@@ -1,11 +1,9 @@
 // The ring of peers with their links and messages. A click kills or restarts a peer, and cuts or heals a link.
 
-class RingPanel {
+class RingPanel extends CanvasPanel {
   constructor(store, requestDraw) {
-    this.store = store;
-    this.requestDraw = requestDraw;
-    this.element = h("div", { class: "gk-ring", role: "group", tabindex: "-1", "aria-label": "The peers of the group, their links and messages" });
-    this.surface = new Surface(this.element, "gk-ring-canvas", requestDraw);
+    super(store, requestDraw, { class: "gk-ring", role: "group", tabindex: "-1", "aria-label": "The peers of the group, their links and messages" });
+    this.element = this.box;
     this.hint = h("div", { class: "gk-hint", "aria-hidden": "true" });
     this.element.append(this.hint);
     this.menu = new Menu(this.element);
@@ -13,8 +11,7 @@ class RingPanel {
     this.hovered = null; // {peer} or {bond: [a, b]} or {message, x, y}
     this.drawnMessages = []; // {x, y, message}
     this.lasso = null; // the points of a lasso that is being drawn
-    this.reducedMotion = prefersReducedMotion();
-    const { canvas } = this.surface;
+    const { canvas } = this;
     canvas.addEventListener("pointermove", (event) => this.pointerMoved(event));
     canvas.addEventListener("pointerleave", () => this.setHovered(null));
     canvas.addEventListener("pointerdown", (event) => this.pointerPressed(event));
@@ -26,11 +23,11 @@ class RingPanel {
 
   draw(theme) {
     const { store } = this;
-    const context = this.surface.begin();
+    const context = this.begin();
     const cluster = store.cluster();
     const time = store.clock();
     const names = [...cluster.peers.keys()];
-    const { width, height } = this.surface;
+    const { width, height } = this;
     const { meta } = store;
     const changing = meta.voters?.length && isChanging(cluster, meta);
     const factsAt = ({ peers }) =>
@@ -66,10 +63,8 @@ class RingPanel {
     this.updateTargets(cluster, names);
     const leader = cluster.leader();
     setText(this.hint, this.hovered ? this.hintFor(this.hovered) : changing ? changeText(leader ?? [...cluster.peers.values()][0], meta) : "");
-    setAttribute(this.element, "data-leader", leader?.name);
     const textOf = (lists) => lists.map((names) => names.join(" ")).join(" | ");
-    setAttribute(this.element, "data-sides", textOf(sides));
-    setAttribute(this.element, "data-places", textOf(places));
+    setData(this.element, { leader: leader?.name, sides: textOf(sides), places: textOf(places) });
   }
 
   // Lets peers walk to their new places when a partition begins or ends.
@@ -90,13 +85,11 @@ class RingPanel {
 
   drawLinks(context, theme, cluster, names) {
     const alpha = names.length > 40 ? 0.025 : names.length > 12 ? 0.14 : 0.55;
-    names.forEach((a, place) => {
-      for (const b of names.slice(place + 1)) {
-        const hovered = this.hovered?.bond && this.hovered.bond[0] === a && this.hovered.bond[1] === b;
-        const odd = isOdd(cluster, this.store.meta, a, b);
-        drawLink(context, this.ring, theme, cluster, a, b, { alpha, hovered, odd });
-      }
-    });
+    for (const [a, b] of pairsOf(names)) {
+      const hovered = this.hovered?.bond && this.hovered.bond[0] === a && this.hovered.bond[1] === b;
+      const odd = isOdd(cluster, this.store.meta, a, b);
+      drawLink(context, this.ring, theme, cluster, a, b, { alpha, hovered, odd });
+    }
   }
 
   // The voters that have not answered a candidate yet: its request or their answer is on its way.
@@ -127,12 +120,7 @@ class RingPanel {
 
   drawHoveredMessage(context, theme) {
     const drawn = this.drawnMessages.find(({ message }) => message.number === this.hovered?.message?.number);
-    if (!drawn) return;
-    context.strokeStyle = theme.accent;
-    context.lineWidth = 2;
-    context.beginPath();
-    context.arc(drawn.x, drawn.y, 10, 0, TAU);
-    context.stroke();
+    if (drawn) drawCircle(context, drawn.x, drawn.y, 10, null, theme.accent, 2);
   }
 
   drawLasso(context, theme) {
@@ -169,8 +157,7 @@ class RingPanel {
     if (!target) return;
     event.preventDefault();
     event.stopPropagation();
-    const box = this.element.getBoundingClientRect();
-    const point = event.clientX ? [event.clientX - box.left, event.clientY - box.top] : this.centreOf(target);
+    const point = event.clientX ? pointIn(this.box, event) : this.centreOf(target);
     const { store } = this;
     if (target.message) openMessageMenu(this, target.message, point);
     else if (store.viewTime !== null) this.menu.open(pastText(store, target), ...point, pastItems(store));
@@ -194,15 +181,15 @@ class RingPanel {
   // A press that moves draws a lasso; one that does not is a click.
   pointerPressed(event) {
     if (event.button !== 0) return;
-    this.surface.canvas.setPointerCapture(event.pointerId);
-    this.lasso = [this.pointOf(event)];
+    this.canvas.setPointerCapture(event.pointerId);
+    this.lasso = [pointIn(this.box, event)];
   }
 
   pointerReleased(event) {
     const lasso = this.lasso ?? [];
     this.lasso = null;
     this.requestDraw();
-    const [x, y] = this.pointOf(event);
+    const [x, y] = pointIn(this.box, event);
     if (lasso.every(([px, py]) => Math.hypot(px - x, py - y) < 6)) {
       if (event.button === 0) this.click(this.targetAt(event), event);
       return;
@@ -215,27 +202,22 @@ class RingPanel {
 
   pointerMoved(event) {
     if (this.lasso) {
-      this.lasso.push(this.pointOf(event));
+      this.lasso.push(pointIn(this.box, event));
       this.requestDraw();
     } else this.setHovered(this.targetAt(event));
-  }
-
-  pointOf(event) {
-    const box = this.element.getBoundingClientRect();
-    return [event.clientX - box.left, event.clientY - box.top];
   }
 
   targetAt(event) {
     if (!this.ring) return null;
     const messages = this.drawnMessages.filter(({ message }) => isClickable(message, this.store.rate));
-    return nearestTarget(this.ring, messages, this.store.cluster(), ...this.pointOf(event));
+    return nearestTarget(this.ring, messages, this.store.cluster(), ...pointIn(this.box, event));
   }
 
   setHovered(target) {
     const keyOf = (one) => JSON.stringify(one?.message?.number ?? one);
     if (keyOf(target) === keyOf(this.hovered)) return;
     this.hovered = target;
-    this.surface.canvas.style.cursor = target ? "pointer" : "default";
+    this.canvas.style.cursor = target ? "pointer" : "default";
     this.requestDraw();
   }
 
@@ -250,7 +232,7 @@ class RingPanel {
 
   close() {
     this.menu.close(false);
-    this.surface.close();
+    super.close();
   }
 }
 
@@ -271,12 +253,12 @@ const changeText = (peer, meta) => `needs a majority of ${voterTexts(peer, meta)
 
 const MOST_WITH_FACTS = 12; // peers; with more, only the hint at a peer has its attributes
 const NARROW = 360; // pixels; the value of a machine stands without its label in a narrower ring
-const RAFT_ROLES = new Set(["leader", "candidate", "follower", "observer", "down", "peer"]); // "peer": without a role
+const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer"]); // "peer": without a role
 
 // What stands beside a peer, as [name, text]: the state of its machine, a role that has no sign of its own, and the
 // attributes that its class shows.
 function factsOf(peer, narrow) {
-  const role = RAFT_ROLES.has(peer.role) ? [] : [["", peer.role]];
+  const role = ROLES_WITH_SIGNS.has(peer.role) ? [] : [["", peer.role]];
   const machine = (peer.machine ?? []).map(([name, text]) => [name || (narrow ? "=" : "value"), text]);
   const drawn = ["role", "term"];
   const shown = (peer.values ?? []).filter(([name, text]) => !drawn.includes(name) || String(peer[name]) !== text);
@@ -319,7 +301,7 @@ function nearestTarget(ring, messages, cluster, x, y) {
   }
   if (best) return best;
   const names = [...ring.spots.keys()].sort();
-  const links = names.flatMap((a, place) => names.slice(place + 1).map((b) => [a, b]))
+  const links = pairsOf(names)
     .filter(([a, b]) => cluster.bonded(a, b) || cutDirections(cluster, a, b))
     .map((ends) => ({ ends, far: distanceToLine(...ends.map((name) => ring.spots.get(name)), x, y) }))
     .filter(({ far }) => far < 6)
@@ -423,8 +405,7 @@ function messageTitle({ kind, src, dst, term }) {
 }
 
 function messageItems(store, message) {
-  const fate = store.fates.get(message.number)?.fate ?? "duplicate";
-  const inFlight = fate === "duplicate" && message.arrival > store.time;
+  const inFlight = !store.lossOf(message) && message.arrival > store.time;
   if (store.viewTime !== null || store.ended || !inFlight) return [["Close", () => {}]];
   const { number } = message;
   const { timeouts } = store.meta;
@@ -475,7 +456,7 @@ class RingButtons {
     this.unused = new Map(this.all); // those of messages that have arrived, and of peers that have left
     for (const [name, spot] of this.panel.ring.spots) this.updatePeer(cluster.peers.get(name), spot);
     if (names.length <= 12) {
-      names.forEach((a, place) => names.slice(place + 1).forEach((b) => this.updateLink(cluster, a, b)));
+      for (const [a, b] of pairsOf(names)) this.updateLink(cluster, a, b);
     }
     this.updateMessages();
     this.removeUnused();
@@ -495,8 +476,7 @@ class RingButtons {
     const { x, y } = between(from, to, this.placeOnLink(from, to));
     const odd = isOdd(cluster, this.panel.store.meta, a, b);
     setAttribute(button, "style", `left:${x.toFixed(1)}px;top:${y.toFixed(1)}px`);
-    setAttribute(button, "data-state", state);
-    setAttribute(button, "data-odd", odd);
+    setData(button, { state, odd });
     const latency = latencyText(cluster, this.panel.store.meta, [a], [b]);
     const settings = `${latency && `, ${latency}`}${odd ? ", with settings of its own" : ""}`;
     setAttribute(button, "aria-label", `link between ${a} and ${b}: ${state}${settings}. Enter ${cuts ? "heals" : "cuts"} it, M opens its menu`);

@@ -105,10 +105,8 @@ class Store {
     for (const row of message.rows) this.addRow(row);
     for (const finding of message.found ?? []) this.history.addFinding(finding);
     this.urgent ||= message.rows.some(([, kind]) => !ROUTINE.has(kind));
-    for (const one of message.msgs) this.messages.push(readMessage(one, this.meta));
-    for (const one of message.late) this.addDelay(one);
+    this.addMessages(message, this.messages);
     this.older.messagesSince = message.mail ?? this.older.messagesSince;
-    for (const [number, fate, time] of message.fates) this.fates.set(number, { fate, time });
     this.sentences.push(...message.says);
     this.time = message.t;
     this.pace = message.pace < 0 ? Infinity : message.pace;
@@ -132,8 +130,15 @@ class Store {
     this.rows.push(row);
   }
 
+  // Adds to the list `messages` those that the kernel has sent, with their delays and fates.
+  addMessages({ msgs, late, fates }, messages) {
+    for (const one of msgs) messages.push(readMessage(one, this.meta));
+    for (const one of late) this.addDelay(one, messages);
+    for (const [number, fate, time] of fates) this.fates.set(number, { fate, time });
+  }
+
   // A message was delayed at `time`: from the place that it had reached it goes on more slowly.
-  addDelay([number, time, before, after], messages = this.messages) {
+  addDelay([number, time, before, after], messages) {
     const message = messages.findLast((one) => one.number === number);
     if (!message) return;
     message.delays = [...message.delays, [time, progressOf({ ...message, arrival: before }, time)]];
@@ -270,9 +275,7 @@ class Store {
     if (!this.playing || this.viewTime === null) return;
     this.viewTime += Math.min(seconds, 0.25) * this.playing;
     this.version += 1;
-    if (this.viewTime < this.time) return;
-    this.playing = 0;
-    this.lookAt(null);
+    if (this.viewTime >= this.time) this.lookAt(null);
   }
 
   clusterAt(time) {
@@ -288,6 +291,12 @@ class Store {
   // The messages on their way at `time`, and those that arrived up to `trail` seconds before.
   inFlight(time, trail) {
     return findInFlight(this.viewTime === null ? this.messages : this.older.messagesAt(time), time, trail, this.longestFlight);
+  }
+
+  // Why and when a message was lost, {fate, time}, or null. An extra copy arrives like any other message.
+  lossOf({ number }) {
+    const found = this.fates.get(number);
+    return found && found.fate !== "duplicate" ? found : null;
   }
 
   get longestFlight() {
@@ -346,14 +355,13 @@ class OlderData {
     return messages?.messages ?? [];
   }
 
-  addMessages({ from, to, msgs, fates, late }) {
+  addMessages({ from, to, ...sent }) {
     const { store, messagesFor } = this;
     if (store.older !== this) return;
     const firstKept = store.messages[0]?.number ?? 0;
     for (const { number } of this.messages?.messages ?? []) if (number < firstKept) store.fates.delete(number);
-    const messages = msgs.map((one) => readMessage(one, store.meta));
-    for (const one of late) store.addDelay(one, messages);
-    for (const [number, fate, time] of fates) store.fates.set(number, { fate, time });
+    const messages = [];
+    store.addMessages(sent, messages);
     const low = from ? Math.min(messagesFor, from + store.longestFlight) : 0;
     this.messages = { low, high: Math.max(to ?? Infinity, messagesFor + 1e-9), messages };
     this.messagesFor = null;
@@ -471,6 +479,8 @@ const hasValue = (value) => value !== undefined && value !== null;
 
 const leadsText = (name, term) => (hasValue(term) ? `${name} leads term ${term}` : `${name} leads`);
 
+const setFact = (cluster, peer, [, kind, , value]) => (peer[kind] = value);
+
 const APPLY_ROW = {
   state(cluster, peer, [, , , role, term, leader]) {
     Object.assign(peer, { role, term, leader });
@@ -478,15 +488,9 @@ const APPLY_ROW = {
     if (role !== "leader") peer.progress = null;
     if (role === "leader" || role === "down" || role === "observer") peer.timer = null;
     if (role !== "down") return;
-    peer.online = peer.frozen = false;
+    peer.frozen = false;
     peer.machine = [];
     if (hasValue(peer.committed)) peer.committed = 0;
-  },
-  committed(cluster, peer, row) {
-    peer.committed = row[3];
-  },
-  online(cluster, peer, row) {
-    peer.online = row[3];
   },
   // The log was cut before `start`; `skipped` new entries are left out, then come `entries`; the last one has index `last`.
   log(cluster, peer, [, , , start, skipped, entries, , last]) {
@@ -509,28 +513,15 @@ const APPLY_ROW = {
     if (verb === "freeze") peer.frozen = true;
     if (verb === "thaw" || verb === "kill") peer.frozen = false;
   },
-  // [since, due, longest possible]
-  timer(cluster, peer, row) {
-    peer.timer = row[3];
-  },
-  // [is it a pre-vote?, who granted its vote, who refused]
-  ballot(cluster, peer, row) {
-    peer.ballot = row[3];
-  },
-  values(cluster, peer, row) {
-    peer.values = row[3];
-  },
   voters(cluster, peer, row) {
     [peer.voters, peer.before] = row.slice(3);
   },
-  // the state of its machine, as [name, text]; of a single value without a name
-  machine(cluster, peer, row) {
-    peer.machine = row[3];
-  },
-  // Of a leader: follower -> [next index to send, last index known to match]
-  progress(cluster, peer, row) {
-    peer.progress = row[3];
-  },
+  committed: setFact,
+  values: setFact,
+  timer: setFact, // [since, due, longest possible]
+  ballot: setFact, // [is it a pre-vote?, who granted its vote, who refused]
+  machine: setFact, // the state of its machine, as [name, text]; of a single value without a name
+  progress: setFact, // of a leader: follower -> [next index to send, last index known to match]
   wires(cluster, peer, [, , , links]) {
     cluster.links = new Map(
       links.map(([src, dst, cut, latency = null, loss = 0, duplicate = 0, reorder = 0]) => [
