@@ -22,11 +22,15 @@ if TYPE_CHECKING:
 JS: Final = Path(__file__).parent / "js"
 PICTURES: Final = (
     "drawing.js",
+    "picture.js",
+    "time_axis.js",
     "store.js",
     "menu.js",
     "peers.js",
     "ring.js",
-    "charts.js",
+    "commits.js",
+    "spacetime.js",
+    "leadership.js",
     "logs.js",
     "feed.js",
     "legend.js",

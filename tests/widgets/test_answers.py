@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, StateMachine, run
-from groupkit_widgets import actions
+from groupkit_widgets import actions, answers
 
 
 def test_a_message_is_read_with_all_it_carries():
@@ -21,7 +21,7 @@ def test_a_message_is_read_with_all_it_carries():
         for _ in range(40):
             await cluster.clock.advance(0.002)
             for one in cluster.in_flight():
-                reported.setdefault(one.kind, []).append(actions.message(cluster, one.number))
+                reported.setdefault(one.kind, []).append(answers.message(cluster, one.number))
         append = max(reported["append"], key=lambda one: len(one["lines"]))
         assert append["here"] and append["lines"][0].startswith("8 entries after index")
         assert any(": +1, of term 1" in line for line in append["lines"])
@@ -29,14 +29,14 @@ def test_a_message_is_read_with_all_it_carries():
         assert any("carries +9" in line for line in reported["forward"][0]["lines"])
         assert reported["append_reply"][0]["lines"][0].startswith("has everything up to")
         await cluster.clock.advance(1)
-        gone = actions.message(cluster, append["number"])
+        gone = answers.message(cluster, append["number"])
         assert not gone["here"] and gone["lines"][-1].startswith("has arrived, at ")
         while not cluster.in_flight():
             await cluster.clock.advance(0.002)
         number = cluster.in_flight()[0].number
         cluster.drop_message(number)
-        assert actions.message(cluster, number)["lines"][-1].startswith("did not arrive: dropped, at ")
-        assert actions.message(cluster, 10**9)["lines"] == ["the recorder no longer has this message"]
+        assert answers.message(cluster, number)["lines"][-1].startswith("did not arrive: dropped, at ")
+        assert answers.message(cluster, 10**9)["lines"] == ["the recorder no longer has this message"]
 
     run(main, seed=1)
 
@@ -63,13 +63,13 @@ def test_the_cell_builds_such_a_group_again(options):
         cluster = Cluster(given.pop("peers"), **given)
         scope = {"Mine": Mine}
         text = (
-            actions.recipe(cluster).replace("from groupkit_widgets import Dashboard\n", "").replace("Dashboard(", "(")
+            answers.recipe(cluster).replace("from groupkit_widgets import Dashboard\n", "").replace("Dashboard(", "(")
         )
         exec(text, scope)
         meta, again = cluster.recorder.meta, scope["cluster"].recorder.meta
         assert {**meta, "group": ""} == {**again, "group": ""} and meta["group"] == again["group"]
         cluster.set_latency((0.2, 0.3))
-        assert "latency=(0.2, 0.3)" in actions.recipe(cluster), "as it is now"
+        assert "latency=(0.2, 0.3)" in answers.recipe(cluster), "as it is now"
 
     run(main)
 
@@ -85,10 +85,10 @@ def test_copied_cells_use_the_name_of_the_users_variable(monkeypatch):
         assert actions.Actions().do(cluster, {"do": "verb", "verb": "drift", "args": ["a", 0.5]}) == (
             "west.drift('a', 0.5)"
         )
-        assert "\nwest = Cluster(" in actions.recipe(cluster)
+        assert "\nwest = Cluster(" in answers.recipe(cluster)
         await cluster.clock.advance(5)
         scope = {"west": cluster}
-        exec(actions.continuation(cluster, 2.0).rsplit("\n", 1)[0], scope)
+        exec(answers.continuation(cluster, 2.0).rsplit("\n", 1)[0], scope)
         assert scope["again"].clock.now == 2.0 and scope["again"].clock.paused
 
     run(main, seed=1)

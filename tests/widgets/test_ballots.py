@@ -8,7 +8,7 @@ import pytest
 from groupkit import Cluster, Counter, run
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.data import whole_run
-from groupkit_widgets import messages
+from groupkit_widgets import past
 from tests.widgets.test_live import wired
 
 
@@ -30,7 +30,7 @@ async def stormy(quorum, seed):
 
 def reported(cluster, time, peers):
     """As a page reads it: of each peer the last row up to the time."""
-    answer = messages.ballots_around(cluster, time, peers)
+    answer = past.ballots_around(cluster, time, peers)
     json.dumps(answer, allow_nan=False)
     assert answer["from"] <= time <= answer["to"]
     assert [row[0] for row in answer["rows"]] == sorted(row[0] for row in answer["rows"])
@@ -40,7 +40,7 @@ def reported(cluster, time, peers):
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", [1, 2])
 def test_every_candidate_of_the_past_has_heard_what_it_had_heard_then(quorum, seed, monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_AROUND", 30)
+    monkeypatch.setattr(past, "ROWS_AROUND", 30)
 
     async def main():
         cluster, truly = await stormy(quorum, seed)
@@ -58,7 +58,7 @@ def test_replays_and_the_past_of_a_live_picture_get_the_same_rows():
         rows = [json.loads(json.dumps(row)) for row in whole_run(cluster.timeline)["rows"] if row[1] == "ballot"]
         found = {}
         for moment, ballots in truly.items():
-            for row in messages.ballots_around(cluster, round(moment + 5e-7, 6), sorted(ballots))["rows"]:
+            for row in past.ballots_around(cluster, round(moment + 5e-7, 6), sorted(ballots))["rows"]:
                 found[json.dumps(row)] = row
         assert len(found) > 60 and all(row in rows for row in found.values())
 
@@ -66,7 +66,7 @@ def test_replays_and_the_past_of_a_live_picture_get_the_same_rows():
 
 
 def test_what_the_recorder_has_let_go_of_is_not_made_up(monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_AROUND", 30)
+    monkeypatch.setattr(past, "ROWS_AROUND", 30)
 
     async def main():
         cluster, truly = await stormy("members", 2)

@@ -6,8 +6,8 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Node, run, textbook
-from groupkit_widgets import Dashboard, Replay, actions, still
-from groupkit_widgets.messages import FrameWriter
+from groupkit_widgets import Dashboard, Replay, answers, still
+from groupkit_widgets.updates import FrameWriter
 
 
 class Coordinator(Node):
@@ -110,7 +110,7 @@ def test_the_text_of_a_message_may_have_any_fields():
     async def main():
         cluster = Cluster(2, node=Forwards, seed=1)
         first = next(iter(cluster.in_flight()))
-        assert actions.message(cluster, first.number)["lines"] == ["way=[1, 2]"]
+        assert answers.message(cluster, first.number)["lines"] == ["way=[1, 2]"]
 
     run(main)
 

@@ -7,8 +7,8 @@ import pytest
 
 from groupkit import Cluster, Counter, run
 from groupkit.timeline.timers import with_timers
-from groupkit_widgets import messages
-from groupkit_widgets.messages import FrameWriter
+from groupkit_widgets import past, updates
+from groupkit_widgets.updates import FrameWriter
 from tests.page import Page
 from tests.timeline.test_links import seen as links_seen
 from tests.widgets.test_live import wired
@@ -39,19 +39,19 @@ def oldest(cluster):
 
 @pytest.mark.parametrize("wanted", [0.0, 9.7, 21.0])
 def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_A_PIECE", 50)
-    monkeypatch.setattr(messages, "ROWS_BEFORE", 20)
+    monkeypatch.setattr(past, "ROWS_A_PIECE", 50)
+    monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 
     async def main():
         cluster = await a_run()
         until = 24.5
-        pieces = list(messages.past_rows(cluster, wanted, until))
+        pieces = list(past.past_rows(cluster, wanted, until))
         json.dumps(pieces, allow_nan=False)
         assert [piece["last"] for piece in pieces] == [False] * (len(pieces) - 1) + [True]
         assert len(pieces) > 1 and pieces[0]["since"] <= wanted
         rows = [row for piece in pieces for row in piece["rows"]]
         assert all(row[0] <= until for row in rows) and [r[0] for r in rows] == sorted(r[0] for r in rows)
-        whole = list(messages.past_rows(cluster, 0.0, until))
+        whole = list(past.past_rows(cluster, 0.0, until))
         assert folded(pieces[0], rows) == folded(whole[0], [row for piece in whole for row in piece["rows"]])
 
     run(main, seed=4)
@@ -60,12 +60,12 @@ def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monke
 def test_a_run_without_its_beginning_is_shown_from_its_first_row():
     async def main():
         cluster = await a_run()
-        whole = list(messages.past_rows(cluster, 0.0, 30.0))
+        whole = list(past.past_rows(cluster, 0.0, 30.0))
         recorder = cluster.recorder
         recorder.keep_rows = len(recorder.rows) - 10
         recorder.trim()
         assert recorder.dropped_rows and oldest(cluster) == recorder.rows[0][0] > 0
-        pieces = list(messages.past_rows(cluster, 0.0, 30.0))
+        pieces = list(past.past_rows(cluster, 0.0, 30.0))
         assert pieces[0]["since"] == oldest(cluster)
         both = [folded(p[0], [row for piece in p for row in piece["rows"]]) for p in (pieces, whole)]
         assert both[0] == both[1]
@@ -74,7 +74,7 @@ def test_a_run_without_its_beginning_is_shown_from_its_first_row():
 
 
 def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_AT_START", 1)
+    monkeypatch.setattr(updates, "ROWS_AT_START", 1)
 
     async def main():
         cluster = Cluster(5, machine=Counter)
@@ -95,7 +95,7 @@ def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(
             recorder = cluster.recorder
             recorder.keep_rows = len(recorder.rows) - 10
             recorder.trim()
-            (first,) = messages.past_rows(cluster, 0.0, oldest(cluster))
+            (first,) = past.past_rows(cluster, 0.0, oldest(cluster))
             reported = [row[3] for row in first["rows"] if row[1] == "wires"]
             assert reported[-1] == links_seen(cluster), "nothing was set since"
             Page(old.full(cluster)).agrees_with(cluster)
@@ -105,15 +105,13 @@ def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(
 
 
 def test_timers_of_the_past_are_those_that_ran_then(monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_BEFORE", 20)
+    monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 
     async def main():
         cluster = await a_run()
         truly = list(with_timers(cluster.recorder.rows, cluster.recorder, 0.0, 30.0))
         until = cluster.recorder.rows[-100][0]
-        reported = [
-            row for piece in messages.past_rows(cluster, 15.0, until) for row in piece["rows"] if row[1] == "timer"
-        ]
+        reported = [row for piece in past.past_rows(cluster, 15.0, until) for row in piece["rows"] if row[1] == "timer"]
         then = [row for row in truly if row[1] == "timer" and reported[6][0] - 1e-6 <= row[0] <= until]
         assert len(then) > 20 and until < 29.0
         assert [row[2:] for row in reported[-len(then) :]] == [
@@ -122,7 +120,7 @@ def test_timers_of_the_past_are_those_that_ran_then(monkeypatch):
         frame = FrameWriter(cluster, says=False, messages=False).full(cluster)
         fresh = [row for row in frame["rows"] if row[1] == "timer" and row[3] is not None and row[3][0] is None]
         assert [row[:3] for row in fresh] == [[round(r[0], 6), *r[1:3]] for r in truly if r[1] == "timer"]
-        monkeypatch.setattr(messages, "TIMERS_AT_START", 10)
+        monkeypatch.setattr(updates, "TIMERS_AT_START", 10)
         frame = FrameWriter(cluster, says=False, messages=False).full(cluster)
         assert 0 < len([row for row in frame["rows"] if row[1] == "timer" and row[3] and row[3][0] is None]) < 20
 
@@ -130,26 +128,26 @@ def test_timers_of_the_past_are_those_that_ran_then(monkeypatch):
 
 
 def test_the_messages_about_a_moment(monkeypatch):
-    monkeypatch.setattr(messages, "MESSAGES_A_PIECE", 60)
+    monkeypatch.setattr(past, "MESSAGES_A_PIECE", 60)
 
     async def main():
         cluster = await a_run()
-        reported = messages.messages_around(cluster, 12.0)
+        reported = past.messages_around(cluster, 12.0)
         json.dumps(reported, allow_nan=False)
         assert len(reported["msgs"]) == 60 and reported["from"] <= 12.0 <= reported["to"]
         sent = {one[0]: one for one in cluster.recorder.messages}
         assert all(round(sent[one[0]][1], 6) == one[1] and sent[one[0]][3] == one[3] for one in reported["msgs"])
         lost = [one[0] for one in reported["msgs"] if one[0] in cluster.recorder.fates]
         assert [fate[0] for fate in reported["fates"]] == lost
-        newest = messages.messages_around(cluster, 30.0)
+        newest = past.messages_around(cluster, 30.0)
         assert newest["to"] is None
-        assert messages.messages_around(cluster, 0.0)["from"] == 0.0
+        assert past.messages_around(cluster, 0.0)["from"] == 0.0
 
     run(main, seed=4)
 
 
 def test_a_page_is_answered_in_pieces_and_others_need_not_listen(monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_A_PIECE", 40)
+    monkeypatch.setattr(past, "ROWS_A_PIECE", 40)
 
     async def main():
         cluster, _, wire = wired(pace=50.0)

@@ -19,11 +19,11 @@ import traitlets
 
 from groupkit import Network
 from groupkit.timeline import html
-from groupkit_widgets import actions, messages, old_kernels, still
+from groupkit_widgets import actions, answers, old_kernels, past, still
 from groupkit_widgets.actions import Actions
 from groupkit_widgets.holds import MenuPauses, pauses_of
-from groupkit_widgets.messages import FrameWriter
 from groupkit_widgets.saved import SavedWidget
+from groupkit_widgets.updates import FrameWriter
 
 if TYPE_CHECKING:
     from groupkit.timeline.data import Frame
@@ -41,13 +41,13 @@ UNREAD = 240  # messages that a page may leave unread before it counts as closed
 
 Answer = dict[str, Any]
 QUERIES: dict[str, Callable[[Network, Answer], Answer]] = {  # what a page asks for without changing anything
-    "message": lambda network, asked: {"k": "message", **actions.message(network, int(asked["number"]))},
-    "mail": lambda network, asked: messages.messages_around(network, float(asked["time"])),
-    "ballots": lambda network, asked: messages.ballots_around(
+    "message": lambda network, asked: {"k": "message", **answers.message(network, int(asked["number"]))},
+    "mail": lambda network, asked: past.messages_around(network, float(asked["time"])),
+    "ballots": lambda network, asked: past.ballots_around(
         network, float(asked["time"]), list(map(str, asked["peers"]))
     ),
-    "recipe": lambda network, _: {"k": "cell", "text": actions.recipe(network)},
-    "continue": lambda network, asked: {"k": "cell", "text": actions.continuation(network, float(asked["time"]))},
+    "recipe": lambda network, _: {"k": "cell", "text": answers.recipe(network)},
+    "continue": lambda network, asked: {"k": "cell", "text": answers.continuation(network, float(asked["time"]))},
 }
 PAUSES: dict[str, Callable[[MenuPauses, tuple[str, str]], None]] = {  # for the menu of a message
     "hold": MenuPauses.hold,
@@ -118,7 +118,7 @@ class Live(SavedWidget):
                 self.send({**QUERIES[name](network, asked), **back})
                 return
             if name == "past":
-                self._send_past(messages.past_rows(network, float(asked["time"]), float(asked["until"])), back)
+                self._send_past(past.past_rows(network, float(asked["time"]), float(asked["until"])), back)
                 return
             if name in PAUSES:
                 PAUSES[name](pauses_of(network), (self._uid, str(back["page"])))

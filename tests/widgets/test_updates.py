@@ -7,8 +7,8 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
 from groupkit.timeline.data import ENTRIES_SENT
-from groupkit_widgets import messages
-from groupkit_widgets.messages import FrameWriter
+from groupkit_widgets import updates
+from groupkit_widgets.updates import FrameWriter
 from tests.page import Page
 
 
@@ -79,8 +79,8 @@ def test_time_alone_is_no_news():
 
 
 def test_after_a_long_pause_only_the_newest_state_is_sent(monkeypatch):
-    monkeypatch.setattr(messages, "ROWS_AT_ONCE", 50)
-    monkeypatch.setattr(messages, "ROWS_AT_START", 40)
+    monkeypatch.setattr(updates, "ROWS_AT_ONCE", 50)
+    monkeypatch.setattr(updates, "ROWS_AT_START", 40)
 
     async def main():
         cluster = Cluster(3, machine=Counter)
@@ -91,7 +91,7 @@ def test_after_a_long_pause_only_the_newest_state_is_sent(monkeypatch):
             await group.execute(Counter.Increment(n))
         frame = next_frame(writer, cluster)
         assert frame["k"] == "full" and len(frame["rows"]) < 60 + len(cluster) and frame["since"] > 0
-        assert len(frame["msgs"]) <= messages.MESSAGES_AT_ONCE
+        assert len(frame["msgs"]) <= updates.MESSAGES_AT_ONCE
         Page(frame).agrees_with(cluster)
 
     run(main, seed=1)

@@ -1,0 +1,132 @@
+// The space-time diagram: a line for each peer, and messages as arrows between them.
+
+const MOST_ARROWS = 150; // more messages are pale lines
+const MOST_NAMED = 40; // of more messages the kinds are not written
+
+class SpaceTimePanel extends TimePanel {
+  constructor(store, requestDraw, axis) {
+    super(store, requestDraw, axis, { class: "gk-spacetime", role: "img", tabindex: "0", "aria-label": "Messages over time" });
+    this.note = h("span", {});
+    this.element = h("div", { class: "gk-panel gk-spacetime-panel" },
+      h("div", { class: "gk-title" }, "Messages", this.note), zoomButtons(this.box, axis), this.box);
+    axis.usualSpan = () => this.fittingSpan();
+  }
+
+  draw(theme) {
+    const { axis, store } = this;
+    const context = this.begin();
+    axis.fit(this.width);
+    const names = [...store.latest.peers.keys()];
+    const tall = (this.height - 24) / names.length;
+    this.lanes = new Map(names.map((name, place) => [name, 4 + tall * (place + 0.55)]));
+    this.texts = []; // where texts stand
+    this.drawTimes(context, theme);
+    for (const name of names) {
+      context.font = `600 ${clamp(tall, 6, 12)}px ${theme.font}`;
+      const shown = shorten(context, name, this.width - axis.right - 12);
+      if (tall >= 8) label(context, shown, axis.right + 8, this.lanes.get(name), context.font, theme.ink, "left");
+    }
+    this.clipToAxis(context, 5);
+    this.drawLanes(context, theme);
+    const from = firstAfter(store.messages, axis.start - store.longestFlight, (message) => message.sent);
+    const messages = store.messages.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
+    for (const message of messages) this.drawArrow(context, theme, message, messages.length);
+    if (tall >= 20) this.drawChanges(context, theme);
+    if (messages.length <= MOST_NAMED) for (const message of messages) this.drawKind(context, theme, message);
+    drawCursor(context, axis, theme, this.height - 20);
+    context.restore();
+    setText(this.note, messages.length > MOST_ARROWS && store.rate > 0.1 ? "– slow down to see single ones" : "");
+    setAttribute(this.box, "aria-label", `Messages over time: ${plural(messages.length, "message")}. Plus and minus zoom`);
+  }
+
+  // Single messages can be seen in slow motion, and while the clock is paused.
+  fittingSpan() {
+    const { store } = this;
+    const first = store.messages.at(-MOST_NAMED / 2) ?? store.messages[0];
+    const wanted = store.running ? 8 * store.pace : first ? (store.now() - first.sent) * 1.1 : 1;
+    return clamp(niceStep(wanted), 0.02, 20);
+  }
+
+  drawTimes(context, theme) {
+    for (const [exact, text] of this.axis.ticks()) {
+      const x = Math.round(exact);
+      context.fillStyle = theme.line;
+      context.fillRect(x, 0, 1, this.height - 20);
+      label(context, text, x, this.height - 9, `11px ${theme.font}`, theme.faint);
+    }
+  }
+
+  // The line of a peer is dotted while it is down; a cross is a crash, a circle a restart.
+  drawLanes(context, theme) {
+    const { axis, store, lanes } = this;
+    const line = (y, from, to, colour, width) => {
+      const place = axis.clip(from, to);
+      if (place) strokeLines(context, colour, width, [[place[0], y], [place[1], y]]);
+    };
+    for (const [name, y] of lanes) {
+      const downtimes = store.history.downtimes.filter(({ peer }) => peer === name);
+      let from = store.history.start;
+      for (const { start, end } of [...downtimes, { start: Infinity }]) {
+        line(y, from, start, theme.faint, 2);
+        from = end;
+      }
+      context.setLineDash([2, 4]);
+      for (const { start, end } of downtimes) line(y, start, end, theme.red, 1);
+      context.setLineDash([]);
+      for (const { start, end } of downtimes) {
+        if (start >= axis.start) drawCross(context, axis.x(start), y, 5, theme.red);
+        if (end >= axis.start && end <= axis.now) drawCircle(context, axis.x(end), y, 4, theme.paper, theme.ink, 1.5);
+      }
+    }
+  }
+
+  // Where the arrow of a message begins and ends so far: [x, y, x, y, whether it was lost]
+  wayOf(message) {
+    const { axis, lanes, store } = this;
+    const lost = store.lossOf(message);
+    const part = Math.min(progressOf(message, axis.now), lost && lost.fate !== "down" ? 0.5 : 1);
+    const [from, to] = [lanes.get(message.src), lanes.get(message.dst)];
+    return [axis.x(message.sent), from, axis.x(message.sent + (message.arrival - message.sent) * part), from + (to - from) * part, lost];
+  }
+
+  drawArrow(context, theme, message, count) {
+    const [x, y, endX, endY, lost] = this.wayOf(message);
+    const colour = lost ? theme.red : termColour(theme, message.term);
+    context.globalAlpha = count > MOST_ARROWS ? clamp(40 / count, 0.03, 0.35) : 0.9;
+    strokeLines(context, colour, count > MOST_ARROWS ? 0.8 : 1.4, [[x, y], [endX, endY]]);
+    const angle = Math.atan2(endY - y, endX - x);
+    const tip = [endX - 5 * Math.cos(angle), endY - 5 * Math.sin(angle)];
+    if (lost) drawCross(context, endX, endY, 3, theme.red);
+    else if (count <= MOST_ARROWS) drawArrow(context, tip, angle, 5, colour);
+    context.globalAlpha = 1;
+  }
+
+  // The kind of a message beside its arrow, unless the arrow is so steep that many of them stand close together.
+  drawKind(context, theme, message) {
+    const [x, y, endX, endY, lost] = this.wayOf(message);
+    if (endX - x < 8) return;
+    this.write(context, theme, message.kind, x + (endX - x) * 0.55 + 5, y + (endY - y) * 0.55, lost ? theme.red : theme.faint);
+  }
+
+  // New values of attributes, above the line of their peer.
+  drawChanges(context, theme) {
+    for (const { peer, time, text } of this.store.history.changes) {
+      if (time < this.axis.start) continue;
+      const [x, y] = [this.axis.x(time), this.lanes.get(peer)];
+      drawCircle(context, x, y, 2.5, theme.ink);
+      this.write(context, theme, text, x + 3, y - 9, theme.ink);
+    }
+  }
+
+  // Leaves the text out where another one stands.
+  write(context, theme, text, x, y, colour) {
+    context.font = `11px ${theme.font}`;
+    const shown = shorten(context, text, 110);
+    const right = x + context.measureText(shown).width;
+    if (this.texts.some((box) => x < box.right + 3 && box.x < right + 3 && Math.abs(box.y - y) < 12)) return;
+    this.texts.push({ x, right, y });
+    label(context, shown, x, y, context.font, colour, "left", theme.paper);
+  }
+}
+
+PANELS.spacetime = SpaceTimePanel;

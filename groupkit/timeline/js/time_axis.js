@@ -1,0 +1,140 @@
+// The time axis of the plots, and what all plots over time share.
+
+const LEFT = 38;
+const RIGHT = 78;
+
+// The plots of a widget share one axis, so that the same time has the same place in all of them.
+class TimeAxis {
+  constructor(store) {
+    this.store = store;
+    this.span = 20; // virtual seconds shown
+    this.chosen = false; // the user chose the span
+    this.movedAt = performance.now();
+  }
+
+  // Virtual seconds that pass in 20 seconds of wall time: in slow motion a single replication has a shape.
+  usualSpan() {
+    const { pace } = this.store;
+    return pace === Infinity ? 20 : clamp(20 * pace, 0.02, 60);
+  }
+
+  // The span follows the pace, within about a second.
+  followPace() {
+    const now = performance.now();
+    const part = prefersReducedMotion() ? 1 : 1 - Math.exp((this.movedAt - now) / 250);
+    this.movedAt = now;
+    const wanted = this.usualSpan();
+    if (Math.abs(Math.log(wanted / this.span)) < 0.01) this.span = wanted;
+    else {
+      this.span *= (wanted / this.span) ** part;
+      this.store.version += 1; // draw again, also while the clock is paused
+    }
+  }
+
+  // Fits the axis into a plot of this width.
+  fit(width) {
+    const { store } = this;
+    if (!this.chosen) this.followPace();
+    const now = store.now();
+    let end = Math.max(now, store.oldest + this.span);
+    if (store.viewTime !== null && store.viewTime < end - this.span) {
+      end = clamp(store.viewTime + this.span * 0.4, store.oldest + this.span, end);
+    }
+    this.end = end;
+    this.start = end - this.span;
+    this.now = now;
+    this.left = LEFT;
+    this.right = Math.max(LEFT + 40, width - RIGHT);
+    this.scale = (this.right - this.left) / this.span;
+  }
+
+  x(time) {
+    return this.left + (time - this.start) * this.scale;
+  }
+
+  time(x) {
+    return this.start + (x - this.left) / this.scale;
+  }
+
+  // The visible part of a period in pixels, or null.
+  clip(start, end) {
+    const from = Math.max(start, this.start);
+    const to = Math.min(end, this.now, this.end);
+    return to < from ? null : [this.x(from), this.x(to)];
+  }
+
+  zoom(factor) {
+    this.span = clamp(this.span * factor, 0.01, 3600);
+    this.chosen = true;
+    this.store.version += 1;
+  }
+
+  // Round times that have room for their text: [x, text].
+  ticks() {
+    const step = niceStep(this.span / Math.max(2, (this.right - this.left) / 90));
+    const digits = step >= 1 ? 0 : Math.min(4, Math.ceil(-Math.log10(step)));
+    const found = [];
+    for (let at = Math.ceil(this.start / step) * step; at <= this.end; at += step) {
+      if (at >= 0 && this.x(at) <= this.right - 12) found.push([this.x(at), `${at.toFixed(digits)} s`]);
+    }
+    return found;
+  }
+}
+
+function niceStep(rough) {
+  const ten = 10 ** Math.floor(Math.log10(rough));
+  return ten * ([1, 2, 5, 10].find((one) => one * ten >= rough) ?? 10);
+}
+
+// A plot over time. A click or a drag shows the cluster as it was at that time.
+class TimePanel extends CanvasPanel {
+  constructor(store, requestDraw, axis, attributes) {
+    super(store, requestDraw, attributes);
+    this.axis = axis;
+    const look = (event) => {
+      const time = axis.time(pointIn(this.canvas, event)[0]);
+      store.lookAt(time >= axis.now ? null : time);
+    };
+    this.canvas.addEventListener("pointerdown", (event) => {
+      if (event.button !== 0) return;
+      this.canvas.setPointerCapture(event.pointerId);
+      look(event);
+    });
+    this.canvas.addEventListener("pointermove", (event) => event.buttons & 1 && look(event));
+  }
+
+  // Until `context.restore()`, nothing is drawn left of the axis, or more than `beyond` pixels right of it.
+  clipToAxis(context, beyond) {
+    context.save();
+    context.beginPath();
+    context.rect(this.axis.left, 0, this.axis.right - this.axis.left + beyond, this.height);
+    context.clip();
+  }
+
+  // A thin bar for each of `periods`, {start, end}.
+  drawPeriods(context, periods, y, colour) {
+    context.fillStyle = colour;
+    for (const { start, end } of periods) {
+      const place = this.axis.clip(start, end);
+      if (place) context.fillRect(place[0], y, Math.max(2, place[1] - place[0]), 3);
+    }
+  }
+}
+
+// Buttons and keys that show more or less time.
+function zoomButtons(element, axis) {
+  const button = (text, label, key, factor) =>
+    h("button", { type: "button", title: `${label} (${key})`, "aria-label": label, onclick: () => axis.zoom(factor) }, text);
+  element.addEventListener("keydown", ({ key }) => {
+    if (key === "+") axis.zoom(0.5);
+    else if (key === "-") axis.zoom(2);
+  });
+  return h("div", { class: "gk-zoom" }, button("+", "Show less time", "+", 0.5), button("−", "Show more time", "−", 2));
+}
+
+// A thin line at the past time that is shown.
+function drawCursor(context, axis, theme, height) {
+  if (axis.store.viewTime === null) return;
+  const x = axis.x(axis.store.viewTime);
+  strokeLines(context, theme.accent, 2, [[x, 0], [x, height]]);
+}
