@@ -15,7 +15,7 @@ from matplotlib.cbook import is_math_text
 from matplotlib.colors import same_color
 from matplotlib.text import Text
 
-from groupkit import Cluster, plot
+from groupkit import Cluster, Node, plot
 from groupkit import run as play
 from groupkit.plot import charts, spacetime
 from groupkit.plot.axes import as_points, short_names, stairs, thin
@@ -368,3 +368,27 @@ def test_spacetime_marks_crash_restart_and_lost_messages(run: Make) -> None:
     legend = ax.get_legend()
     assert legend is not None
     assert {"crash", "restart", "vote", "entries", "never arrived"} <= {t.get_text() for t in legend.get_texts()}
+
+
+def test_a_message_whose_name_begins_with_lost_arrives() -> None:
+    class Lock(Node):
+        def on_start(self) -> None:
+            self.broadcast("lost_lock")
+
+        def on_lost_lock(self, sender: str) -> None:
+            pass
+
+    async def main() -> Any:
+        async with Cluster(2, node=Lock) as cluster:
+            await cluster.clock.advance(1.0)
+            return spacetime(cluster.timeline)
+
+    assert [text.get_text() for text in play(main, seed=1).get_legend().get_texts()] == ["message"]
+
+
+def test_a_window_without_a_won_election_has_the_usual_margin(story: Make) -> None:
+    timeline = story().at(1.0).everybody(1, "a").at(9.0).timeline
+    both = [plot.leadership(timeline, start=start) for start in (0.0, 2.0)]
+    for ax in both:
+        ax.figure.canvas.draw()
+    assert both[1].get_position().x0 == pytest.approx(both[0].get_position().x0, abs=0.005)
