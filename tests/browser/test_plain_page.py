@@ -1,8 +1,10 @@
 """The pictures on a page without JupyterLab's colours, and of a protocol without terms, leaders, logs and timers."""
 
 import json
+import re
 
 import pytest
+from playwright.sync_api import expect
 
 from groupkit import Cluster, run
 from groupkit.timeline import html
@@ -133,3 +135,34 @@ def test_a_replay_too(page):
         "the last one is the bar to scrub in"
     )
     assert page.locator("[data-peer=x]").get_attribute("aria-label") == "x: up"
+
+
+def crossing(page):
+    """Where the links a – c and b – d of four peers cross."""
+    a, b = [page.locator(f"[data-peer={name}]").bounding_box() for name in "ab"]
+    return a["x"] + a["width"] / 2, b["y"] + b["height"] / 2
+
+
+def four_peers():
+    async def main():
+        async with Cluster(4) as cluster:
+            await cluster.clock.advance(0.5)
+            return json.loads(html.data(cluster.timeline))
+
+    return run(main, seed=1)
+
+
+def test_a_replay_names_a_link_where_links_cross(page):
+    page.add_style_tag(content=html.source(*html.STYLES))
+    page.evaluate(REPLAY, [html.source(*html.SCRIPTS), four_peers()])
+    page.mouse.move(*crossing(page))
+    expect(page.locator(".gk-hint")).to_have_text(re.compile("link (a – c|b – d)"))
+
+
+def test_the_past_names_a_link_where_links_cross(page):
+    page.add_style_tag(content=str(Dashboard._css))
+    page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
+    page.locator(".gk-commits").click(position={"x": 39, "y": 50})
+    page.locator(".gk[data-state=past]").wait_for()
+    page.mouse.click(*crossing(page))
+    expect(page.locator(".gk-menu-title")).to_have_text(re.compile("link (a – c|b – d)"))

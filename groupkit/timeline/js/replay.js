@@ -206,7 +206,7 @@ class ReplayRing extends RingPanel {
     }
   }
 
-  hintFor({ peer, bond, message }) {
+  hintFor({ peer, crossing, bond = crossing?.[0], message }) {
     const cluster = this.store.cluster();
     if (peer) return peerText(cluster.peers.get(peer));
     if (bond) return `${linkText(cluster, this.store.meta, ...bond)}: ${cutDirections(cluster, ...bond) ? "cut" : "up"}`;

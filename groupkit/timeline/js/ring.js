@@ -388,7 +388,7 @@ function linkItems(store, a, b) {
 
 // -- The past: it can be looked at, not changed
 
-function pastText(store, { peer, bond = [] }) {
+function pastText(store, { peer, crossing, bond = crossing?.[0] }) {
   const cluster = store.cluster();
   const what = peer ? peerText(cluster.peers.get(peer)) : linkText(cluster, store.meta, ...bond);
   return `${what}\nThis is the past, ${formatTime(store.viewTime)}: it cannot be changed.`;
