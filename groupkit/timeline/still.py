@@ -13,7 +13,7 @@ from groupkit.timeline.colours import DARK, LIGHT
 from groupkit.timeline.history import CUT, DOWN, FAILED, history_of
 from groupkit.timeline.protocols import attributes_of, recorded
 from groupkit.timeline.recording import rules_note
-from groupkit.timeline.state import RunState, Steps, committed_steps
+from groupkit.timeline.state import RunState, Steps, committed_steps, shown_role
 from groupkit.timeline.text import QUIET_ROLES, counted, value_text
 
 if TYPE_CHECKING:
@@ -307,9 +307,17 @@ def _short(name: str) -> str:
 # The ring of peers
 
 
+def last_state(timeline: Recording) -> RunState:
+    """The state at the end of the run, with the roles that pictures show."""
+    state = RunState.after(timeline.recorder.rows, timeline.peers)
+    for name, peer in state.peers.items():
+        peer.role = shown_role(name, peer.role, peer.leader)
+    return state
+
+
 def _ring(timeline: Recording) -> list[str]:
     """The peers at the end of the run: colour is term, a crown marks leaders, squares are observers."""
-    state = RunState.after(timeline.recorder.rows, timeline.peers)
+    state = last_state(timeline)
     far = 84.0 if len(state.peers) > 1 else 0.0
     radius = max(2.5, min(17.0, far * math.sin(math.pi / max(2, len(state.peers))) * 0.6))
     spots = {}

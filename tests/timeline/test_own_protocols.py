@@ -12,6 +12,7 @@ from groupkit import Timeline
 from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline.data import whole_run
 from groupkit.timeline.state import RunState, summarise
+from groupkit.timeline.still import still
 
 Make = Callable[..., Any]
 
@@ -83,6 +84,7 @@ def test_a_leader_without_a_term_is_named(beats: Any) -> None:
 def test_without_roles_a_peer_leads_that_is_its_own_leader(beats: Any) -> None:
     beats.state("a", "peer", 1, "c").state("c", "peer", 1, "c").at(9.0)
     assert beats.timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["c", 1]]
+    assert still(beats.timeline, ring=True, plot=False).count('<polygon class="leads"') == 1, "it has the crown"
 
 
 def test_digests_and_differences_read_any_fields(beats: Any) -> None:
