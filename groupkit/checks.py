@@ -112,11 +112,6 @@ def check_function(function: object, what: str, *arguments: object, **named: obj
             raise TypeError(f"{what}; {short_repr(function)} does not fit: {error}") from None
 
 
-def check_predicate(predicate: object) -> None:
-    """Refuse a predicate that cannot be called with a message."""
-    check_function(predicate, "drop takes a predicate, a function of a message", "message")
-
-
 def require(*libraries: str) -> None:
     """Import ``libraries``. If one is missing, the error says how to install it."""
     for name in libraries:

@@ -5,15 +5,12 @@ from __future__ import annotations
 import math
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from groupkit.checks import is_number, is_whole
 from groupkit.plain import short_repr
-from groupkit.raft.machine import StateMachine
+from groupkit.raft.machine import Context, StateMachine
 from groupkit.raft.safety import same
-
-if TYPE_CHECKING:
-    from groupkit.raft.machine import Context
 
 
 class Counter(StateMachine):

@@ -6,17 +6,16 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.conditions import Observer
 from groupkit.plain import Names, PeerId
+from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.protocol import LEADER
 from groupkit.raft.types import Cursor, Index
-from groupkit.runtime.futures import NOT_YET, PositionTopic, Topic
+from groupkit.runtime.futures import NOT_YET, Check, PositionTopic, Topic, Wait
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
-    from groupkit.raft.host import Listener, RaftHost
-    from groupkit.runtime.futures import Check, Wait
 
 
-class PeerChanges:
+class PeerChanges(Listener):
     """Resolves the futures of one peer when its state changes. Its host calls the methods.
 
     ``cluster``: the same for the whole cluster, while a future waits for that.
@@ -71,7 +70,7 @@ class PeerChanges:
             topic.fail(error)
 
 
-class ClusterChanges:
+class ClusterChanges(Listener):
     """Resolves the futures of a whole cluster. While there are any, the hosts of all peers call its methods.
 
     ``protocol``: what the peers run, a ``RaftProtocol`` or a ``NodeProtocol``."""
@@ -115,15 +114,6 @@ class ClusterChanges:
     def committed(self, old: int, new: int) -> None:
         """The committed index of a peer has changed."""
         self._changed()
-
-    def log(self, cut: bool, term: int, index: int) -> None:
-        """No future of the cluster depends on this."""
-
-    def online(self, online: bool) -> None:
-        """No future of the cluster depends on this."""
-
-    def bonds(self) -> None:
-        """No future of the cluster depends on this."""
 
     def voters(self, voters: Names) -> None:
         """Another set of voters counts: another majority may follow a leader now."""

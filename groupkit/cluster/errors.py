@@ -128,11 +128,9 @@ class SafetyViolated(AssertionError):
 
 def command_error(outcome: str, why: str, commands: Sequence[Any], host: RaftHost) -> CommandError:
     """The error for the outcome "lost", "offline" or "unknown", or for a peer whose machine or disk has failed."""
-    if isinstance(host.failed, ApplyError):
-        return apply_failed(host, host.failed)
     what = short_repr(commands[0]) if len(commands) == 1 else f"{len(commands)} commands"
     if host.failed is not None:
-        return disk_failed(host, host.failed, outcome, what, commands)
+        return peer_failed(host, host.failed, outcome, what, commands)
     if outcome == "lost":
         return CommandLost(f"{what} is lost: {why}. It will never be applied; trying again is safe", commands)
     if outcome == "offline":
@@ -151,10 +149,8 @@ def admin_text(add: Sequence[str], remove: Sequence[str], target: str | None) ->
 def admin_error(outcome: str, why: str, request: AdminRequest, host: RaftHost) -> CommandError:
     """The error for a change of the voters or of the leader that failed, or whose outcome is not known."""
     what = admin_text(request.add, request.remove, request.target)
-    if isinstance(host.failed, ApplyError):
-        return apply_failed(host, host.failed)
     if host.failed is not None:
-        return disk_failed(host, host.failed, outcome, what, ())
+        return peer_failed(host, host.failed, outcome, what, ())
     if outcome == "refused":
         return (TransferFailed if request.target else ChangeFailed)(f"{what} failed: {why}")
     if outcome == "offline":
@@ -177,8 +173,12 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
     return error
 
 
-def disk_failed(host: RaftHost, failed: DiskError, outcome: str, what: str, commands: Sequence[Any]) -> DiskFailed:
-    """The error for a disk that raised an exception."""
+def peer_failed(
+    host: RaftHost, failed: ApplyError | DiskError, outcome: str, what: str, commands: Sequence[Any]
+) -> CommandError:
+    """The error for a peer whose machine or disk raised an exception."""
+    if isinstance(failed, ApplyError):
+        return apply_failed(host, failed)
     fate = f"{what} was never submitted" if outcome == "offline" else f"{what} may yet commit"
     disk, cause = type(host.spec.disk).__name__, short_repr(failed.cause)
     text = (

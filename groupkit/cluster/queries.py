@@ -7,17 +7,15 @@ from typing import TYPE_CHECKING, Any
 from groupkit.checks import choice, seconds
 from groupkit.cluster.errors import QueryError, QueryTimeout
 from groupkit.cluster.obstacles import NO_ANSWER
-from groupkit.plain import checked, copied, opened, short_repr
+from groupkit.plain import Reason, checked, copied, opened, short_repr
 from groupkit.raft.requests import Reading
 from groupkit.raft.types import Consistency, Cursor
-from groupkit.runtime.futures import set_timeout
+from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.timeline.text import reason_text
 
 if TYPE_CHECKING:
     from groupkit.cluster.member import Member
-    from groupkit.plain import Reason
     from groupkit.raft.host import RaftHost
-    from groupkit.runtime.futures import Wait
 
 
 class QueryResult:

@@ -93,7 +93,7 @@ class RaftProtocol:
         disk.claim(f"{name} in group {id.short()}")
         recorder = run.record(spec.group, lambda: _described(run, spec), unpack=opened)
         process = run.world.processes[name]
-        host = RaftHost(run.world, process, spec, recorder, self._watchdog(spec))
+        host = RaftHost(run.world, process, spec, recorder, self.watchdog_of(spec))
         run.pump.stop_button = run.pump.stop_button or stop_button_for(machine, run.clock.pause)
         self.hosts[name, spec.group] = process.hosts[spec.group] = host
         host.tell("join", spec.group.short())
@@ -101,11 +101,10 @@ class RaftProtocol:
             recorder.meta["peers"] = sorted([*recorder.meta["peers"], name])
         return host
 
-    def _watchdog(self, spec: Spec) -> Watchdog:
+    def watchdog_of(self, spec: Spec) -> Watchdog | None:
         watchdog = self._watchdogs.get(spec.group)
-        if watchdog is None:
-            watchdog = Watchdog(spec.config.bonded, partial(self.run.violated, spec.group))
-            self._watchdogs[spec.group] = watchdog
+        if watchdog is None and not spec.config.bonded:  # that promises less: what was lost is reported by reverted()
+            watchdog = self._watchdogs[spec.group] = Watchdog(partial(self.run.violated, spec.group))
         return watchdog
 
     def _check_unshared(self, machine: StateMachine, storage: LogStorage | None) -> None:

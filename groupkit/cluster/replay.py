@@ -17,14 +17,13 @@ from groupkit.cluster.run import VERBS
 from groupkit.runtime.clock import checked_pace
 from groupkit.runtime.loop import default_pace
 from groupkit.sim.places import Latencies
-from groupkit.timeline.compare import difference
+from groupkit.timeline.compare import Difference, difference
 from groupkit.timeline.files import revived
 from groupkit.timeline.timeline import Timeline
 
 if TYPE_CHECKING:
     from groupkit.raft.machine import StateMachine
     from groupkit.sim.world import World
-    from groupkit.timeline.compare import Difference
 
 
 CALLS: Final = ("submit", "query", "administer", "add_peer", "request", "leave", "at")  # besides faults

@@ -7,16 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.checks import seconds
 from groupkit.cluster.errors import ChangeFailed, admin_error, admin_text, as_timeout
-from groupkit.plain import PeerId, short_repr
+from groupkit.plain import Names, PeerId, Reason, short_repr
 from groupkit.raft.membership import refusal
 from groupkit.raft.requests import AdminRequest
-from groupkit.runtime.futures import set_timeout
+from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.timeline.text import reason_text
 
 if TYPE_CHECKING:
     from groupkit.cluster.member import Member
-    from groupkit.plain import Names, Reason
-    from groupkit.runtime.futures import Wait
 
 
 def change(member: Member, verb: str, add: Iterable[Any], remove: Iterable[Any], timeout: float | None) -> Wait[None]:

@@ -19,20 +19,17 @@ from matplotlib.transforms import ScaledTranslation
 
 from groupkit.checks import is_number
 from groupkit.sim.places import Latencies
-from groupkit.timeline.colours import theme
-from groupkit.timeline.history import DOWN, Band, history_of
+from groupkit.timeline.colours import Theme, theme
+from groupkit.timeline.history import DOWN, Band, Leadership, history_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note
 from groupkit.timeline.spans import RoleSpan, role_spans
-from groupkit.timeline.state import CUTTING, faults, shown_role
+from groupkit.timeline.state import CUTTING, Fault, Steps, faults, shown_role
 from groupkit.timeline.timeline import Timeline
 from groupkit.timeline.timers import election_timeouts
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
-    from groupkit.timeline.colours import Theme
-    from groupkit.timeline.history import Leadership
-    from groupkit.timeline.state import Fault, Steps
 
 Look = dict[str, Any]  # keyword arguments of matplotlib
 Entry = Line2D | Patch  # of a legend

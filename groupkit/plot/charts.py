@@ -17,6 +17,10 @@ from groupkit.plot.axes import (
     BAR,
     HATCH_DOWN,
     HATCH_FAILED,
+    Entry,
+    Look,
+    Points,
+    Scene,
     add_legend,
     add_title,
     as_points,
@@ -39,15 +43,12 @@ from groupkit.plot.axes import (
 )
 from groupkit.timeline import spans
 from groupkit.timeline.colours import ink_on_term, term_colour
-from groupkit.timeline.history import DOWN, FAILED, NOBODY, history_of
-from groupkit.timeline.state import committed_steps, entries_at
+from groupkit.timeline.history import DOWN, FAILED, NOBODY, Election, Leadership, history_of
+from groupkit.timeline.state import Steps, committed_steps, entries_at
 from groupkit.timeline.text import command_text
 
 if TYPE_CHECKING:
-    from groupkit.plot.axes import Entry, Look, Points, Scene
-    from groupkit.timeline.history import Election, Leadership
     from groupkit.timeline.spans import RoleSpan
-    from groupkit.timeline.state import Steps
     from groupkit.timeline.timeline import Timeline
 
 MOST_WIN_LINES = 20  # of more wins there are only ticks, no lines from top to bottom

@@ -13,6 +13,9 @@ from matplotlib.patches import FancyArrowPatch
 
 from groupkit.checks import is_whole
 from groupkit.plot.axes import (
+    Entry,
+    Look,
+    Scene,
     add_legend,
     add_title,
     bars,
@@ -35,7 +38,6 @@ from groupkit.timeline.state import faults
 from groupkit.timeline.text import value_text
 
 if TYPE_CHECKING:
-    from groupkit.plot.axes import Entry, Look, Scene
     from groupkit.timeline.timeline import Timeline
 
 # Kinds of messages that have a look of their own.

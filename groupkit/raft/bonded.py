@@ -8,15 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from groupkit.plain import Reason, Stamp
-from groupkit.raft.log import common_prefix
+from groupkit.raft.log import Ident, Log, common_prefix
 from groupkit.raft.messages import Append, AppendReply, PreVote, Snapshot, Vote, VoteReply
 from groupkit.raft.protocol import CANDIDATE, HEARD, LEADER, NOBODY, QUORUM, Progress, Raft, outcome_of
-
-if TYPE_CHECKING:
-    from groupkit.raft.log import Ident, Log
 
 
 class BondedRaft(Raft):

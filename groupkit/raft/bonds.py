@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from groupkit.plain import Reason
@@ -24,19 +24,16 @@ if TYPE_CHECKING:
     from groupkit.sim.world import World
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Greeting(Message):
     """A message outside of a bond, to make or end one. ``serial`` names the attempt, and later the bond."""
 
-    fields = ("group", "nonce", "observer", "proof", "serial")
-    __slots__ = fields
-
-    def __init__(self, serial: int, group: str, nonce: bytes = b"", proof: bytes = b"", observer: bool = False) -> None:
-        self.term = 0
-        self.serial = serial
-        self.group = group
-        self.nonce = nonce
-        self.proof = proof
-        self.observer = observer
+    serial: int
+    group: str
+    nonce: bytes = b""
+    proof: bytes = b""
+    observer: bool = False
+    term: int = field(default=0, kw_only=True)
 
     def brief(self) -> str:
         return f"{self.kind} to group {self.group[:10]}"

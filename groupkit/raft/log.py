@@ -11,6 +11,7 @@ from groupkit.plain import Stamp as Stamp
 
 Ident = tuple[str, int]  # (client, its serial number): the identity of a forwarded command (diss. 6.3)
 Entry = tuple[int, Any, Ident | None]  # (term, command, identity)
+Changes = Sequence[tuple[int, Sequence[Entry]]]  # of the log: entries, and the index of the first
 Known = tuple[int, int, int]  # (serial number, index, term) of a client's last command
 Runs = tuple[tuple[int, int], ...]  # the terms of a log: (index of the last entry with that term, term), ascending
 NO_VOTERS: Final = Voters(Names(), Names())  # under bonded quorum
@@ -81,12 +82,13 @@ class Log:
     def latest(self) -> dict[str, Known]:
         """The last command of each client in this log. Entries are searched only when this is read."""
         if self._latest_at < self.last:
-            for place in range(self._latest_at - self.base, len(self.entries)):
-                term, _, ident = self.entries[place]
-                if ident is not None:
-                    self._latest[ident[0]] = (ident[1], self.base + place + 1, term)
+            self._latest |= self._clients(self._latest_at, self.last)
             self._latest_at = self.last
         return self._latest
+
+    def _clients(self, after: int, last: int) -> dict[str, Known]:
+        entries = enumerate(self.entries[after - self.base : last - self.base], after + 1)
+        return {ident[0]: (ident[1], index, term) for index, (term, _, ident) in entries if ident is not None}
 
     def first_of_term(self, index: int) -> int:
         """The first index of the run of entries with the same term that ends at ``index``."""
@@ -148,10 +150,7 @@ class Log:
         self.past = self.runs(index)
         self.sets = [self.voters_at(index), *(found for found in self.sets if found[0] > index)]
         self.latest  # noqa: B018 - brings it up to date before the entries are removed
-        for place in range(index - self.base):
-            at, _, ident = self.entries[place]
-            if ident is not None:
-                self.pruned[ident[0]] = (ident[1], self.base + place + 1, at)
+        self.pruned |= self._clients(self.base, index)
         del self.entries[: index - self.base]
         self.base, self.base_term = index, term
 

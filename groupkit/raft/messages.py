@@ -26,7 +26,7 @@ class Message:
     term: int
 
     def __init_subclass__(cls) -> None:
-        cls.fields = tuple(sorted({*cls.fields, *get_annotations(cls)} - NOT_RECORDED))
+        cls.fields = tuple(sorted({*cls.fields, *get_annotations(cls)} - {"term", *NOT_RECORDED}))
 
     @property
     def payload(self) -> dict[str, Any]:

@@ -8,14 +8,12 @@ from dataclasses import dataclass, field
 from itertools import repeat
 from typing import TYPE_CHECKING, Any
 
-from groupkit.raft.messages import ChangeVoters, Forward, Read, Transfer
-from groupkit.raft.protocol import LEADER
+from groupkit.raft.messages import ChangeVoters, Forward, Message, Read, Transfer
+from groupkit.raft.protocol import LEADER, Raft
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.raft.log import Entry, Ident
-    from groupkit.raft.messages import Message
-    from groupkit.raft.protocol import Raft
 
 
 @dataclass(slots=True, eq=False)

@@ -1,4 +1,4 @@
-"""The safety properties of the Raft paper, checked while a cluster runs, and the comparison of values they need."""
+"""The safety properties of the Raft paper, checked while a cluster runs."""
 
 from __future__ import annotations
 
@@ -10,14 +10,12 @@ from types import BuiltinFunctionType, FunctionType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.plain import short_repr
-from groupkit.raft.log import Entry
-from groupkit.raft.protocol import LEADER
+from groupkit.raft.log import Entry, Ident
+from groupkit.raft.protocol import LEADER, Raft
 from groupkit.sim.recorder import BrokenProperty
 
 if TYPE_CHECKING:
-    from groupkit.raft.log import Ident
     from groupkit.raft.machine import Replica
-    from groupkit.raft.protocol import Raft
     from groupkit.sim.world import World
 
 NEVER: Final = 1 << 64  # as ``Watchdog.every``: no index is a multiple of it
@@ -41,7 +39,7 @@ class Watched(Protocol):
 
 
 class Watchdog:
-    """Checks one group, and calls ``report`` with each violation at once. Bonded groups are not judged.
+    """Checks one group, and calls ``report`` with each violation at once.
 
     The properties are the five of the paper's Figure 3 and some more. Each check looks only at what has just changed
     and compares by reference where it can, so that it can always be on.
@@ -49,13 +47,12 @@ class Watchdog:
 
     __slots__ = (
         "_by_term", "_committed", "_fingerprints", "_hard", "_highest", "_idents", "_leaders", "_led", "_stride",
-        "_terms", "bonded", "every", "report",
+        "_terms", "every", "report",
     )  # fmt: skip
 
-    def __init__(self, bonded: bool, report: Callable[[BrokenProperty], None]) -> None:
-        self.bonded = bonded  # bonded quorum promises less: what was lost is reported by reverted()
+    def __init__(self, report: Callable[[BrokenProperty], None]) -> None:
         self.report = report
-        self.every = NEVER if bonded else 1  # at its multiples machines are compared, see ``applied``
+        self.every = 1  # at its multiples machines are compared, see ``applied``
         self._stride = 1
         self._fingerprints: dict[int, tuple[str, int]] = {}  # index -> (the first peer there, its machine's)
         self._idents: set[Ident] = set()  # of the forwarded commands among those committed
@@ -78,8 +75,6 @@ class Watchdog:
         before = self._leaders.setdefault(node.term, host.id)
         self._highest = max(self._highest, node.term)
         self._led = [*[other for other in self._led if other is not host][-7:], host]
-        if self.bonded:
-            return
         if before != host.id:
             self._add(host, "Election Safety", (before, host.id), 0, "two_leaders", node.term, before)
         log, base = node.log, node.log.base
@@ -92,8 +87,6 @@ class Watchdog:
 
     def logged(self, host: Watched, first: int, entries: Sequence[Entry], cut: bool) -> None:
         """``host`` put ``entries`` at ``first`` (``cut``: in place of others): Leader Append-Only, Log Matching."""
-        if self.bonded:
-            return
         node = host.node
         if node.role == LEADER:
             if cut:
@@ -123,8 +116,6 @@ class Watchdog:
 
     def committed(self, host: Watched, old: int, new: int) -> None:
         """``host`` committed up to ``new``: State Machine Safety (5.4.3)."""
-        if self.bonded:
-            return
         if new < old:
             self._add(host, "State Machine Safety", (host.id,), new, "commit_went_back", old, new)
             return
@@ -191,7 +182,7 @@ class Watchdog:
         written = self._hard.get(host.id, (found,))
         if found in written:
             self._hard[host.id] = (found,)
-        elif not self.bonded:
+        else:
             term, vote = written[0]
             self._add(host, "Term and Vote Kept", (host.id,), 0, "vote_lost", term, vote, node.term, node.vote)
 

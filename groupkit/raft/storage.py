@@ -18,19 +18,13 @@ from groupkit.plain import Stamp, from_bytes, short_repr, to_bytes
 from groupkit.raft.messages import Snapshot
 
 if TYPE_CHECKING:
-    from groupkit.raft.log import Entry
+    from groupkit.raft.log import Changes, Entry
 
 
 class LogStorage(Protocol):
     """The methods of a peer's disk. When ``write`` returns, the data is safe; only then the peer answers."""
 
-    def write(
-        self,
-        term: int,
-        vote: str | None,
-        changes: Sequence[tuple[int, Sequence[Entry]]],
-        snapshot: Snapshot | None,
-    ) -> None:
+    def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
         """Write term and vote; for each change, replace the entries from its first index on by its entries; and write
         the snapshot, if there is a new one, which replaces the entries up to its index.
 
@@ -101,13 +95,7 @@ class MemoryLog:
         self._owner: str | None = None
         self._lives = 0
 
-    def write(
-        self,
-        term: int,
-        vote: str | None,
-        changes: Sequence[tuple[int, Sequence[Entry]]],
-        snapshot: Snapshot | None,
-    ) -> None:
+    def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
         """See ``LogStorage``."""
         self._term, self._vote = term, vote
         entries = self._entries
@@ -158,13 +146,7 @@ class FailingDisk:
         self.left = writes
         self.read, self.wipe, self.claim, self.close = disk.read, disk.wipe, disk.claim, disk.close
 
-    def write(
-        self,
-        term: int,
-        vote: str | None,
-        changes: Sequence[tuple[int, Sequence[Entry]]],
-        snapshot: Snapshot | None,
-    ) -> None:
+    def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
         """See ``LogStorage``."""
         self._use()
         self.disk.write(term, vote, changes, snapshot)
@@ -225,13 +207,7 @@ class SqliteLog:
 
     # -- the methods of ``LogStorage`` -----------------------------------------------------------------------------
 
-    def write(
-        self,
-        term: int,
-        vote: str | None,
-        changes: Sequence[tuple[int, Sequence[Entry]]],
-        snapshot: Snapshot | None,
-    ) -> None:
+    def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
         """See ``LogStorage``."""
         db, last = self._db, self._last
         with self._transaction():

@@ -163,12 +163,8 @@ class BackgroundThread:
                 self.over(STOP_WITHIN)
 
     def _interrupt(self) -> None:
-        import ctypes  # a signal reaches the main thread only; CPython offers nothing else for other threads
-
         if not self._over.is_set() and self._thread.ident is not None:
-            ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                ctypes.c_ulong(self._thread.ident), ctypes.py_object(KeyboardInterrupt)
-            )
+            interrupts.raise_in_thread(self._thread.ident, KeyboardInterrupt)
 
     def _do(self, work: Callable[[BackgroundThread], object]) -> None:
         try:

@@ -8,7 +8,6 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from groupkit.plain import Reason, short_repr
@@ -240,21 +239,3 @@ class SavedMessage:
     def __repr__(self) -> str:
         said = "".join(f", {name}={short_repr(value)}" for name, value in self.payload.items())
         return f"{self.kind}(term={self.term}{said})"
-
-
-_FIELDS: dict[type, tuple[tuple[str, ...], Callable[[Any], Any]]] = {}
-
-
-def said(message: Any) -> dict[str, Any]:
-    """The ``payload`` of a message; faster than the property, for a million of them."""
-    kind = type(message)
-    if kind is SavedMessage:
-        return message.payload  # type: ignore[no-any-return]
-    known = _FIELDS.get(kind)
-    if known is None:
-        payload = message.payload
-        if payload is message.payload:  # a stored dict: other messages of this class may have other fields
-            return payload  # type: ignore[no-any-return]
-        names = tuple(payload)
-        known = _FIELDS[kind] = (names, attrgetter(*names) if len(names) > 1 else lambda m: tuple(m.payload.values()))
-    return dict(zip(known[0], known[1](message)))

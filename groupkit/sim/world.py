@@ -11,11 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.checks import is_whole
 from groupkit.plain import short_repr
-from groupkit.sim.links import Link, Parcel, send_with_faults
+from groupkit.sim.links import DropRule, Link, Parcel, Receive, send_with_faults
 from groupkit.sim.places import USUAL, Latencies
 
 if TYPE_CHECKING:
-    from groupkit.sim.links import DropRule, Receive
     from groupkit.sim.process import Process
     from groupkit.sim.random_faults import RandomFaults
 

@@ -7,15 +7,11 @@ import math
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice, zip_longest
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from groupkit.plain import PLAIN, stable_repr
-from groupkit.sim.recorder import delays, said
+from groupkit.sim.recorder import Recorder, Row, delays
 from groupkit.timeline.text import sentence
-
-if TYPE_CHECKING:
-    from groupkit.sim.recorder import Recorder, Row
-
 
 WALL = frozenset({"stall", "pace"})  # rows about the notebook's clock: the run itself does not depend on them
 UNCOMPARED = WALL | {"print"}  # somebody may add a print() to a protocol, and replay the run to read it
@@ -92,7 +88,7 @@ class Texts:
     def message(self, message: Any) -> str:
         last, text = self._last
         if message is not last:
-            fields = said(message)
+            fields = message.payload
             text = f"{message.kind} {message.term} {','.join(fields)}={self.join(fields.values())}"
             self._last = (message, text)
         return text

@@ -19,24 +19,19 @@ get frames with what is new. Times are virtual seconds.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import carried, delays, kind_of
+from groupkit.sim.recorder import Recorder, Row, Sent, carried, delays, kind_of
 from groupkit.timeline import still
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.history import history_of
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, recorded
-from groupkit.timeline.recording import rules_off
-from groupkit.timeline.state import RunState, shown_role
+from groupkit.timeline.recording import Recording, rules_off
+from groupkit.timeline.state import Links, PeerState, RunState, shown_role
 from groupkit.timeline.text import entry_of, value_text
 from groupkit.timeline.timers import election_timeouts, newest_timers_from, with_timers
-
-if TYPE_CHECKING:
-    from groupkit.sim.recorder import Recorder, Row, Sent
-    from groupkit.timeline.recording import Recording
-    from groupkit.timeline.state import Links, PeerState
 
 Frame = dict[str, Any]
 
@@ -51,7 +46,6 @@ SENT = frozenset(
         "state",
         "log",
         "committed",
-        "online",
         "bond",
         "fault",
         "stall",
@@ -154,7 +148,6 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
         "role": role,
         "term": peer.term if "term" in has else None,
         "leader": peer.leader,
-        "online": peer.online,
         "frozen": peer.frozen,
         "lost": sorted(others - peer.bonds),
         "values": values_as_json(peer.values),

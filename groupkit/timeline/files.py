@@ -52,7 +52,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from groupkit.plain import Shown, decode, encode, of_groupkit
-from groupkit.sim.recorder import Recorder, SavedMessage, Waits, said
+from groupkit.sim.recorder import Recorder, SavedMessage, Waits
 from groupkit.timeline import schema
 from groupkit.timeline.compare import digest, in_pieces
 from groupkit.timeline.old_versions import translate
@@ -116,7 +116,7 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     for number, sent, arrival, src, dst, message in recorder.messages:
         if message is not last:
             last = message
-            fields = {name: encode(_fixed(value)) for name, value in said(message).items()}
+            fields = {name: encode(_fixed(value)) for name, value in message.payload.items()}
             text = write(["says", message.kind, int(message.term), fields, message.brief()]) + "\n"
             if text not in written:
                 written[text] = len(written)

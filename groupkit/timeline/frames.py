@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
-from groupkit.plain import short_repr
+from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline import schema, spans, state
@@ -23,7 +23,6 @@ from groupkit.timeline.state import Steps, committed_steps, log_steps
 from groupkit.timeline.text import SAY, reason_code, reason_text, sentence, split
 
 if TYPE_CHECKING:
-    from groupkit.plain import Reason
     from groupkit.timeline.recording import Recording
 
 FATES = ("delivered", "on its way", *schema.FATES)

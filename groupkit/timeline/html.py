@@ -9,15 +9,12 @@ import html
 import json
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from groupkit.checks import seconds
 from groupkit.timeline import still
 from groupkit.timeline.data import whole_run
-from groupkit.timeline.recording import rules_note
-
-if TYPE_CHECKING:
-    from groupkit.timeline.recording import Recording
+from groupkit.timeline.recording import Recording, rules_note
 
 JS: Final = Path(__file__).parent / "js"
 PICTURES: Final = (

@@ -7,12 +7,11 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from groupkit.sim.recorder import Recorder, SavedMessage
+from groupkit.sim.recorder import Input, Recorder, Row, SavedMessage
 from groupkit.timeline.state import summarise
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
-    from groupkit.sim.recorder import Input, Row
 
 
 def translate(recorder: Recorder) -> None:

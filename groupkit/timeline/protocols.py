@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from groupkit.sim.recorder import CARRYING, Recorder, kind_of, said
+from groupkit.sim.recorder import CARRYING, Recorder, kind_of
 from groupkit.timeline import schema
 from groupkit.timeline.text import reason_code, reason_text
 
@@ -39,7 +39,7 @@ class RecordedNodes:
 
     def fields(self, message: Any) -> dict[str, Any]:
         """The fields of a message, for the frame with details."""
-        return said(message)
+        return dict(message.payload)
 
 
 class RecordedRaft:
@@ -60,7 +60,7 @@ class RecordedRaft:
         return {}
 
     def fields(self, message: Any) -> dict[str, Any]:
-        found = dict(said(message))
+        found = dict(message.payload)
         found.pop("entries", None)  # the frame has their number; the log has the entries
         if "reason" in found:
             found.update(why=reason_text(found["reason"]), reason=reason_code(found["reason"]))

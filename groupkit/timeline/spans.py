@@ -11,13 +11,12 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.timeline.history import Band
+from groupkit.timeline.history import Band, Leadership
 from groupkit.timeline.text import some
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.sim.recorder import Row
-    from groupkit.timeline.history import Leadership
 
 
 class RoleSpan(NamedTuple):

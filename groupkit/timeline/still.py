@@ -6,21 +6,14 @@ import math
 from collections.abc import Iterable, Sequence
 from html import escape
 from itertools import combinations
-from typing import TYPE_CHECKING
 
 from groupkit.timeline import spans
-from groupkit.timeline.colours import DARK, LIGHT
-from groupkit.timeline.history import CUT, DOWN, FAILED, history_of
+from groupkit.timeline.colours import DARK, LIGHT, Theme
+from groupkit.timeline.history import CUT, DOWN, FAILED, Band, history_of
 from groupkit.timeline.protocols import attributes_of, recorded
-from groupkit.timeline.recording import rules_note
-from groupkit.timeline.state import RunState, Steps, committed_steps, shown_role
+from groupkit.timeline.recording import Recording, rules_note
+from groupkit.timeline.state import PeerState, RunState, Steps, committed_steps, shown_role
 from groupkit.timeline.text import QUIET_ROLES, counted, value_text
-
-if TYPE_CHECKING:
-    from groupkit.timeline.colours import Theme
-    from groupkit.timeline.history import Band
-    from groupkit.timeline.recording import Recording
-    from groupkit.timeline.state import PeerState
 
 
 def headline(timeline: Recording) -> str:

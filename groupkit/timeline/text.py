@@ -7,10 +7,9 @@ from collections.abc import Callable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.plain import cut, short_repr, stable_repr
+from groupkit.plain import Reason, cut, short_repr, stable_repr
 
 if TYPE_CHECKING:
-    from groupkit.plain import Reason
     from groupkit.sim.recorder import Row
 
 

@@ -11,14 +11,12 @@ from typing import TYPE_CHECKING, Self
 from groupkit.checks import require, seconds
 from groupkit.sim.recorder import Recorder, Waits
 from groupkit.timeline import files, still
-from groupkit.timeline.compare import difference, digest, planned_arrivals
+from groupkit.timeline.compare import Difference, difference, digest, planned_arrivals
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.violation import Violation, violations
 
 if TYPE_CHECKING:
     import pandas as pd
-
-    from groupkit.timeline.compare import Difference
 
 
 class RowsLetGo(UserWarning):

@@ -9,14 +9,13 @@ from dataclasses import dataclass, field, fields
 from html import escape
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.sim.recorder import BrokenProperty
+from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.colours import LIGHT
 from groupkit.timeline.text import reason_text, sentence
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-    from groupkit.sim.recorder import Recorder, Row
     from groupkit.timeline.timeline import Timeline
 
 

@@ -369,9 +369,6 @@ class Ring:
 
     protocol = "TokenRing"
 
-    def takes(self, verb: str) -> bool:
-        return False
-
 
 @pytest.mark.parametrize(
     ("verb", "arguments", "purpose"),

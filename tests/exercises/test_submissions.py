@@ -8,7 +8,6 @@ import zipfile
 from pathlib import Path
 
 from groupkit.exercises import __main__ as command
-from groupkit.exercises import file_grading
 from groupkit.exercises.submissions import find
 from tests.exercises.test_files import CODE, notebook
 
@@ -50,7 +49,6 @@ def test_two_archives_in_one_submission_do_not_overwrite_each_other(tmp_path):
 
 
 def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, capfd):
-    monkeypatch.setattr(file_grading, "IDLE", 1.0)
     folder = tmp_path / "class"
     folder.mkdir()
     files = {

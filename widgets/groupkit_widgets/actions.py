@@ -5,14 +5,11 @@ from __future__ import annotations
 import math
 import sys
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from groupkit import Cluster, Counter, KeyValue, NoOp, Register
+from groupkit import Cluster, Counter, KeyValue, Network, NoOp, Register
 from groupkit.cluster.actions import as_python, do
 from groupkit.sim.places import Latencies
-
-if TYPE_CHECKING:
-    from groupkit import Network
 
 MESSAGE_VERBS = frozenset({"drop_message", "delay_message", "duplicate_message"})
 VERBS = MESSAGE_VERBS | {

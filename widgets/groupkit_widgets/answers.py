@@ -4,19 +4,15 @@ from __future__ import annotations
 
 import collections
 from bisect import bisect_left
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from groupkit import Cluster, ConsensusConfig
+from groupkit import Cluster, ConsensusConfig, Network
 from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import kind_of
+from groupkit.sim.recorder import Recorder, kind_of
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.text import entry_of
 from groupkit_widgets.actions import MACHINES, name_of
-
-if TYPE_CHECKING:
-    from groupkit import Network
-    from groupkit.sim.recorder import Recorder
 
 ENTRIES_READ = 5
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.sim.places import Latencies
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.data import (
+    Frame,
     beginning,
     messages_as_json,
     rows_as_json,
@@ -19,7 +20,6 @@ from groupkit.timeline.timers import with_timers
 
 if TYPE_CHECKING:
     from groupkit import Network
-    from groupkit.timeline.data import Frame
 
 ROWS_A_PIECE = 4000  # in one message: between two of them the cluster goes on
 ROWS_BEFORE = 2000  # so many more than were asked for, since users look back step by step

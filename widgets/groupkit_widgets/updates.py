@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.sim.places import Latencies
 from groupkit.timeline.data import (
     SENT,
+    Frame,
     beginning,
     fate_as_json,
     late_as_json,
@@ -26,7 +27,6 @@ from groupkit.timeline.timers import newest_timers_from, with_timers
 if TYPE_CHECKING:
     from groupkit import Network
     from groupkit.sim.recorder import Recorder, Row
-    from groupkit.timeline.data import Frame
 
 ROWS_AT_ONCE = 1500  # for more new rows than that, a full frame is cheaper
 ROWS_AT_START = 4000  # in a full frame

@@ -7,6 +7,8 @@ from contextlib import suppress
 from types import TracebackType
 from typing import Final
 
+from groupkit.runtime.interrupts import raise_in_thread
+
 SLACK: Final = 0.5  # seconds that a search may take longer, since it looks at the clock itself
 
 
@@ -28,11 +30,9 @@ class Deadline:
         self._over = False
 
     def _raise(self) -> None:
-        import ctypes  # a browser may lack it
-
         with self._lock:
             if not self._over:
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread), ctypes.py_object(TooLate))
+                raise_in_thread(self._thread, TooLate)
 
     def __enter__(self) -> None:
         with suppress(RuntimeError):  # there are no threads
