@@ -15,8 +15,9 @@ from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
 from groupkit.cluster.raft import RaftProtocol
 from groupkit.cluster.run import VERBS, Run
 from groupkit.plain import PeerId
-from groupkit.runtime.clock import Clock, Handle, HelpfulHandle, Misplaced, checked_pace
+from groupkit.runtime.clock import Clock, checked_pace
 from groupkit.runtime.futures import Wait
+from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
 from groupkit.runtime.interrupts import close_former
 from groupkit.runtime.loop import default_pace, inside_run, reopening
 from groupkit.sim import faults, links

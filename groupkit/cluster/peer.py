@@ -9,7 +9,7 @@ from groupkit.checks import is_whole
 from groupkit.cluster.conditions import ReadOnly
 from groupkit.cluster.group import Group
 from groupkit.plain import PeerId
-from groupkit.runtime.clock import HelpfulHandle
+from groupkit.runtime.handles import HelpfulHandle
 
 if TYPE_CHECKING:
     from groupkit.cluster.raft import GroupBuilder

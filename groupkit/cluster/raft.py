@@ -26,7 +26,7 @@ from groupkit.raft.messages import opened
 from groupkit.raft.safety import Watchdog
 from groupkit.raft.storage import LogStorage, MemoryLog, checked_disk
 from groupkit.raft.types import GroupId, GroupKey
-from groupkit.runtime.clock import Handle
+from groupkit.runtime.handles import Handle
 from groupkit.runtime.interrupts import stop_button_for
 from groupkit.sim.faults import UnknownPeer
 

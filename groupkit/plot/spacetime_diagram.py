@@ -29,11 +29,10 @@ from groupkit.plot.axes import (
     theme_of,
     window,
 )
-from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline.colours import term_colour
 from groupkit.timeline.feed import only_changes
 from groupkit.timeline.history import DOWN
-from groupkit.timeline.protocols import recorded
+from groupkit.timeline.protocols import carried, kind_of, recorded
 from groupkit.timeline.state import faults
 from groupkit.timeline.text import value_text
 

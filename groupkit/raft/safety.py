@@ -1,4 +1,4 @@
-"""The safety properties of the Raft paper, checked while a cluster runs."""
+"""The safety properties of the Raft paper, checked while a cluster runs, and the comparison of values they need."""
 
 from __future__ import annotations
 

@@ -173,36 +173,12 @@ class Recorder:
             del times[: 2 * max(0, bisect_left(times[::2], before) - 1)]
 
 
-def kind_of(message: Any) -> str:
-    """The kind of a message as frames and pictures name it: an append without entries is a heartbeat."""
-    if message.kind == "append" and _length(message, "entries") == 0:
-        return "heartbeat"
-    return str(message.kind)
-
-
 def delays(rows: Iterable[Row]) -> Iterator[tuple[float, int, float, float]]:
     """Messages that were delayed by a fault: when, number, arrival before and after (virtual seconds)."""
     for row in rows:
         if row[1] == "fault" and row[3] == "delay_message":
             _, _, number, _, before, after = row[4]
             yield row[0], number, before, after
-
-
-CARRYING = {"append": "entries", "fetched": "entries", "forward": "commands"}
-
-
-def carried(message: Any) -> int:
-    """How many log entries or forwarded commands a message carries."""
-    field = CARRYING.get(message.kind)
-    return _length(message, field) or 0 if field else 0
-
-
-def _length(message: Any, field: str) -> int | None:
-    """The length of the list in a field; None without such a field. A user's protocol may use these names as well."""
-    value = None if type(message) is SavedMessage else getattr(message, field, None)
-    if value is None:
-        value = message.payload.get(field)
-    return len(value) if isinstance(value, tuple | list | range) else None
 
 
 class SavedMessage:

@@ -22,12 +22,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import Recorder, Row, Sent, carried, delays, kind_of
+from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.timeline import still
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.history import history_of
-from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, recorded
+from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.state import Links, PeerState, RunState, shown_role
 from groupkit.timeline.text import entry_of, value_text

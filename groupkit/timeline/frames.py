@@ -15,10 +15,9 @@ import pandas as pd
 
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline import schema, spans, state
 from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
-from groupkit.timeline.protocols import RAFT_MESSAGES, recorded
+from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.state import Steps, committed_steps, log_steps
 from groupkit.timeline.text import SAY, reason_code, reason_text, sentence, split
 

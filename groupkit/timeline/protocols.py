@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from groupkit.sim.recorder import CARRYING, Recorder, kind_of
+from groupkit.sim.recorder import Recorder, SavedMessage
 from groupkit.timeline import schema
 from groupkit.timeline.text import reason_code, reason_text
 
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
+CARRYING = {"append": "entries", "fetched": "entries", "forward": "commands"}
 RAFT_MESSAGES = (
     "prevote", "vote", "vote_reply", "append", "heartbeat", "append_reply", "commit", "snapshot", "fetch",
     "fetched", "forward", "forward_reply", "read", "read_reply", "change_voters", "transfer", "refusal", "timeout_now",
@@ -88,3 +89,24 @@ def attributes_of(recorder: Recorder) -> frozenset[str]:
             found |= {"term"} if term is not None else set()
             found |= {"leader"} if leader is not None or role == "leader" else set()
     return frozenset(found)
+
+
+def kind_of(message: Any) -> str:
+    """The kind of a message as frames and pictures name it: an append without entries is a heartbeat."""
+    if message.kind == "append" and _length(message, "entries") == 0:
+        return "heartbeat"
+    return str(message.kind)
+
+
+def carried(message: Any) -> int:
+    """How many log entries or forwarded commands a message carries."""
+    field = CARRYING.get(message.kind)
+    return _length(message, field) or 0 if field else 0
+
+
+def _length(message: Any, field: str) -> int | None:
+    """The length of the list in a field; None without such a field. A user's protocol may use these names as well."""
+    value = None if type(message) is SavedMessage else getattr(message, field, None)
+    if value is None:
+        value = message.payload.get(field)
+    return len(value) if isinstance(value, tuple | list | range) else None

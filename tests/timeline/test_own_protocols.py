@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from groupkit import Timeline
-from groupkit.sim.recorder import carried, kind_of
 from groupkit.timeline.data import whole_run
+from groupkit.timeline.protocols import carried, kind_of
 from groupkit.timeline.state import RunState, summarise
 from groupkit.timeline.still import still
 

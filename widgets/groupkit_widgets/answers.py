@@ -9,8 +9,8 @@ from typing import Any
 from groupkit import Cluster, ConsensusConfig, Network
 from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
-from groupkit.sim.recorder import Recorder, kind_of
-from groupkit.timeline.protocols import recorded
+from groupkit.sim.recorder import Recorder
+from groupkit.timeline.protocols import kind_of, recorded
 from groupkit.timeline.text import entry_of
 from groupkit_widgets.actions import MACHINES, name_of
 

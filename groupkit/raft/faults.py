@@ -1,0 +1,111 @@
+"""Fault verbs that only Raft has: election timers, and disks that fail."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.checks import whole
+from groupkit.raft.host import RaftHost
+from groupkit.raft.protocol import (
+    LEADER,
+)
+from groupkit.raft.storage import FailingDisk
+from groupkit.sim.faults import Verb, check_nothing, check_peer, find, name_of
+
+if TYPE_CHECKING:
+    from groupkit.sim.world import World
+
+# The configured times of a group cannot be changed: its id is made of them, and all its peers agree on them. What can
+# be changed is when the election timers that run now run out.
+
+
+def timed(world: World) -> list[list[RaftHost]]:
+    """Of each group, the peers whose election timer runs: not leaders, observers, dead and frozen ones. In id order."""
+    groups: dict[str, list[RaftHost]] = {}
+    for name in sorted(world.processes):
+        for host in world.processes[name].hosts.values():
+            if host.running and not host.node.observer and host.node.role != LEADER:
+                groups.setdefault(host.group, []).append(host)
+    return list(groups.values())
+
+
+def align_timers(world: World) -> None:
+    """All election timers that run now run out at one instant: the first at which one of them would have, or the end of
+    the last lease, if that is later. A vote is split by it, if nobody hears from a leader before."""
+    for hosts in timed(world):
+        instant = max(min(host.election_due for host in hosts), max(host.lease_end for host in hosts))
+        _set_timers(world, "align_timers", [(host, instant) for host in hosts])
+
+
+def spread_timers(world: World) -> None:
+    """The election timers that run now run out as far apart as their jitter allows, in the order in which they would
+    have, the first as soon as the last lease has ended: so that it stands alone."""
+    for hosts in timed(world):
+        first = max(world.now, *(host.lease_end for host in hosts))
+        gap = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
+        hosts.sort(key=lambda host: (host.election_due, host.id))
+        _set_timers(world, "spread_timers", [(host, first + gap * place) for place, host in enumerate(hosts)])
+
+
+def check_spread(world: World) -> tuple[()]:
+    """Refuse to spread timers that may not differ."""
+    for hosts in timed(world):
+        if len(hosts) > 1 and hosts[0].spec.config.election_timeout_jitter == 0:
+            raise ValueError(
+                "spread_timers() spreads them over election_timeout_jitter, which is 0 s in this group: make one with "
+                "ConsensusConfig(election_timeout_jitter=...) above 0"
+            )
+    return ()
+
+
+def _set_timers(world: World, verb: str, dues: list[tuple[RaftHost, float]]) -> None:
+    """A single timer is neither aligned nor spread. What is so already is not recorded."""
+    if len(dues) > 1 and any(host.election_due != due for host, due in dues):
+        for host, due in dues:
+            host.set_election_timer(due)
+        world.note("fault", None, verb, tuple((host.id, due) for host, due in dues))
+
+
+def timeout_now(world: World, peer: str) -> None:
+    """Let the peer stand for election now, past pre-vote and leases (diss. 3.10). Down or frozen: nothing happens."""
+    process = find(world, peer)
+    world.note("fault", peer, "timeout_now", ())
+    for host in process.hosts.values():
+        if host.running:
+            host.node.timeout_now(("timeout_now",))
+            host.settle()
+
+
+def fail_disk(world: World, peer: str, writes: int = 0) -> None:
+    """After so many more writes the peer's disk is full, until ``mend_disk``."""
+    specs = [host.spec for host in find(world, peer).hosts.values()]
+    if not any(isinstance(spec.disk, FailingDisk) for spec in specs):
+        world.note("fault", peer, "fail_disk", (writes,))
+        for spec in specs:
+            spec.disk = FailingDisk(spec.disk, writes)
+
+
+def check_fail_disk(world: World, peer: Any, writes: Any = 0) -> tuple[str, int]:
+    """The arguments of ``fail_disk``."""
+    return name_of(world, peer), whole(writes, "writes")
+
+
+def mend_disk(world: World, peer: str) -> None:
+    """The peer's disk works again. A peer that has stopped stays down until it is restarted."""
+    mended = False
+    for host in find(world, peer).hosts.values():
+        disk = host.spec.disk
+        if isinstance(disk, FailingDisk):
+            host.spec.disk = disk.disk
+            mended = True
+    if mended:
+        world.note("fault", peer, "mend_disk", ())
+
+
+VERBS: Final[dict[str, Verb]] = {
+    "timeout_now": Verb(timeout_now, check_peer, "makes a Raft peer stand for election", RaftHost),
+    "align_timers": Verb(align_timers, check_nothing, "sets the election timers of Raft peers", RaftHost),
+    "spread_timers": Verb(spread_timers, check_spread, "sets the election timers of Raft peers", RaftHost),
+    "fail_disk": Verb(fail_disk, check_fail_disk, "makes the log storage of a Raft peer fail", RaftHost),
+    "mend_disk": Verb(mend_disk, check_peer, "ends fail_disk, which only Raft peers have", RaftHost),
+}
