@@ -27,7 +27,7 @@ HOMES: Final = (  # where the classes and functions are now that pickles may nam
     "groupkit", "groupkit.plain", "groupkit.check.models", "groupkit.check.result", "groupkit.raft.bonds",
     "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.sim.links", "groupkit.sim.recorder",
     "groupkit.nodes.host", "groupkit.timeline.state", "groupkit.timeline.timeline", "groupkit.experiments.storm_plan",
-    "groupkit.schedules", "groupkit.papers",
+    "groupkit.schedules", "groupkit.papers", "groupkit.checks",
 )  # fmt: skip
 
 

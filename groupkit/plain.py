@@ -133,7 +133,7 @@ class Voters:
         return f"Voters({before}{', '.join(self.now)})"
 
 
-# Why something happened: a code and plain values, such as ("voted", "b", 3). ``timeline/text.py`` has the sentences.
+# Why something happened: a code and plain values, such as ("voted", "b", 3). ``timeline/sentences.py`` words them.
 Reason = tuple[Any, ...]
 
 

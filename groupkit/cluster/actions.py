@@ -1,4 +1,4 @@
-"""What a user does to a cluster, as data: ``do`` does it, and ``as_python`` writes it as a line of Python.
+"""What a user does to a cluster, as data: ``do`` does it, and ``as_python.py`` writes it as a line of Python.
 
 An action is a verb with its arguments, as a recording has them (docs/recording.md):
 
@@ -17,7 +17,6 @@ from enum import Enum
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.cluster.values_as_python import written
 from groupkit.plain import Packed, opened
 
 if TYPE_CHECKING:
@@ -38,7 +37,7 @@ EVERYBODY: Final = Someone.EVERYBODY
 def do(cluster: Network, verb: str, *arguments: Any) -> Any:
     """Do this to ``cluster`` now, as the call that ``as_python`` writes. Returns what the call returns."""
     everybody: Any = cluster  # a ``Network`` has neither a leader nor an order of peers
-    call = _call_of_peer(verb, arguments[1:])
+    call = call_of_peer(verb, arguments[1:])
     if call is not None:
         method, positional, named = call
         return attrgetter(method)(cluster.peer(arguments[0]))(*positional, **named)
@@ -53,27 +52,7 @@ def do(cluster: Network, verb: str, *arguments: Any) -> Any:
     return getattr(cluster, verb)(*arguments)
 
 
-def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:
-    """The line of Python that does this. ``cluster`` is the variable of the cluster."""
-    call = _call_of_peer(verb, arguments[1:])
-    if call is not None:
-        method, positional, named = call
-        texts = [*map(written, positional), *[f"{name}={written(value)}" for name, value in named.items()]]
-        return f"{cluster}[{arguments[0]!r}].{method}({', '.join(texts)})"
-    if verb == "link":
-        a, b, name, value = arguments
-        return f"{cluster}.link({a!r}, {b!r}).{name} = {written(value)}"
-    while arguments and (arguments[-1] is None or arguments[-1] is False):  # defaults
-        arguments = arguments[:-1]
-    names = {LEADER: f"{cluster}.leader()", EVERYBODY: "peer"}
-    texts = [names[one] if isinstance(one, Someone) else written(one) for one in arguments]
-    line = f"{cluster}.{verb}({', '.join(texts)})"
-    if LEADER in arguments[:1]:
-        return f"if {cluster}.leader(): {line}"
-    return f"[{line} for peer in {cluster}]" if EVERYBODY in arguments[:1] else line
-
-
-def _call_of_peer(verb: str, given: Sequence[Any]) -> tuple[str, Sequence[Any], dict[str, Any]] | None:
+def call_of_peer(verb: str, given: Sequence[Any]) -> tuple[str, Sequence[Any], dict[str, Any]] | None:
     """The method of a ``Peer``, and its arguments; None if ``verb`` is not for one peer's clients."""
     if verb == "submit":
         how, commands = given

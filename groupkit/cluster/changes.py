@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.conditions import Observer
+from groupkit.cluster.invariants import Observer
 from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.protocol import LEADER
@@ -148,18 +148,19 @@ class ClusterChanges(Listener):
         """Why what a future waits for cannot happen. See ``obstacles.of_group``."""
         return "" if self.run.changes_later() else str(self.protocol.obstacle(outcome))
 
-    def _live(self) -> list[Any]:
+    def live(self) -> list[Any]:
+        """The hosts of the peers that are not down."""
         return [host for host in self.protocol.led() if host.process.alive]
 
     def leader(self) -> PeerId | None:
         """The leader of the highest term that a majority of its live voters follows."""
-        leaders = [host.node for host in self._live() if host.node.role == LEADER]
+        leaders = [host.node for host in self.live() if host.node.role == LEADER]
         followed = [node for node in leaders if self._is_followed(node.id, node.term)]
         return PeerId(max(followed, key=lambda node: node.term).id) if followed else None
 
     def _is_followed(self, leader: str, term: int) -> bool:
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""
-        hosts = self._live()
+        hosts = self.live()
         leads = next((h.node for h in hosts if h.id == leader and h.node.role == LEADER and h.node.term == term), None)
         if leads is None:
             return False
@@ -167,20 +168,11 @@ class ClusterChanges(Listener):
         live = [host.node for host in hosts if not voters or host.id in voters]
         return 2 * sum(1 for node in live if node.leader == leader and node.term == term) > len(live)
 
-    def converged(self) -> bool:
-        """Whether all live, linked peers follow one leader and have the same committed index."""
-        live = [host for host in self._live() if not host.process.frozen]
-        joined = self.run.world.joined
-        linked = [a for a in live if len(live) == 1 or any(a is not b and joined(a.id, b.id) for b in live)]
-        if not linked or any(host.node.leader is None for host in linked):
-            return False
-        return len({(host.node.leader, host.node.term, host.committed) for host in linked}) == 1
-
     def describe(self) -> str:
         """The state of all live peers, for the text of a timeout."""
         peers = [
             f"{host.id} {host.node.role} of term {host.node.term}, leader {host.node.leader}, "
             f"committed {host.committed}"
-            for host in self._live()
+            for host in self.live()
         ]
         return "; ".join(peers) or "no peer is alive"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Never
 
 from groupkit.cluster import summary
 from groupkit.cluster.changes import ClusterChanges
-from groupkit.cluster.conditions import checked_invariants, copied_invariants
+from groupkit.cluster.invariants import checked_invariants, copied_invariants
 from groupkit.cluster.network import Network
 from groupkit.cluster.nodes import NodeProtocol
 from groupkit.cluster.raft_cluster import MachineFactory, RaftCluster, StorageFactory
@@ -15,7 +15,8 @@ from groupkit.cluster.when import LED, ClusterWhen
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import NoOp
 from groupkit.sim.faults import name_of
-from groupkit.sim.places import USUAL, Latency, checked_latencies
+from groupkit.sim.links import USUAL
+from groupkit.sim.places import Latency, checked_latencies
 from groupkit.sim.process import Process
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.plain import opened, short_repr
 from groupkit.raft.machine import ApplyError
-from groupkit.timeline.text import change_text
+from groupkit.timeline.sentences import change_text
 
 if TYPE_CHECKING:
     from groupkit.raft.host import RaftHost

@@ -21,7 +21,8 @@ from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
 from groupkit.runtime.interrupts import close_former
 from groupkit.runtime.loop import default_pace, inside_run, reopening
 from groupkit.sim import faults, links
-from groupkit.sim.places import USUAL, Latencies
+from groupkit.sim.links import USUAL
+from groupkit.sim.places import Latencies
 from groupkit.sim.process import Process
 from groupkit.sim.world import World
 

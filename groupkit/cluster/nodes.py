@@ -19,7 +19,7 @@ from groupkit.plain import checked, plain_copy, short_repr
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.interrupts import stop_button_for
 from groupkit.sim import faults
-from groupkit.timeline.text import reason_text, value_text
+from groupkit.timeline.sentences import reason_text, value_text
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run

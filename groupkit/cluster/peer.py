@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.checks import is_whole
-from groupkit.cluster.conditions import ReadOnly
 from groupkit.cluster.group import Group
+from groupkit.cluster.invariants import ReadOnly
 from groupkit.plain import PeerId
 from groupkit.runtime.handles import HelpfulHandle
 

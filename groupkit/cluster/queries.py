@@ -11,7 +11,7 @@ from groupkit.plain import Reason, checked, copied, opened, short_repr
 from groupkit.raft.requests import Reading
 from groupkit.raft.types import Consistency, Cursor
 from groupkit.runtime.futures import Wait, set_timeout
-from groupkit.timeline.text import reason_text
+from groupkit.timeline.sentences import reason_text
 
 if TYPE_CHECKING:
     from groupkit.cluster.member import Member

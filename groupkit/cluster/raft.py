@@ -13,9 +13,9 @@ from weakref import WeakValueDictionary
 from groupkit.checks import check_function
 from groupkit.cluster import summary
 from groupkit.cluster.changes import PeerChanges
-from groupkit.cluster.conditions import OF_RAFT
 from groupkit.cluster.group import Group
 from groupkit.cluster.history import operations
+from groupkit.cluster.invariants import OF_RAFT
 from groupkit.cluster.member import Member
 from groupkit.plain import PeerId, short_repr
 from groupkit.raft import bonds

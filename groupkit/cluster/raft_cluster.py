@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit import machines
 from groupkit.checks import check_function, choice
 from groupkit.cluster import obstacles, summary
-from groupkit.cluster.conditions import RaftNode
+from groupkit.cluster.invariants import RaftNode
 from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
 from groupkit.cluster.raft import RaftProtocol, group_id
 from groupkit.nodes.node import Nodes

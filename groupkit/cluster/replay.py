@@ -14,7 +14,7 @@ from groupkit.checks import seconds
 from groupkit.cluster import nodes, raft_cluster
 from groupkit.cluster.actions import do
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.conditions import copied_invariants
+from groupkit.cluster.invariants import copied_invariants
 from groupkit.cluster.member import Member
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.run import VERBS

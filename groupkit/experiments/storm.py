@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.checks import check_switch, choice, whole
 from groupkit.checks import seconds as checked_seconds
 from groupkit.cluster.actions import do
+from groupkit.cluster.as_python import written
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.conditions import checked_invariants, copied_invariants
 from groupkit.cluster.errors import ChangeFailed, NodeFailed, SafetyViolated, apply_failed
+from groupkit.cluster.invariants import checked_invariants, copied_invariants
 from groupkit.cluster.network import run_of
 from groupkit.cluster.peer import MOST_PEERS, peer_names
-from groupkit.cluster.values_as_python import written
 from groupkit.experiments.storm_checks import check_isolation, check_recovery, first_violation, voters
 from groupkit.experiments.storm_faults import ALL_KINDS, RAFT_KINDS, Action, ends_of, named_peers, possible
 from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, with_repairs
@@ -33,7 +33,7 @@ from groupkit.raft.machine import ApplyError
 from groupkit.raft.types import Quorum
 from groupkit.runtime.interrupts import in_notebook
 from groupkit.runtime.loop import run
-from groupkit.timeline.text import sentence
+from groupkit.timeline.sentences import sentence
 
 if TYPE_CHECKING:
     from groupkit.raft.config import Rules

@@ -6,9 +6,8 @@ from collections.abc import Iterable, Mapping
 from importlib import import_module
 from typing import Any, Final, NamedTuple
 
-from groupkit.cluster.actions import as_python
-from groupkit.cluster.values_as_python import definitions_in, written
-from groupkit.experiments.definitions import definitions
+from groupkit.cluster.as_python import as_python, definitions_in, written
+from groupkit.experiments.find_source import definitions
 from groupkit.experiments.storm_faults import KEYS, MEMBERS, Action
 from groupkit.experiments.storm_plan import NodePlan, Plan, as_dicts, with_repairs
 from groupkit.machines import KeyValue

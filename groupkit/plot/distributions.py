@@ -16,7 +16,7 @@ from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormat
 
 from groupkit.plain import cut
 from groupkit.plot.axes import WIDTH, check_axes, check_scale, left_title, literal, theme_of
-from groupkit.timeline.text import counted
+from groupkit.timeline.sentences import counted
 
 LONGEST = 40  # characters of a label
 DASHES: tuple[Any, ...] = ("-", (0, (5, 2)), (0, (1, 1.5)), (0, (6, 2, 1, 2)), (0, (3, 1)), (0, (8, 2, 1, 2, 1, 2)))

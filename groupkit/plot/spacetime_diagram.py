@@ -33,8 +33,8 @@ from groupkit.timeline.colours import term_colour
 from groupkit.timeline.feed import only_changes
 from groupkit.timeline.history import DOWN
 from groupkit.timeline.protocols import carried, kind_of, recorded
+from groupkit.timeline.sentences import value_text
 from groupkit.timeline.state import faults
-from groupkit.timeline.text import value_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

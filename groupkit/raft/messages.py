@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Final
 
 from groupkit.plain import Reason, Voters, short_repr
 from groupkit.raft.log import Entry, Ident, Known, Runs
-from groupkit.timeline.text import change_text, reason_text
+from groupkit.timeline.sentences import change_text, reason_text
 
 NOT_RECORDED: Final = frozenset({"new_voters", "voters"})  # the rows of the log say the same
 

@@ -15,6 +15,7 @@ from groupkit.plain import PeerId
 if TYPE_CHECKING:
     from groupkit.sim.world import Event, World
 
+USUAL: Final = (0.010, 0.015)  # the default latency, in seconds
 REORDERED_BY: Final = 3.0  # a reordered message takes up to so many times the longest latency more
 LISTED: Final = 8  # so many numbers of messages are listed in an error
 Receive = Callable[[Any, Any, "Link", int], None]  # (to, message, link, number)

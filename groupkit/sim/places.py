@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import permutations
-from typing import Any, Final
+from typing import Any
 
 from groupkit.checks import latency_range
 from groupkit.plain import short_repr
+from groupkit.sim.links import USUAL
 
 Range = tuple[float, float]  # lowest and highest latency, in seconds
 Latency = float | Range | Mapping[tuple[str, str], float | Range]  # what ``Cluster`` takes
-USUAL: Final = (0.010, 0.015)
 
 
 class Latencies:

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.checks import is_whole
 from groupkit.plain import short_repr
-from groupkit.sim.links import DropRule, Link, Parcel, Receive, send_with_faults
-from groupkit.sim.places import USUAL, Latencies
+from groupkit.sim.links import USUAL, DropRule, Link, Parcel, Receive, send_with_faults
+from groupkit.sim.places import Latencies
 
 if TYPE_CHECKING:
     from groupkit.sim.process import Process

@@ -11,7 +11,7 @@ from typing import Any
 
 from groupkit.plain import PLAIN, stable_repr
 from groupkit.sim.recorder import Recorder, Row, delays
-from groupkit.timeline.text import sentence
+from groupkit.timeline.sentences import sentence
 
 WALL = frozenset({"stall", "pace"})  # rows about the notebook's clock: the run itself does not depend on them
 UNCOMPARED = WALL | {"print"}  # somebody may add a print() to a protocol, and replay the run to read it

@@ -29,8 +29,8 @@ from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.history import history_of
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
+from groupkit.timeline.sentences import entry_of, value_text
 from groupkit.timeline.state import Links, PeerState, RunState, shown_role
-from groupkit.timeline.text import entry_of, value_text
 from groupkit.timeline.timers import election_timeouts, newest_timers_from, with_timers
 
 Frame = dict[str, Any]

@@ -1,4 +1,4 @@
-"""The feed beside a picture: the sentences about a run, as JSON data. ``text.py`` words them."""
+"""The feed beside a picture: the sentences about a run, as JSON data. ``sentences.py`` words them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from operator import itemgetter
 from typing import Any
 
 from groupkit.sim.recorder import Input, Row
-from groupkit.timeline.text import said, worth_saying
+from groupkit.timeline.sentences import said, worth_saying
 
 
 class FeedWriter:

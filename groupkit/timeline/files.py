@@ -21,7 +21,7 @@ the number of events until then. The last two say how much the recorder had drop
 | ``["checksum", hex digits]`` | the last line: SHA-256 of all bytes before it |
 
 ``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
-list of a code and plain values, see ``REASONS`` in ``text.py``. The same run gives the same bytes.
+list of a code and plain values, see ``REASONS`` in ``sentences.py``. The same run gives the same bytes.
 
 Versions 1 to 3 are read too. Their rows of logs have the entries themselves. In versions 1 and 2 reasons are English
 text, and so are calls of ``partition``, see ``old_versions.py``. They end with

@@ -18,8 +18,8 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, spans, state
 from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
+from groupkit.timeline.sentences import SAY, reason_code, reason_text, sentence, split
 from groupkit.timeline.state import Steps, committed_steps, log_steps
-from groupkit.timeline.text import SAY, reason_code, reason_text, sentence, split
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording

@@ -23,7 +23,7 @@ PICTURES: Final = (
     "time_axis.js",
     "store.js",
     "menu.js",
-    "peers.js",
+    "ring_drawing.js",
     "ring.js",
     "commits.js",
     "spacetime.js",

@@ -7,7 +7,7 @@ from typing import Any
 
 from groupkit.sim.recorder import Recorder, SavedMessage
 from groupkit.timeline import schema
-from groupkit.timeline.text import reason_code, reason_text
+from groupkit.timeline.sentences import reason_code, reason_text
 
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
 CARRYING = {"append": "entries", "fetched": "entries", "forward": "commands"}

@@ -12,7 +12,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.history import Band, Leadership
-from groupkit.timeline.text import some
+from groupkit.timeline.sentences import some
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason

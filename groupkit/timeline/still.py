@@ -12,8 +12,8 @@ from groupkit.timeline.colours import DARK, LIGHT, Theme
 from groupkit.timeline.history import CUT, DOWN, FAILED, Band, history_of
 from groupkit.timeline.protocols import attributes_of, recorded
 from groupkit.timeline.recording import Recording, rules_note
+from groupkit.timeline.sentences import QUIET_ROLES, counted, value_text
 from groupkit.timeline.state import PeerState, RunState, Steps, committed_steps, shown_role
-from groupkit.timeline.text import QUIET_ROLES, counted, value_text
 
 
 def headline(timeline: Recording) -> str:

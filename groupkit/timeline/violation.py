@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.colours import LIGHT
-from groupkit.timeline.text import reason_text, sentence
+from groupkit.timeline.sentences import reason_text, sentence
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

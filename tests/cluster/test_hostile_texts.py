@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from groupkit import ApplyFailed, CommandError, NoOp, QueryError, StateMachine, Timeline
-from groupkit.timeline.text import entry_of, sentence
+from groupkit.timeline.sentences import entry_of, sentence
 from tests.helpers import led, others, virtual
 
 

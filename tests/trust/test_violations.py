@@ -10,7 +10,7 @@ import pytest
 
 from groupkit import Cluster, Rules, Timeline, Violation, replay, run, schedules
 from groupkit.timeline.data import whole_run
-from groupkit.timeline.text import said, worth_saying
+from groupkit.timeline.sentences import said, worth_saying
 from groupkit.timeline.violation import LEAST, MOST
 
 WATCHED = [

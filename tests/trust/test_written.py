@@ -14,7 +14,7 @@ import pytest
 
 from groupkit import KeyValue
 from groupkit.check import KeyValueModel
-from groupkit.cluster.values_as_python import written
+from groupkit.cluster.as_python import written
 from groupkit.experiments.storm_faults import Flood
 
 

@@ -8,7 +8,8 @@ from itertools import count
 from typing import Any
 
 from groupkit import Cluster, Counter, KeyValue, Network, NoOp, Register
-from groupkit.cluster.actions import as_python, do
+from groupkit.cluster.actions import do
+from groupkit.cluster.as_python import as_python
 from groupkit.sim.places import Latencies
 
 MESSAGE_VERBS = frozenset({"drop_message", "delay_message", "duplicate_message"})

@@ -11,7 +11,7 @@ from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.protocols import kind_of, recorded
-from groupkit.timeline.text import entry_of
+from groupkit.timeline.sentences import entry_of
 from groupkit_widgets.actions import MACHINES, name_of
 
 ENTRIES_READ = 5

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.data import Frame
 
 HERE = Path(__file__).parent
-SCRIPTS = ("controls.js", "tour.js", "side_panel.js", "mount.js")  # besides those that the replay has, too
+SCRIPTS = ("controls.js", "tour.js", "side_panel.js", "dashboard.js")  # besides those that the replay has, too
 STYLES = ("controls.css", "side_panel.css")
 
 FRAME = 0.05  # seconds of wall time between two messages with news: 20 a second

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from groupkit.timeline import still
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.recording import rules_note
-from groupkit.timeline.text import counted, value_text
+from groupkit.timeline.sentences import counted, value_text
 
 if TYPE_CHECKING:
     from groupkit import Network

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.nodes.host import UnderWay
+    from groupkit.cluster.invariants import UnderWay
     from groupkit.sim import links
 
 Link = tuple[str, str]

@@ -10,12 +10,11 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.check import Operation
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.conditions import ReadOnly
+from groupkit.cluster.invariants import ReadOnly, UnderWay
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.experiments.explore.copies import content
 from groupkit.experiments.explore.live import STEP, pass_message
 from groupkit.experiments.explore.model import Action, History, Link, Model, Numbers, Outcome, Wanted
-from groupkit.nodes.host import UnderWay
 from groupkit.nodes.node import Nodes
 from groupkit.plain import checked, opened, short_repr
 from groupkit.raft.config import ConsensusConfig, Rules

@@ -1,4 +1,4 @@
-// A small menu inside a picture, and the pause while the menu of a message is open.
+// The menus of peers, links and messages, and the pause while the menu of a message is open.
 
 // It takes the focus and gives it back. Escape and a click elsewhere close it.
 class Menu {
@@ -117,4 +117,117 @@ class MenuPause {
     window.removeEventListener("pagehide", this.release);
     this.store.sendAction({ do: "release" });
   }
+}
+
+// -- What the menus offer ------------------------------------------------------------------------------------------
+
+function peerItems(panel, name) {
+  const { store } = panel;
+  const peer = store.latest.peers.get(name);
+  const call = (text, ...args) => [text, () => store.call(...args)];
+  const [rate = 1] = store.rows.findLast(([, kind, peer, verb]) => kind === "fault" && peer === name && verb === "drift")?.[4] ?? [];
+  const pick = [store.picked.has(name) ? "Unpick" : "Pick, to split off", () => panel.togglePicked(name)];
+  if (peer.role === "down") {
+    return [call("Restart", "restart", name), call("Restart with an empty disk", "restart", name, true), null, pick];
+  }
+  return [
+    call("Kill", "kill", name),
+    peer.frozen ? call("Thaw", "thaw", name) : call("Freeze", "freeze", name),
+    ...(store.meta.records.includes("election") ? [call("Let its election timer run out", "timeout_now", name)] : []),
+    rate === 1 ? call("Slow its clock to half the speed", "drift", name, 0.5) : call("Let its clock run at normal speed", "drift", name, 1),
+    null,
+    call("Isolate", "isolate", name),
+    pick,
+    ...memberItems(store, peer),
+    ...(store.meta.writes ? [["Write a command here", () => store.sendAction({ do: "write", peer: name })]] : []),
+  ];
+}
+
+// Changes of the voters, of the leader and of the members: only where voters are named.
+function memberItems(store, peer) {
+  if (!store.meta.voters?.length) return [];
+  const { name } = peer;
+  const call = (text, method) => [text, () => store.sendAction({ do: "members", method, peer: name })];
+  const votes = votersOf(store.latest.leader() ?? peer, store.meta)[0].includes(name);
+  return [
+    null,
+    votes ? call("Take its vote", "remove_voter") : call("Give it a vote", "add_voter"),
+    ...(votes && peer.role !== "leader" ? [call("Hand the leadership over to it", "transfer_leadership")] : []),
+    ["Add a peer", () => store.sendAction({ do: "add_peer", place: peer.place })],
+    null,
+  ];
+}
+
+function cutItem(store, a, b, named = true) {
+  const cut = cutDirections(store.latest, a, b);
+  return [`${cut ? "Heal" : "Cut"}${named ? ` ${a} – ${b}` : ""}`, () => store.call(cut ? "heal" : "cut", a, b)];
+}
+
+function linkItems(store, a, b) {
+  const { latest, meta } = store;
+  const call = (text, ...args) => [text, () => store.call(...args)];
+  const usual = usualLatency(latest, meta, a, b);
+  const tune = (name, value) => () => store.sendAction({ do: "tune", a, b, name, value, latency: usual });
+  return [
+    cutItem(store, a, b, false),
+    call(`Cut only from ${a} to ${b}`, "cut", a, b, true),
+    call(`Cut only from ${b} to ${a}`, "cut", b, a, true),
+    null,
+    ["Slow it down: 10 times the latency", tune("latency", usual.map((one) => one * 10))],
+    ["Lose half of its messages", tune("loss", 0.5)],
+    ...(isOdd(latest, meta, a, b) ? [["Same settings as the other links", tune("plain", null)]] : []),
+  ];
+}
+
+// -- The past: it can be looked at, not changed
+
+function pastText(store, { peer, crossing, bond = crossing?.[0] }) {
+  const cluster = store.cluster();
+  const what = peer ? peerText(cluster.peers.get(peer)) : linkText(cluster, store.meta, ...bond);
+  return `${what}\nThis is the past, ${formatTime(store.viewTime)}: it cannot be changed.`;
+}
+
+const pastItems = (store) => [
+  ["Back to now", () => store.lookAt(null)],
+  ...(store.copyText ? [["Continue from here, in a new cell", () => store.query({ do: "continue", time: store.viewTime }, ({ text }) => store.copyText(text))]] : []),
+];
+
+// "append from a to b, term 2"
+function messageTitle({ kind, src, dst, term }) {
+  return `${kind.replaceAll("_", " ")} from ${src} to ${dst}${hasValue(term) ? `, term ${term}` : ""}`;
+}
+
+function messageItems(store, message) {
+  const inFlight = !store.lossOf(message) && message.arrival > store.time;
+  if (store.viewTime !== null || store.ended || !inFlight) return [["Close", () => {}]];
+  const { number } = message;
+  const { timeouts } = store.meta;
+  const short = Number((usualLatency(store.latest, store.meta, message.src, message.dst)[1] * 4).toPrecision(1));
+  const long = timeouts ? Number(timeouts[1].toPrecision(3)) : short * 10;
+  const call = (text, ...args) => [text, () => store.call(...args)];
+  return [
+    call("Drop it", "drop_message", number),
+    call(`Delay it by ${formatDuration(short)}`, "delay_message", number, short),
+    call(`Delay it by ${formatDuration(long)}${timeouts ? ", the longest election timeout" : ""}`, "delay_message", number, long),
+    null,
+    call("Send it twice", "duplicate_message", number),
+    call(`Send a copy ${formatDuration(long)} later`, "duplicate_message", number, long),
+  ];
+}
+
+// The clock is paused while this menu is open: otherwise the message would arrive before anybody has read it.
+function openMessageMenu(panel, message, point) {
+  const { store, menu } = panel;
+  const past = store.viewTime !== null;
+  const running = store.running && !past;
+  const times = `sent ${message.sent.toFixed(4)} s, arrives ${message.arrival.toFixed(4)} s`;
+  const head = [`${messageTitle(message)} (message ${message.number})`, times];
+  let pause = null;
+  menu.open([...head, message.brief].filter(Boolean).join("\n"), ...point, messageItems(store, message), () => pause?.end());
+  if (!past && !store.ended && store.pace !== Infinity) pause = new MenuPause(store, () => menu.close(false));
+  const opened = menu.element;
+  const notes = past ? ["this is the past: it cannot be changed"] : running ? ["the clock is paused while this menu is open"] : [];
+  store.query({ do: "message", number: message.number }, ({ lines }) => {
+    if (menu.element === opened) menu.setTitle([...head, ...lines, ...notes].join("\n"));
+  });
 }

@@ -6,11 +6,11 @@ import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
+from dataclasses import dataclass
 from inspect import iscoroutinefunction, isgeneratorfunction, signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from groupkit.checks import check_function
-from groupkit.nodes.host import UnderWay, fallen
 from groupkit.nodes.node import Node, NodeDown, Nodes
 from groupkit.plain import opened, short_repr
 from groupkit.sim import links
@@ -184,3 +184,28 @@ def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], node
     except Exception as error:  # a mistake in the condition belongs to whoever awaits it
         wait.fail(error)
     return wait.done()
+
+
+@dataclass(slots=True, eq=False, repr=False)
+class UnderWay:
+    """A message on its way, as an invariant sees it: ``src``, ``dst``, ``kind`` and ``fields``."""
+
+    src: str
+    dst: str
+    kind: str
+    fields: dict[str, Any]
+
+    def __repr__(self) -> str:
+        return f"<{self.kind} {self.src} -> {self.dst}>"
+
+
+def fallen(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str:
+    """Why an invariant does not hold; empty if it does. One that asks for a node that is down holds."""
+    name = getattr(check, "__name__", type(check).__name__)
+    try:
+        return f"{name} does not hold" if check(nodes, **more) is False else ""
+    except NodeDown:
+        return ""
+    except AssertionError as error:
+        text = str(error).partition("\n")[0]  # pytest adds lines to the messages of asserts
+        return f"{name} does not hold: {text}" if text else f"{name} does not hold"
