@@ -161,12 +161,12 @@ class ClusterChanges(Listener):
     def _is_followed(self, leader: str, term: int) -> bool:
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""
         hosts = self.live()
-        leads = next((h.node for h in hosts if h.id == leader and h.node.role == LEADER and h.node.term == term), None)
-        if leads is None:
-            return False
-        voters = self.protocol.voters_of(leads)
-        live = [host.node for host in hosts if not voters or host.id in voters]
-        return 2 * sum(1 for node in live if node.leader == leader and node.term == term) > len(live)
+        for host in hosts:
+            if host.id == leader and host.node.role == LEADER and host.node.term == term:
+                voters = self.protocol.voters_of(host.node)
+                agree = [h.node.leader == leader and h.node.term == term for h in hosts if not voters or h.id in voters]
+                return 2 * sum(agree) > len(agree)
+        return False
 
     def describe(self) -> str:
         """The state of all live peers, for the text of a timeout."""

@@ -34,12 +34,8 @@ class Message:
         return {name: getattr(self, name) for name in self.fields}
 
     def flat(self) -> Any:
-        """What the recorder keeps. Frequent messages become tuples, which cost the garbage collector nothing."""
-        if type(self) is Append:
-            return "append", self.term, self.prev_index, self.prev_term, len(self.entries), self.commit, self.round
-        if type(self) is AppendReply:
-            return "append_reply", self.term, self.ok, self.index, self.round, self.hint_term, self.hint_index
-        return ("commit", self.term, self.commit) if type(self) is Commit else self
+        """What the recorder keeps."""
+        return self
 
     def brief(self) -> str:
         """The message as one line of text."""
@@ -85,8 +81,21 @@ class VoteReply(Message):
         return f"{what} {'granted' if self.granted else 'refused'}, term {self.term}: {reason_text(self.reason)}"
 
 
+class Frequent(Message):
+    """Recorded as a tuple, which costs the garbage collector nothing. ``opened`` makes the message again."""
+
+    __slots__ = ()
+
+    def flat(self: Any) -> Any:
+        if self.kind == "append":
+            return "append", self.term, self.prev_index, self.prev_term, len(self.entries), self.commit, self.round
+        if self.kind == "append_reply":
+            return "append_reply", self.term, self.ok, self.index, self.round, self.hint_term, self.hint_index
+        return "commit", self.term, self.commit
+
+
 @dataclass(slots=True, eq=False, repr=False)
-class Append(Message):
+class Append(Frequent):
     """AppendEntries (Raft 5.3): ``entries`` follow the one at ``prev_index``. Without entries it is a heartbeat.
 
     ``round`` counts the leader's rounds of heartbeats. The reply repeats it, which confirms reads (diss. 6.4).
@@ -114,7 +123,7 @@ class Append(Message):
 
 
 @dataclass(slots=True, eq=False, repr=False)
-class AppendReply(Message):
+class AppendReply(Frequent):
     """The reply to an append or a snapshot.
 
     ``ok``: the follower's log agrees with the leader's up to ``index``. If it holds more entries, they end at
@@ -138,7 +147,7 @@ class AppendReply(Message):
 
 
 @dataclass(slots=True, eq=False, repr=False)
-class Commit(Message):
+class Commit(Frequent):
     """The leader has committed more, and the follower lacks no entries. There is no reply."""
 
     kind = "commit"

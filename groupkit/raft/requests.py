@@ -279,8 +279,8 @@ class ClientRequests:
     def new_leader(self) -> None:
         """The term or the leader has changed."""
         self.busy = False
-        self.cut()
-        if self.pending or self.admin or self.reads:
+        if self.waiting or self.pending or self.admin or self.reads:
+            self.cut()
             self.resume()
 
     def resume(self) -> None:

@@ -152,6 +152,7 @@ class World:
         try:
             while left:
                 limit = min(until, alarms[0][2] + SAME) if alarms else until
+                after_event = self.after_event
                 while heap:
                     time, number, action, arguments = heappop(heap)
                     if time > limit:
@@ -160,9 +161,9 @@ class World:
                     self.now = time
                     left -= 1
                     action(*arguments)
-                    if self.after_event is not None:
+                    if after_event is not None:
                         self.events, self.busy = before + most - left, False
-                        self.after_event()
+                        after_event()
                         self.busy = True
                     if self.woken or not left:
                         return most - left
@@ -211,7 +212,7 @@ class World:
 
     def update_link(self, link: Link) -> None:
         """Call this after a change of the link, or of the process at its end."""
-        link.faulty = link.cut is not None or bool(link.loss or link.duplicate or link.reorder)
+        link.faulty = link.cut is not None or link.loss + link.duplicate + link.reorder > 0
         process = self.processes.get(link.dst)
         link.closed = link.cut is not None or (process is not None and (process.frozen or not process.alive))
 
