@@ -12,13 +12,10 @@ from enum import Enum
 from functools import partial
 from inspect import Parameter, signature
 from types import MethodType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from groupkit.cluster.actions import EVERYBODY, LEADER, Someone, call_of_peer
 from groupkit.plain import class_name, container_text
-
-if TYPE_CHECKING:
-    pass
 
 
 def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:

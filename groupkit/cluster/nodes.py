@@ -7,7 +7,6 @@ from html import escape
 from inspect import signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from groupkit.check import Operation
 from groupkit.checks import seconds
 from groupkit.cluster import obstacles, summary
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
@@ -22,6 +21,7 @@ from groupkit.sim import faults
 from groupkit.timeline.sentences import reason_text, value_text
 
 if TYPE_CHECKING:
+    from groupkit.check import Operation
     from groupkit.cluster.run import Run
     from groupkit.timeline.timeline import Timeline
 
@@ -208,6 +208,8 @@ class NodeProtocol:
 
     def history(self, *, weak: bool = True) -> list[Operation]:
         """The requests of all clients with their answers. Requests that were only refused are left out."""
+        from groupkit.check import Operation  # the checker would be a tenth of the time to import Cluster
+
         return [
             Operation(one.client, one.call, one.ret, kept_copy(one.value), kept_copy(one.output))
             for one in self._shared.history()

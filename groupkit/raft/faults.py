@@ -6,9 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.checks import whole
 from groupkit.raft.host import RaftHost
-from groupkit.raft.protocol import (
-    LEADER,
-)
+from groupkit.raft.protocol import LEADER
 from groupkit.raft.storage import FailingDisk
 from groupkit.sim.faults import Verb, check_nothing, check_peer, find, name_of
 

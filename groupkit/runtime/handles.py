@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NoReturn, Self, SupportsIndex
 
-if TYPE_CHECKING:
-    pass
-
 
 class Handle:
     """Something of a running network, such as a group or the clock. It cannot be copied or pickled."""
