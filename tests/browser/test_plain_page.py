@@ -166,3 +166,13 @@ def test_the_past_names_a_link_where_links_cross(page):
     page.locator(".gk[data-state=past]").wait_for()
     page.mouse.click(*crossing(page))
     expect(page.locator(".gk-menu-title")).to_have_text(re.compile("link (a – c|b – d)"))
+
+
+def test_a_menu_has_the_same_size_wherever_it_stands(page):
+    """Its size decides its place: if it grew there, its last item would be cut off."""
+    page.add_style_tag(content=str(Dashboard._css))
+    page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
+    page.locator("[data-peer=b]").click(button="right")
+    size = "(menu, left) => { menu.style.left = left; return [menu.offsetWidth, menu.offsetHeight]; }"
+    menu = page.locator(".gk-menu")
+    assert menu.evaluate(size, "0") == menu.evaluate(size, "95%")
