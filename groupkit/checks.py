@@ -62,14 +62,14 @@ def fraction(value: object, what: str) -> float:
     return float(value)
 
 
-def latency_range(value: object, what: str = "latency", form: str = "latency {!r}") -> tuple[float, float]:
-    """``value`` as (low, high) seconds: a number, or two of them in order. ``form``: how it was given."""
+def latency_range(value: object) -> tuple[float, float]:
+    """``value`` as (low, high) seconds: a number, or two of them in order."""
     both = value if isinstance(value, tuple | list) else (value, value)
     if len(both) != 2:
-        raise ValueError(f"{what} is a number of seconds or (low, high), not {value!r}")
-    low, high = (seconds(one, what, zero=True) for one in both)
+        raise ValueError(f"latency is a number of seconds or (low, high), not {value!r}")
+    low, high = (seconds(one, "latency", zero=True) for one in both)
     if low > high:
-        raise ValueError(f"{form.format(value)} has its lower bound above its upper one: swap them")
+        raise ValueError(f"latency {value!r} has its lower bound above its upper one: swap them")
     return low, high
 
 

@@ -181,7 +181,7 @@ def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], node
             wait.resolve(None)
     except NodeDown:
         pass
-    except Exception as error:  # a mistake in the condition belongs to whoever awaits it
+    except Exception as error:  # raised where the condition is awaited
         wait.fail(error)
     return wait.done()
 

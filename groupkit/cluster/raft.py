@@ -103,7 +103,7 @@ class RaftProtocol:
 
     def watchdog_of(self, spec: Spec) -> Watchdog | None:
         watchdog = self._watchdogs.get(spec.group)
-        if watchdog is None and not spec.config.bonded:  # that promises less: what was lost is reported by reverted()
+        if watchdog is None and not spec.config.bonded:  # bonded groups may lose entries, see reverted()
             watchdog = self._watchdogs[spec.group] = Watchdog(partial(self.run.violated, spec.group))
         return watchdog
 

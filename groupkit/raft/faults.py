@@ -29,7 +29,7 @@ def timed(world: World) -> list[list[RaftHost]]:
 
 def align_timers(world: World) -> None:
     """All election timers that run now run out at one instant: the first at which one of them would have, or the end of
-    the last lease, if that is later. A vote is split by it, if nobody hears from a leader before."""
+    the last lease, if that is later. This splits the vote, unless a heartbeat arrives first."""
     for hosts in timed(world):
         instant = max(min(host.election_due for host in hosts), max(host.lease_end for host in hosts))
         _set_timers(world, "align_timers", [(host, instant) for host in hosts])

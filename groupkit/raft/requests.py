@@ -366,7 +366,7 @@ class ClientRequests:
             first = index + 1 - len(results)
             for submission in (*waiting, *self.astray):
                 if submission.index <= index and submission.last >= first:
-                    before = first - submission.index  # later ones that it has are of a history that was removed
+                    before = first - submission.index  # results from there on are replaced
                     submission.results[max(before, 0) :] = results[max(-before, 0) : submission.last + 1 - first]
         done = 0
         while done < len(waiting) and waiting[done].last <= index:
