@@ -13,9 +13,10 @@ import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
+from groupkit.checks import seconds
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
-from groupkit.timeline import schema, spans, state
+from groupkit.timeline import schema, spans, state, wide
 from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.sentences import SAY, reason_code, reason_text, sentence, split
@@ -39,23 +40,18 @@ def events(run: Recording) -> pd.DataFrame:
     )
 
 
-def committed(run: Recording, corners: bool) -> pd.DataFrame:
-    return _wide(run, committed_steps(run.recorder.rows, run.peers, run.start), corners)
+def committed(run: Recording, corners: bool, every: float | None) -> pd.DataFrame:
+    return _wide(run, committed_steps(run.recorder.rows, run.peers, run.start), corners, every)
 
 
-def log(run: Recording, terms: bool, corners: bool) -> pd.DataFrame:
-    return _wide(run, log_steps(run.recorder.rows, run.peers, run.start, terms=terms), corners)
+def log(run: Recording, terms: bool, corners: bool, every: float | None) -> pd.DataFrame:
+    return _wide(run, log_steps(run.recorder.rows, run.peers, run.start, terms=terms), corners, every)
 
 
-def _wide(run: Recording, lines: dict[str, Steps], corners: bool) -> pd.DataFrame:
-    """Step lines side by side: a row for each time at which any of them changes, values filled forward."""
-    times = {name: floats(line.times) for name, line in lines.items()}
-    every = np.unique(np.concatenate([floats([run.start, run.end]), *times.values()]))
-    if corners:
-        before = np.nextafter(every[1:], -np.inf)
-        every = np.unique(np.concatenate([every, before]))
-    filled = {name: ints(lines[name].values)[np.searchsorted(times[name], every, side="right") - 1] for name in lines}
-    return pd.DataFrame(filled, index=pd.Index(every, name="time"), columns=pd.Index(list(lines), name="peer"))
+def _wide(run: Recording, lines: dict[str, Steps], corners: bool, every: float | None) -> pd.DataFrame:
+    if every is None:
+        return wide.at_changes(lines, run.start, run.end, corners)
+    return wide.sampled(lines, run.start, run.end, seconds(every, "every"))
 
 
 def roles(run: Recording) -> pd.DataFrame:
@@ -199,7 +195,9 @@ def states(run: Recording) -> pd.DataFrame:
     values = [dict(row[3]) for row in rows]
     frame = pd.DataFrame({"time": floats([row[0] for row in rows]), "peer": category([r[2] for r in rows], run.peers)})
     for name in dict.fromkeys(name for shown in values for name in shown):
-        frame[name] = pd.Series([shown.get(name) for shown in values], dtype=object)
+        column = pd.Series([shown.get(name) for shown in values], dtype=object)
+        numbers = set(map(type, column)) <= {int, float, bool}
+        frame[f"{name}_" if name in frame else name] = column.infer_objects() if numbers else column
     return frame
 
 

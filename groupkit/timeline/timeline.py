@@ -74,19 +74,22 @@ class Timeline(Recording):
         ``text``, a sentence that says what and why."""
         return self._frame("events")
 
-    def committed(self, corners: bool = True) -> pd.DataFrame:
+    def committed(self, corners: bool = True, *, every: float | None = None) -> pd.DataFrame:
         """Committed indexes: the frame's index is ``time`` (s), with a column for each peer and a row for each change.
 
         It is ready for ``.plot()``: a second row just before each change repeats the old values, so that straight lines
         between the rows look like steps. ``corners=False`` leaves these rows out. A peer keeps its value while it is
         down (see ``roles()``) and begins at 0 after a restart.
-        """
-        return self._frame("committed", corners)
 
-    def log(self, terms: bool = False, corners: bool = True) -> pd.DataFrame:
+        ``every=1.0`` gives a row for each full second instead, with the values at that time. Then ``.diff()`` is the
+        change in each second.
+        """
+        return self._frame("committed", corners, every)
+
+    def log(self, terms: bool = False, corners: bool = True, *, every: float | None = None) -> pd.DataFrame:
         """The last log index of each peer, uncommitted entries included, in the shape of ``committed()``. With
         ``terms=True`` it is the term of that entry. It falls when entries are removed."""
-        return self._frame("log", terms, corners)
+        return self._frame("log", terms, corners, every)
 
     def leadership(self) -> pd.DataFrame:
         """A row for each time that a peer led a term: ``leader``, ``term``, ``start``, ``end``, ``duration`` (s),
@@ -163,10 +166,11 @@ class Timeline(Recording):
 
     def states(self) -> pd.DataFrame:
         """The attributes that a protocol of your own lists in ``shows``: a row for each change with ``time`` (s),
-        ``peer`` and a column for each attribute. Empty for groupkit's own Raft."""
+        ``peer`` and a column for each attribute (``time_`` for one that is called ``time``). Empty for groupkit's own
+        Raft."""
         return self._frame("states")
 
-    def _frame(self, name: str, *options: bool) -> pd.DataFrame:
+    def _frame(self, name: str, *options: object) -> pd.DataFrame:
         """What the function ``name`` of ``frames.py`` makes. pandas is imported here, when it is first needed."""
         require("pandas")
         from groupkit.timeline import frames

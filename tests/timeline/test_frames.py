@@ -89,7 +89,7 @@ def test_committed_plots_as_steps(run: Make) -> None:
         x, y = np.asarray(line.get_xdata(), float), np.asarray(line.get_ydata(), float)
         rises = np.flatnonzero(np.diff(y))
         assert len(rises)
-        assert (np.diff(x)[rises] < 1e-12).all()  # every change is upright
+        assert (np.diff(x)[rises] < 3e-9).all()  # as upright as different timedeltas can be
     plt.close(ax.figure)
     sparse = timeline.committed(corners=False)
     pd.testing.assert_frame_equal(frame.loc[sparse.index], sparse)
