@@ -114,11 +114,17 @@ REASONS: Final[dict[str, str]] = {
     "committed_other_entry": "{} committed another entry at index {} than others did",
     "committed_again": "{} committed {} again at index {}, which was committed before",
     "machines_differ": (
-        "{} has another machine at index {} than {}, after the same commands: {}.apply depends on more than its command"
+        "{} has another machine at index {} than {}: they applied different commands, or {}.apply depends on more than "
+        "its command"
     ),
     "invariant": "{}",
     "vote_lost": "{} had written term {} and its vote for {}, and reads term {} and {}",
 }
+# "machines_differ", where the rows before it show the cause
+AFTER_SAME_COMMANDS: Final = (
+    "{} has another machine at index {} than {}, after the same commands: {}.apply depends on more than its command"
+)
+AFTER_OTHER_COMMANDS: Final = "{} has another machine at index {} than {}: they applied different commands"
 NEVER_BONDS: Final = frozenset({"not_authorized", "other_key", "other_machine", "other_config"})
 
 
@@ -239,7 +245,7 @@ def _command(peer: Any, details: Details) -> str:
     says = {
         "lost": f"{peer}'s commands are lost",
         "unknown": f"{peer} does not know what became of its commands",
-        "offline": f"{peer} refused commands, it is offline",
+        "offline": f"{peer}'s commands have reached no leader",
         "reverted": f"{peer}'s commands were acknowledged, and are lost now",
     }
     return f"{says[what]}: {reason_text(info)}" if what in says else f"{peer}'s commands: {what} {short_repr(info)}"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.colours import LIGHT
-from groupkit.timeline.sentences import reason_text, sentence
+from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code, reason_text, sentence
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -48,6 +48,13 @@ class Violation(BrokenProperty):
     @property
     def text(self) -> str:
         """What did not hold, as a sentence."""
+        if reason_code(self.reason) == "machines_differ" and len(self.reason) == 5 and self.recorder is not None:
+            rows = self.recorder.rows
+            before = {reason_code(row[4]) for row in rows[: self._place(rows)] if row[1] == "violation"}
+            if "committed_other_entry" in before:
+                return AFTER_OTHER_COMMANDS.format(*self.reason[1:])
+            if before <= {"invariant"} and not self.recorder.dropped_rows:
+                return AFTER_SAME_COMMANDS.format(*self.reason[1:])
         return reason_text(self.reason)
 
     def __str__(self) -> str:
