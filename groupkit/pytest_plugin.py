@@ -2,6 +2,9 @@
 
 The fixture ``seed`` has the seed. Clusters have it by themselves, also those that fixtures make. An ``async def`` test
 needs no other plugin. A test that fails and has a cluster or a storm keeps the run as a page.
+
+pytest loads this module in every project on the computer. So it must load with any version of pytest and pluggy: hook
+wrappers have the old style, and never raise.
 """
 
 from __future__ import annotations
@@ -11,23 +14,41 @@ import os
 import re
 import shlex
 import sys
-from collections.abc import Generator
+import warnings
+from collections.abc import Generator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
 from traceback import walk_tb
 from types import TracebackType
 from typing import Any
 
 import pytest
-from _pytest.runner import runtestprotocol
 
-SEED = pytest.StashKey[int]()
-RAISED = pytest.StashKey[bool]()  # by the test or its fixtures; a failure may be expected (xfail)
+from groupkit.runtime.unnoticed import PendingError, pending_errors, raise_first, unread_violations
+
+SUPPORTED = getattr(pytest, "version_tuple", (0, 0))[:2] >= (7, 4)
+
+
+@dataclass
+class SeedRun:
+    """The run of a marked test with one seed."""
+
+    seed: int
+    errors: Sequence[PendingError]
+    warned: bool  # of a violation, with this seed or an earlier one
+    raised: bool = False  # by the test or its fixtures; a failure may be expected (xfail)
+
+
+_running: dict[pytest.Item, SeedRun] = {}
 
 
 def _seeds(text: str) -> range:
     first, _, last = text.partition("-")
-    return range(int(first), int(last or first) + 1)
+    seeds = range(int(first), int(last or first) + 1)
+    if not seeds:
+        raise ValueError(text)
+    return seeds
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -42,14 +63,26 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "seeds(count): run with each seed below count, up to the first that fails")
 
 
+def _count(item: pytest.Item) -> int:
+    """How many seeds the mark of a test asks for; 0 if it has none, or one that is no count."""
+    mark = item.get_closest_marker("seeds")
+    if mark is None or mark.kwargs or len(mark.args) != 1 or type(mark.args[0]) is not int:
+        return 0
+    return max(0, mark.args[0])
+
+
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Refuse marks that would not do what they say, before any test runs."""
-    mark = metafunc.definition.get_closest_marker("seeds")
-    if mark is None:
+    if metafunc.definition.get_closest_marker("seeds") is None:
         return
-    if mark.kwargs or len(mark.args) != 1 or type(mark.args[0]) is not int or mark.args[0] < 1:
+    if not _count(metafunc.definition):
+        if sum(bool(re.match(r"seeds\b", line)) for line in metafunc.config.getini("markers")) > 1:
+            return  # the project has its own mark of this name
         pytest.fail("say how many seeds to try, such as @pytest.mark.seeds(200)", pytrace=False)
-    fixtures = metafunc.definition.session._fixturemanager.getfixturedefs("seed", metafunc.definition) or ()
+    if not SUPPORTED:
+        text = f"@pytest.mark.seeds needs pytest 7.4 or newer, not {pytest.__version__}: pip install --upgrade pytest"
+        pytest.fail(text, pytrace=False)
+    fixtures = metafunc.definition._fixtureinfo.name2fixturedefs.get("seed", ())[-1:]
     others = [one.func for one in fixtures if one.func.__module__ != __name__]
     if "seed" in metafunc.fixturenames and others:
         home = inspect.getsourcefile(inspect.unwrap(others[-1]))
@@ -61,103 +94,184 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 @pytest.fixture
-def seed(request: pytest.FixtureRequest) -> int:
+def seed(request: pytest.FixtureRequest) -> Any:
     """The seed of this run, from ``@pytest.mark.seeds``."""
-    if SEED not in request.node.stash:
-        pytest.fail(f"mark {request.node.name} with @pytest.mark.seeds(200) to get a seed", pytrace=False)
-    return int(request.node.stash[SEED])
+    if request.node in _running:
+        return _running[request.node].seed
+    with suppress(pytest.FixtureLookupError):
+        return request.getfixturevalue("seed")  # of another plugin, which this one hides
+    pytest.fail(f"mark {request.node.name} with @pytest.mark.seeds(200) to get a seed", pytrace=False)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_fixture_setup(
-    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
-) -> Generator[None, object, object]:
-    """Refuse clusters that several seeds would share: they have the first one."""
-    made = yield
-    cluster = sys.modules.get("groupkit.cluster.cluster")
-    if fixturedef.scope != "function" and cluster is not None and isinstance(made, cluster.Cluster):
-        from groupkit.runtime.loop import inside_run
-
-        if inside_run.get() is not None:
-            text = f"the cluster of the fixture {fixturedef.argname} would have the same seed in all runs"
-            pytest.fail(f"{text}: leave out scope={fixturedef.scope!r}", pytrace=False)
-    return made
+# -- Running -------------------------------------------------------------------------------------------------------
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
     """Run all seeds as one item: one dot, one failure. Each seed has fresh fixtures, such as ``tmp_path``."""
-    mark = item.get_closest_marker("seeds")
-    if mark is None:
+    unread_violations.begin()
+    if not (SUPPORTED and _count(item)):
         return None
-    from groupkit.runtime.loop import inside_run
-
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-    reports, spent, item.stash[RAISED] = [], 0.0, False
-    for number in item.config.getoption("--groupkit-seed") or range(mark.args[0]):
-        item.stash[SEED] = number
-        token = inside_run.set(number)
-        try:
-            reports = runtestprotocol(item, log=False, nextitem=item.parent)  # type: ignore[arg-type]  # keep the module
-        finally:
-            inside_run.reset(token)
-        spent += sum(report.duration for report in reports)
-        if item.stash[RAISED]:
-            break
-    item.session._setupstate.teardown_exact(nextitem)
+    reports = _run_seeds(item, item.config.getoption("--groupkit-seed") or range(_count(item)))
+    rest = partial(item.session._setupstate.teardown_exact, nextitem)  # of the class, the module and the session
+    call = pytest.CallInfo.from_call(rest, "teardown", reraise=(pytest.exit.Exception, KeyboardInterrupt))
+    if call.excinfo is not None:
+        reports = [report for report in reports if report.when != "teardown" or report.failed]
+        reports.append(item.ihook.pytest_runtest_makereport(item=item, call=call))
     for report in reports:
-        report.duration = spent if report.when == "call" else 0.0
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
     return True
 
 
+def _run_seeds(item: pytest.Item, seeds: range) -> list[pytest.TestReport]:
+    """The reports of the first seed that fails, or else of the one that says most."""
+    from _pytest.runner import runtestprotocol
+
+    from groupkit.runtime.loop import inside_run
+
+    shown: list[pytest.TestReport] = []
+    spent, warned = 0.0, False
+    for number in seeds:
+        unread_violations.begin()
+        token = inside_run.set(number)
+        try:
+            with pending_errors() as errors:
+                this = _running[item] = SeedRun(number, errors, warned)
+                reports = runtestprotocol(item, log=False, nextitem=item.parent)  # type: ignore[arg-type]  # keep the module
+        finally:
+            inside_run.reset(token)
+            del _running[item]
+        spent, warned = spent + sum(report.duration for report in reports), this.warned
+        if this.raised or not shown or _weight(reports) >= _weight(shown):
+            shown = reports
+        if this.raised:
+            break
+    for report in shown:
+        report.duration = spent if report.when == "call" else 0.0
+    return shown
+
+
+def _weight(reports: Sequence[pytest.TestReport]) -> tuple[bool, bool, bool]:
+    """A failure says more than an expected one, that more than a pass, and that more than a skip."""
+    skipped = [report for report in reports if report.skipped]
+    return any(report.failed for report in reports), any(hasattr(one, "wasxfail") for one in skipped), not skipped
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Refuse clusters that several seeds would share: they have the first one."""
+    cluster = sys.modules.get("groupkit.cluster.cluster")
+    if item not in _running or cluster is None or not isinstance(item, pytest.Function):
+        return
+    for name, fixture in item._request._fixture_defs.items():
+        made = fixture.cached_result and fixture.cached_result[0]
+        if fixture.scope != "function" and isinstance(made, cluster.Cluster):
+            text = f"the cluster of the fixture {name} would have the same seed in all runs"
+            pytest.fail(f"{text}: leave out scope={fixture.scope!r}", pytrace=False)
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     """Run an ``async def`` test that no other plugin runs."""
-    if SEED not in pyfuncitem.stash or not inspect.iscoroutinefunction(pyfuncitem.obj):
+    if pyfuncitem not in _running or not inspect.iscoroutinefunction(pyfuncitem.obj):
         return None
     from groupkit import run
 
     wanted = {name: pyfuncitem.funcargs[name] for name in pyfuncitem._fixtureinfo.argnames}
-    run(partial(pyfuncitem.obj, **wanted), seed=pyfuncitem.stash[SEED])
+    run(partial(pyfuncitem.obj, **wanted))
     return True
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """The test has passed: raise an error that it did not get."""
+    if item in _running:
+        raise_first(_running[item].errors)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """Warn of a violation that neither the test nor its fixtures have read."""
+    this = _running.get(item)
+    unread = [one for one in unread_violations.end() if this is not None or one.reason[0] == "invariant"]
+    if not unread or (this is not None and this.warned):
+        return
+    text = f"{unread[0]}. The test did not notice it: make the cluster with strict=True, or check cluster.violations"
+    file, line = item.location[0], (item.location[1] or 0) + 1
+    if this is None:  # it does not use the plugin, so it must not fail where warnings are errors
+        warning = warnings.WarningMessage(UserWarning(text), UserWarning, file, line)
+        facts = {"warning_message": warning, "when": "runtest", "nodeid": item.nodeid, "location": None}
+        item.ihook.pytest_warning_recorded.call_historic(kwargs=facts)
+    else:
+        this.warned = True
+        warnings.warn_explicit(f"seed {this.seed}: {text}", UserWarning, file, line)
+
+
+# -- The report of a failure ---------------------------------------------------------------------------------------
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     """Say in the report of a failure what broke, and how to see it again."""
-    report = yield
-    if call.excinfo is not None:
-        item.stash[RAISED] = True
-        if report.failed and "groupkit.cluster.cluster" in sys.modules:
-            _explain(item, call.excinfo.tb, report.longrepr)
-    return report
+    outcome = yield
+    if call.excinfo is None or outcome.excinfo is not None or not SUPPORTED:
+        return
+    unread_violations.end()
+    report, this = outcome.get_result(), _running.get(item)
+    # ``pytest.skip()`` and ``pytest.xfail()`` are about one seed; the mark ``xfail`` is about the whole test
+    skipped = report.skipped and not hasattr(report, "wasxfail")
+    if this is not None and not skipped and not call.excinfo.errisinstance(pytest.xfail.Exception):
+        this.raised = True
+    if report.failed and getattr(report.longrepr, "reprcrash", None) is not None:
+        _explain(item, call.excinfo.tb, report.longrepr)
 
 
 def _explain(item: pytest.Item, trace: TracebackType, shown: Any) -> None:
     """Add the seed to pytest's summary, and to the failure a section with the script, the page and the command."""
-    if getattr(shown, "reprcrash", None) is None:
-        return
-    lines, run = [], _run_of(trace)
+    lines: list[str] = []
+    if "groupkit.cluster.cluster" in sys.modules:
+        try:
+            lines.extend(_shown_run(item, _run_of(trace), shown))
+        except Exception as error:  # it would end pytest
+            lines.append(f"the run cannot be shown: {error!r}")
+    option = ""
+    if item in _running:
+        shown.reprcrash.message = f"seed {_running[item].seed}: {shown.reprcrash.message}"
+        option = f" --groupkit-seed {_running[item].seed}"
+    if lines or option:
+        shown.addsection("groupkit", "\n".join([*lines, f"again: pytest {_argument(item)}{option}"]))
+
+
+def _shown_run(item: pytest.Item, run: Any, shown: Any) -> Generator[str, None, None]:
     if run is not None and hasattr(run, "shrunk"):  # a storm
         script, run = run.script, run.shrunk()
         shown.reprcrash.message = run.harm
-        lines, run = [run.harm, "", script, ""], run.cluster
+        yield from (run.harm, "", script, "")
+        run = run.cluster
     if run is not None and hasattr(item.config, "cache"):
         page = item.config.cache.mkdir("groupkit") / f"{re.sub(r'[^a-zA-Z0-9]+', '-', item.name).strip('-')}.html"
         with suppress(LookupError):  # nothing was recorded
             run.timeline.to_html(page, at=run.violations[0].time if run.violations else run.timeline.end)
-            lines.append(f"watch: {os.path.relpath(page)}")
-    test = f"{os.path.relpath(item.path)}::{item.nodeid.partition('::')[2]}"
-    again = f"again: pytest {shlex.quote(test)}"
-    if SEED in item.stash:
-        shown.reprcrash.message = f"seed {item.stash[SEED]}: {shown.reprcrash.message}"
-        again += f" --groupkit-seed {item.stash[SEED]}"
-    if lines or SEED in item.stash:
-        shown.addsection("groupkit", "\n".join([*lines, again]))
+            yield f"watch: {_path(item, page)}"
+
+
+def _path(item: pytest.Item, path: os.PathLike[str]) -> str:
+    from groupkit.experiments.import_paths import short_path
+
+    return short_path(path, item.config.invocation_params.dir)  # the test may have changed the folder
+
+
+def _argument(item: pytest.Item) -> str:
+    """The test as an argument of pytest, for sh, cmd and PowerShell alike where that is possible."""
+    file, name = _path(item, item.path).replace(os.sep, "/"), item.nodeid.partition("::")[2]
+    if os.name == "nt" and re.search(r'["%$`]', name):
+        name = name.partition("[")[0]  # no quotes keep these in both cmd and PowerShell: run all parameters
+    test = f"{file}::{name}"
+    if re.fullmatch(r"[\w./:-]+", test):
+        return test
+    return shlex.quote(test) if os.name != "nt" and re.search(r'["$`!\\]', test) else f'"{test}"'
 
 
 def _run_of(trace: TracebackType) -> Any:

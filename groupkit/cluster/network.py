@@ -20,6 +20,7 @@ from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
 from groupkit.runtime.interrupts import close_former
 from groupkit.runtime.loop import default_pace, inside_run, reopening
+from groupkit.runtime.unnoticed import WatchedViolations, unread_violations
 from groupkit.sim import faults, links
 from groupkit.sim.links import USUAL
 from groupkit.sim.places import Latencies
@@ -128,7 +129,8 @@ class Network(HelpfulHandle):
     - ``pace``: virtual seconds per wall second. Default 1.0 in a notebook, ``math.inf`` elsewhere.
     - ``latency``: of every link, in seconds: a number, or (low, high) to draw from.
     - ``record=False`` keeps no timeline.
-    - ``strict=True`` raises a violation of a safety property as ``SafetyViolated`` in the cell that awaits something.
+    - ``strict=True`` raises a violation of a safety property as ``SafetyViolated`` in the cell that awaits something,
+      or else at the end of ``async with`` or of ``run``.
 
     Peers are given to its methods by name, ``PeerId`` or ``Peer``. Every fault takes effect at once and is recorded.
     Doing twice what is done already is harmless; an unknown peer is ``UnknownPeer``, whose text lists those there are.
@@ -174,6 +176,8 @@ class Network(HelpfulHandle):
         self._pump = self._run.pump
         self._protocol = protocol
         self._peers: weakref.WeakValueDictionary[str, Peer] = weakref.WeakValueDictionary()
+        if not strict:
+            self._run.violations = WatchedViolations()
         protocol.start(self._run)
         if reopened is not None:
             reopened.append(self)
@@ -397,6 +401,7 @@ class Network(HelpfulHandle):
     @property
     def violations(self) -> list[Violation]:
         """Every violation of a safety property so far, in order of time. See ``Violation``."""
+        unread_violations.read(self._run.violations)
         return list(self._run.violations)
 
     def history(self, *, weak: bool = True) -> list[Operation]:
@@ -414,17 +419,22 @@ class Network(HelpfulHandle):
     # -- the end
 
     def close(self) -> Wait[None]:
-        """End the simulation now: everything that is pending raises ``GroupTerminated``. Twice is harmless."""
+        """End the simulation now: everything that is pending raises ``GroupTerminated``. Twice is harmless.
+
+        To await it raises an error that no other ``await`` has raised, such as a violation with ``strict=True``."""
         self._pump.check_thread("close()")
         self._run.end(f"the {self._kind} was closed")
         wait: Wait[None] = Wait(self._pump, "close()")
-        wait.resolve(None)
+        error = self._pump.pending_error
+        wait.resolve(None) if error is None else wait.fail(error)
         return wait
 
     async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *error: object) -> None:
+        if any(error):  # it must not be replaced by another one
+            self._pump.forget_interrupts()
         await self.close()
 
     def _where(self, name: str) -> str:

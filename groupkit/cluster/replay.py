@@ -21,6 +21,7 @@ from groupkit.cluster.run import VERBS
 from groupkit.plain import Shown, decode, of_groupkit
 from groupkit.runtime.clock import checked_pace
 from groupkit.runtime.loop import default_pace
+from groupkit.runtime.unnoticed import unread_violations
 from groupkit.sim.places import Latencies
 from groupkit.timeline.compare import Difference, difference
 from groupkit.timeline.timeline import Timeline
@@ -108,6 +109,7 @@ def replay(
             pass
     world.now = max(world.now, stop)
     run.pump.forget_interrupts()  # who recorded the run knows of the exceptions in its handlers
+    unread_violations.read(run.violations)  # and of its violations
     found = difference(recorder, cluster.recorder, until=stop)
     if found:
         raise ReplayDiverged(found)

@@ -164,7 +164,8 @@ def storm(
     )
     plan: Plan | NodePlan
     if of_nodes:
-        with open(os.devnull, "w") as nowhere, redirect_stdout(nowhere):  # what nodes print is in the timeline
+        # what nodes print is in the timeline
+        with open(os.devnull, "w", encoding="utf-8", errors="replace") as nowhere, redirect_stdout(nowhere):
             plan = draw_node_plan(seed, peers, node, seconds, kinds, checks, requests, settled)
             return _result(replace(plan, options=options), shrink)
     if peers is not None and not 1 <= whole(peers, "peers") <= MOST_PEERS:
@@ -253,6 +254,7 @@ async def _play(plan: Plan) -> Storm:
     stopped, why = _stopped_machine(cluster)
     if stopped and not cluster.violations:  # other failures follow from it
         harm, isolated = why, False
+    run_of(cluster).pump.forget_interrupts()
     return Storm(plan, harm, _last_events(cluster, harm), isolated=isolated, stopped=stopped, cluster=cluster)
 
 
@@ -274,6 +276,8 @@ async def _play_nodes(plan: NodePlan) -> Storm:
         if not cluster.violations:
             await cluster.clock.advance(AFTERWARDS)
         harm = first_violation(cluster)
+        if not harm and (pending := run_of(cluster).pump.pending_error) is not None:
+            raise pending
     except SafetyViolated as error:
         harm = str(error.violation)
     except NodeFailed as error:
@@ -281,6 +285,7 @@ async def _play_nodes(plan: NodePlan) -> Storm:
     except TimeoutError:
         name, unsettled = written(plan.settled, "settled"), True
         harm = f"{name} did not become true within {SETTLING} virtual seconds after the last fault"
+    run_of(cluster).pump.forget_interrupts()
     return Storm(plan, harm, _last_events(cluster, harm), unsettled=unsettled, cluster=cluster)
 
 

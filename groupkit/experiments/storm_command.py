@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import argparse
-import importlib.util
 import json
 import os
 import re
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from functools import lru_cache, partial
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, NamedTuple
 from xml.etree import ElementTree
 
+from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.storm import storm
 from groupkit.experiments.sweep_runs import error_text
 from groupkit.experiments.workers import own_processes
@@ -119,7 +119,7 @@ def _run_one(task: Task, seed: int) -> Result:
 
 
 def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
-    module, subject = _load(task.path), _subject(task)
+    module, subject = load_file(task.path), _subject(task)
     of_nodes = issubclass(subject, Node)
     given: dict[str, Any] = {"node" if of_nodes else "machine": subject, **task.options}
     for name in ("requests", "settled") if of_nodes else ("commands",):
@@ -132,21 +132,9 @@ def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
     return storm(seed, invariants=invariants, shrink=shrink, **given)
 
 
-@lru_cache(maxsize=1)
-def _load(path: str) -> ModuleType:
-    folder, name = os.path.split(path.removesuffix(".py"))
-    sys.path.insert(0, folder)  # for what the file imports
-    name = name if name not in sys.modules else f"{name}_"
-    spec = importlib.util.spec_from_file_location(name, path)
-    assert spec is not None and spec.loader is not None
-    module = sys.modules[name] = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
 def _subject(task: Task) -> type:
     """The class to run: the named one, or the last protocol or state machine that the file defines."""
-    module, file = _load(task.path), os.path.basename(task.path)
+    module, file = load_file(task.path), os.path.basename(task.path)
     classes = [one for one in vars(module).values() if isinstance(one, type) and issubclass(one, Node | StateMachine)]
     own = [one.__name__ for one in classes if one.__module__ == module.__name__]
     named = [one for one in classes if one.__name__ == (task.subject or (own or [""])[-1])]
@@ -184,7 +172,7 @@ def _as_json(task: Task, results: Sequence[Result], script: str) -> str:
     ]
     failed = sum(bool(one.harm) for one in results)
     data = {
-        "file": os.path.relpath(task.path),
+        "file": short_path(task.path),
         "class": task.subject,
         "failed": failed,
         "storms": storms,

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.cluster.as_python import as_python, definitions_in, written
 from groupkit.experiments.find_source import definitions
+from groupkit.experiments.import_paths import import_line, path_lines
 from groupkit.experiments.storm_faults import KEYS, MEMBERS, Action
 from groupkit.experiments.storm_plan import NodePlan, Plan, as_dicts, with_repairs
 from groupkit.machines import KeyValue
@@ -38,6 +39,7 @@ class Code(NamedTuple):
         lines = [*self.lines, *([f"print({self.result})"] if self.result else [])]
         return "\n".join(
             [
+                *path_lines(_homes(self.values)),
                 *self._imports("run"),
                 *([f"# define here: {', '.join(missing)}"] if missing else []),
                 *([own, ""] if own else []),
@@ -55,7 +57,7 @@ class Code(NamedTuple):
         return [
             *(["from contextlib import suppress"] if changes else []),
             f"from groupkit import {', '.join([*(['ChangeFailed'] if changes else []), *self.names, *more])}",
-            *[f"from {home} import {', '.join(homes[home])}" for home in homes if home not in ("__main__", "builtins")],
+            *[import_line(home, homes[home]) for home in homes if home not in ("__main__", "builtins")],
         ]
 
 

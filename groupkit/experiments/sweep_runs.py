@@ -20,6 +20,7 @@ from groupkit.runtime import browser
 from groupkit.runtime.hints import nothing_left
 from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 from groupkit.runtime.loop import BackgroundThread, inside_run, needs_thread, run_here
+from groupkit.runtime.unnoticed import pending_errors, raise_first
 
 Scenario = Callable[..., Coroutine[Any, Any, dict[str, Any]]]
 Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
@@ -161,10 +162,12 @@ def _run_one(
             thread.begun()
         return await scenario(seed, **{name: _copy(value) for name, value in params.items()})
 
-    context = copy_context()
-    context.run(inside_run.set, seed)
     try:
-        result = loop.run(main, context)
+        with pending_errors() as errors:
+            context = copy_context()
+            context.run(inside_run.set, seed)
+            result = loop.run(main, context)
+        raise_first(errors)
     except KeyboardInterrupt:
         raise
     except BaseException as error:

@@ -15,6 +15,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from groupkit.runtime import browser, interrupts
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
+from groupkit.runtime.unnoticed import pending_errors
 
 T = TypeVar("T")
 inside_run: ContextVar[int | None] = ContextVar("groupkit_run_seed", default=None)  # the seed given to run(), else None
@@ -35,11 +36,13 @@ def default_pace() -> float:
 # -- run
 
 
-def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int = 0) -> T:
+def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int | None = None) -> T:
     """Run ``async def main(*arguments)`` to its end on an event loop of its own, and return its result.
 
     This works anywhere, also in a running notebook, where it blocks the cell. Inside, networks have pace ``inf`` and
-    this ``seed``, unless they name their own. An interrupt (Ctrl-C, the stop button) ends it.
+    this ``seed``, unless they name their own. Its default is 0, or the seed of the test or run around this call. An
+    interrupt (Ctrl-C, the stop button) ends it. An error that no ``await`` has raised, such as a violation in the last
+    step with ``strict=True``, is raised at the end.
 
     >>> async def main(peers):
     ...     return await Cluster(peers).when().leader_elected()
@@ -55,10 +58,11 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
             hint = ": in a cell, write await in front of that; elsewhere run_sync(...) waits for it"
         raise TypeError(f"run takes a function made by 'async def', not {main!r}{hint}")
     main = partial(main, *arguments)
-    context = copy_context()
-    context.run(inside_run.set, seed)
-    with _less_garbage_collection():
-        return _run_on_thread(main, context) if needs_thread() else run_here(main, context)
+    with _less_garbage_collection(), pending_errors():
+        context = copy_context()
+        context.run(inside_run.set, (inside_run.get() or 0) if seed is None else seed)
+        result = _run_on_thread(main, context) if needs_thread() else run_here(main, context)
+    return result
 
 
 def needs_thread() -> bool:

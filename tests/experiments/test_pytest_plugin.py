@@ -104,3 +104,92 @@ def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> No
         "the cluster of the fixture cluster would have the same seed in all runs: leave out scope='module'" in printed
     )
     assert "1 passed, 1 error" in printed
+
+
+UNNOTICED = """
+import asyncio, pytest
+from groupkit import Cluster, run
+
+def all_up(nodes):
+    return len(nodes) == 3
+
+async def kill(**options):
+    cluster = Cluster(3, invariants=[all_up], **options)
+    cluster.kill("a")
+    return cluster
+
+@pytest.mark.seeds(3)
+def test_run_has_the_seed(seed):
+    async def main():
+        return Cluster(1).seed
+    assert (run(main), run(main, seed=0)) == (seed, 0)
+
+@pytest.mark.seeds(5)
+@pytest.mark.parametrize("leave", [pytest.skip, pytest.xfail], ids=["a skip", "xfail"])
+def test_hidden(seed, leave):
+    if seed == 1:
+        leave("not this one")
+    assert seed != 3
+
+@pytest.mark.seeds(3)
+@pytest.mark.parametrize("first", [0, 1])
+def test_skipped(seed, first):
+    if seed >= first:
+        pytest.skip("not these")
+
+@pytest.mark.seeds(3)
+def test_last_step():
+    asyncio.run(kill(strict=True))
+
+@pytest.mark.seeds(3)
+async def test_unread():
+    await kill()
+
+def test_unread_without_mark():
+    run(kill)
+
+@pytest.mark.seeds(3)
+async def test_read():
+    assert (await kill()).violations
+
+@pytest.fixture(scope="module")
+def database():
+    yield
+    raise OSError("cannot close")
+
+@pytest.mark.seeds(2)
+def test_teardown(database):
+    pass
+"""
+
+
+def test_no_failure_is_hidden(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(UNNOTICED, encoding="utf-8")
+    printed = pytest_in(tmp_path)
+    assert ".FFs.F....E" in printed and "2 warnings" in printed
+    assert 'again: pytest "test_own.py::test_hidden[a skip]" --groupkit-seed 3\n' in printed
+    assert re.search(r"test_last_step - seed 0: \S*SafetyViolated: all_up", printed)
+    assert "UserWarning: seed 0: all_up violated" in printed and "UserWarning: all_up violated" in printed
+    assert "ERROR test_own.py::test_teardown - OSError: cannot close" in printed
+    assert ".E." in pytest_in(tmp_path, "-k", "unread", "-W", "error")
+
+
+def test_a_project_may_have_its_own_mark_and_fixture_of_these_names(tmp_path: Path) -> None:
+    for name, text in {
+        "pytest.ini": "[pytest]\nmarkers = seeds: tables to fill\naddopts = -p other",
+        "other.py": "import pytest\n@pytest.fixture\ndef seed(): return 42",
+        "test_own.py": "import pytest\n@pytest.mark.seeds('users')\ndef test_it(seed): assert seed == 42",
+    }.items():
+        (tmp_path / name).write_text(text, encoding="utf-8")
+    assert "1 passed" in pytest_in(tmp_path)
+
+
+def test_the_script_of_a_report_runs_from_any_folder(tmp_path: Path) -> None:
+    (tmp_path / "tests").mkdir()
+    (tmp_path / "project.py").touch()
+    (tmp_path / "tests" / "test_own.py").write_text(f"import project\n{TESTS}", encoding="utf-8")
+    for mode, folder in (("prepend", tmp_path), ("importlib", tmp_path / "tests")):
+        printed = pytest_in(tmp_path, "-k", "test_storm", "--import-mode", mode)
+        script = printed.partition("- groupkit -")[2].partition("\n\n")[2].partition("watch:")[0]
+        ran = subprocess.run([sys.executable, "-c", script], cwd=folder, capture_output=True)
+        assert b"low violated" in ran.stdout, ran.stderr

@@ -11,6 +11,7 @@ from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.model import Action, Model
 from groupkit.experiments.explore.search import Search
 from groupkit.runtime.loop import default_pace
+from groupkit.runtime.unnoticed import pending_errors, unread_violations
 from groupkit.sim import links
 from groupkit.sim.world import World
 
@@ -19,7 +20,8 @@ STEP: Final = 0.0125  # virtual seconds between two steps
 
 def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Callable[..., Any]]) -> Any:
     """A live cluster that has taken these steps. Its clock is paused."""
-    with redirect_stdout(io.StringIO()):  # what nodes print was not printed during the search either
+    # What nodes print was not printed during the search either. What goes wrong is in the result of the search.
+    with redirect_stdout(io.StringIO()), pending_errors():
         cluster = model.live(invariants)
         cluster.clock.pause()
         world = run_of(cluster).world
@@ -27,6 +29,7 @@ def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Calla
             world.now = STEP * number
             model.repeat(cluster, action, _number(model, world, action) if action.sender else 0)
             run_of(cluster).touched()
+    unread_violations.read(run_of(cluster).violations)
     links.not_before(world, world.now + STEP)
     cluster.recorder.meta["cluster"] = False  # ``replay`` would not do these steps
     run_of(cluster).pump.set_pace(default_pace())
