@@ -4,7 +4,7 @@ name: groupkit
 channels:
   - conda-forge
 dependencies:
-  - python >=3.11,<3.15
+  - python >=3.11
   - pip
   - anywidget >=0.9.13
   - cloudpickle >=3.0
@@ -17,6 +17,7 @@ dependencies:
   - nest-asyncio >=1.6
   - nest-asyncio2 >=1.7
   - pandas >=2.2
+  - psutil >=5.9
   - rich >=13.7
   - tqdm >=4.66
   - pip:

@@ -19,7 +19,9 @@ import zipfile
 from pathlib import Path
 from typing import Any
 
+from groupkit.console import print_any_text
 from groupkit.exercises import submissions
+from groupkit.exercises.archives import with_long_paths
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.file_grading import ALL, LIMIT, grade_file
 
@@ -28,6 +30,7 @@ PROGRAM = "python -m groupkit.exercises"
 
 def main(arguments: list[str] | None = None) -> int:
     """Run the command line. Returns the exit status."""
+    print_any_text()
     given = sys.argv[1:] if arguments is None else arguments
     if given[:1] == ["new"]:
         return _new(given[1:])
@@ -54,7 +57,7 @@ def main(arguments: list[str] | None = None) -> int:
     result = grade_file(ALL[options.exercise], [path], names, options.seed, LIMIT)
     print(result.printed)
     if options.json:
-        _write(Path(options.json), result.grade)
+        _write(parser, Path(options.json), result.grade)
     return result.status
 
 
@@ -66,6 +69,8 @@ def _add_exercise(parser: argparse.ArgumentParser) -> None:
 def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int) -> None:
     if file and not os.path.isdir(os.path.dirname(os.path.abspath(file))):
         parser.error(f"there is no folder for {file!r}")
+    if file and os.path.isdir(file):
+        parser.error(f"{file!r} is a folder: name a file")
     if not 0 <= seed < 2**64:
         parser.error(f"--seed must be a whole number from 0 to 2**64-1, not {seed}")
 
@@ -76,8 +81,11 @@ def _split(solution: str) -> tuple[str, str]:
     return (named[1], named[2]) if named and not os.path.exists(solution) else (solution, "")
 
 
-def _write(path: Path, data: object) -> None:
-    path.write_text(json.dumps(data, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
+def _write(parser: argparse.ArgumentParser, path: Path, data: object) -> None:
+    try:
+        path.write_text(json.dumps(data, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
+    except OSError as error:
+        parser.error(f"{path} cannot be written ({error.strerror}): close it in other programs, or name another file")
 
 
 # -- a whole class
@@ -97,14 +105,15 @@ def _class(arguments: list[str]) -> int:
     if not source.is_dir() and not zipfile.is_zipfile(source):
         parser.error(f"{str(source)!r} is {'no zip archive' if source.exists() else 'no folder or zip archive'}")
     _check_options(parser, options.csv, options.seed)
-    with tempfile.TemporaryDirectory() as folder:
+    temporary = with_long_paths(Path(tempfile.gettempdir()))
+    with tempfile.TemporaryDirectory(dir=temporary, ignore_cleanup_errors=True) as folder:
         found = submissions.find(source, Path(folder), options.exercise)
         if not found:
             parser.error(f"there are no files in {str(source)!r}")
         results = submissions.grade_all(ALL[options.exercise], found, options.seed)
-    submissions.write_table(Path(options.csv), found, results, options.points)
+    table = submissions.save_table(Path(options.csv), found, results, options.points)
     without = sum(result.grade["score"] is None for result in results)
-    print(f"{options.csv}: {len(found)} submissions{f', {without} of them without a grade' if without else ''}")
+    print(f"{table}: {len(found)} submissions{f', {without} of them without a grade' if without else ''}")
     return 0
 
 
@@ -121,7 +130,7 @@ def _new(arguments: list[str]) -> int:
     path = Path(options.file or f"{options.exercise}.ipynb")
     if path.exists():
         parser.error(f"{path} exists already: move it, or name another file: new {options.exercise} FILE")
-    _write(path, notebook(ALL[options.exercise]))
+    _write(parser, path, notebook(ALL[options.exercise]))
     print(f"{path} is written. Open it with: jupyter lab {path}")
     return 0
 

@@ -70,7 +70,8 @@ class Exercise:
     def check(self, *solution: type[Node], seed: int = 1) -> Grade:
         """Run the solution, a ``Node`` class, and return a ``Grade``. ``seed`` changes what clients send."""
         self._check_arguments(solution, seed)
-        with open(os.devnull, "w") as nowhere, redirect_stdout(nowhere):  # what nodes print is in the timeline
+        # What nodes print is in the timeline.
+        with open(os.devnull, "w", encoding="utf-8", errors="replace") as nowhere, redirect_stdout(nowhere):
             parts = run(self._check, solution, seed)
         written = self._methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
         return Grade(self.name, parts, taken(solution[0], written))

@@ -24,7 +24,9 @@ class Block(NamedTuple):
 
 
 ADVICE: Final = "hand in the notebook (.ipynb) or a Python file (.py)"
+NOT_UNPACKED: Final = b"\0not unpacked"  # the content of a file that could not be read from its archive
 KINDS: Final = {  # how a file begins, and what it is
+    NOT_UNPACKED: "damaged in its archive, or needs a password",
     b"PK\x03\x04": "a zip archive or an office document",
     b"PK\x05\x06": "an empty zip archive",
     b"%PDF": "a PDF",

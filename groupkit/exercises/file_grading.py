@@ -14,6 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+import psutil
+
 from groupkit import exercises
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.file_formats import Unreadable, read
@@ -57,7 +59,7 @@ def ungraded(exercise: Exercise, why: str, file: str = "") -> Result:
 
 def grade_file(exercise: Exercise, files: list[str], names: str = "", seed: int = 1, limit: float = LIMIT) -> Result:
     """Grade the first of the files that has a solution, in at most ``limit`` seconds."""
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         file = os.path.join(folder, "result.json")
         work = "from groupkit.exercises.file_grading import work; work()"
         command = [sys.executable, "-c", work, exercise.name, names, str(seed), file, *files]
@@ -70,28 +72,58 @@ def grade_file(exercise: Exercise, files: list[str], names: str = "", seed: int 
 def _run(command: list[str], limit: float) -> str:
     """Run a command until it ends or must be stopped. Returns why it has no result, if that is so."""
     env = {**os.environ, "PYTHONHASHSEED": "0", "MPLBACKEND": "Agg", "OPENBLAS_NUM_THREADS": "1"}
+    env.update(PYTHONUTF8="1", PYTHONIOENCODING="utf-8:replace")  # a grade must not depend on the system's encoding
     silent: Any = subprocess.DEVNULL
     process = subprocess.Popen(
         command, stdin=silent, stdout=silent, stderr=silent, env=env, start_new_session=os.name == "posix"
     )
     try:
-        status = process.wait(limit)
-    except subprocess.TimeoutExpired:
-        return f"The check was stopped after {limit:g} s. Is there a loop in your code that never ends?"
+        why = _wait(process, limit)
     finally:
         _stop(process)
-    if status == -getattr(signal, "SIGXCPU", 0):
+    if why:
+        return why
+    status = process.returncode
+    if sys.platform != "win32" and status == -signal.SIGXCPU:
         return f"The check was stopped after {BUSY} s of work. Is there a loop in your code that never ends?"
     return f"The check ended without a result (exit status {status}). Does your code end the process?"
+
+
+def _wait(process: subprocess.Popen[bytes], limit: float) -> str:
+    """Wait until the process ends (""), or until it must be stopped (why).
+
+    Memory is measured from here, because only Linux enforces the limit that the process sets for itself.
+    """
+    end = time.monotonic() + limit
+    while time.monotonic() < end:
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(0.2)
+            return ""
+        with suppress(psutil.Error):
+            if sum(one.memory_info().rss for one in _with_children(process)) > MEMORY:
+                return f"Your code has used more than {MEMORY >> 20} MB of memory. Does a list keep growing?"
+    return f"The check was stopped after {limit:g} s. Is there a loop in your code that never ends?"
+
+
+def _with_children(process: subprocess.Popen[bytes]) -> list[psutil.Process]:
+    """The process and all that it has started. On Windows, the Python of an environment starts the real one."""
+    try:
+        first = psutil.Process(process.pid)
+        return [first, *first.children(recursive=True)]
+    except psutil.Error:
+        return []
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
     """Stop the process and all that it has started."""
     with suppress(OSError):
-        if os.name == "posix":
-            os.killpg(process.pid, signal.SIGKILL)
-        else:
+        if sys.platform == "win32":
+            for child in _with_children(process)[1:]:
+                with suppress(psutil.Error):
+                    child.kill()
             process.kill()
+        else:
+            os.killpg(process.pid, signal.SIGKILL)
     process.wait()
 
 

@@ -11,8 +11,10 @@ import inspect
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib.abc import Loader
+from importlib.machinery import ModuleSpec
+from importlib.util import module_from_spec
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 from groupkit.exercises.exercise import Exercise, line_of
@@ -29,7 +31,8 @@ class Loaded:
         self.classes: dict[str, type[Node]] = {}
         self._errors: dict[bool, str] = {}  # the first one of a definition, and the first one of another statement
         self._flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
-        self._module = sys.modules["solution"] = ModuleType("solution")
+        spec = ModuleSpec("solution", Loader())  # Python 3.15 warns about a module without a loader
+        self._module = sys.modules["solution"] = module_from_spec(spec)
         self._names = vars(self._module)
         self._names.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=_nothing)
         sys.path.insert(0, str(Path(path).resolve().parent))  # for other files of the student

@@ -3,26 +3,25 @@
 from __future__ import annotations
 
 import csv
+import itertools
 import os
 import re
-import shutil
 import sys
+import tempfile
 import zipfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
+from groupkit.exercises.archives import IGNORED, unpack, with_long_paths
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.file_grading import LIMIT, Result, grade_file
 from groupkit.experiments.workers import cores
 
 COLUMNS: Final = ("student", "points", "first mistake", "taken from the textbook", "file")
-LARGEST: Final = 20 * 2**20  # bytes of a file in an archive. No solution is that large
 DEEPEST: Final = 3  # archives in archives
-IGNORED: Final = re.compile(r"^(__MACOSX|__pycache__|\..*|~\$.*|Thumbs\.db|desktop\.ini)$", re.IGNORECASE)
 MOODLE: Final = re.compile(r"^(?P<student>.+?)_(?P<id>\d+)_assignsubmission_[a-z]+(_.*)?$")
 CANVAS: Final = re.compile(r"^(?P<student>[^_]+)(_LATE)?_(?P<id>\d+)_\d+_.+$")
 PATIENT: Final = 600.0 if os.name == "posix" else LIMIT  # seconds for one check. A busy computer must cost no points
@@ -40,16 +39,18 @@ class Submission(NamedTuple):
 
 def find(source: Path, folder: Path, exercise: str) -> list[Submission]:
     """The submissions in a folder or archive, sorted by name. Archives are unpacked into ``folder``."""
+    folder = with_long_paths(folder)
+    packed_as: dict[Path, str] = {}
     if source.is_file():
-        unpack(source, folder / "all")
+        packed_as = unpack(source, folder / "all")
         source = folder / "all"
     while len(inside := [one for one in source.iterdir() if not IGNORED.match(one.name)]) == 1 and inside[0].is_dir():
         if MOODLE.match(inside[0].name):
             break
         source = inside[0]  # a folder that holds everything
     found: dict[tuple[str, str], list[Path]] = {}
-    for number, one in enumerate(sorted(inside)):
-        files = found.setdefault(_student(one), [])
+    for number, one in enumerate(sorted(inside, key=str)):
+        files = found.setdefault(_student(packed_as.get(one, one.name), one.is_dir()), [])
         files += _files(one, folder / str(number))
     names = [name for name, _ in found]
     order = partial(_order, exercise)
@@ -62,10 +63,10 @@ def find(source: Path, folder: Path, exercise: str) -> list[Submission]:
     ]
 
 
-def _student(path: Path) -> tuple[str, str]:
+def _student(name: str, is_folder: bool) -> tuple[str, str]:
     """Who has handed this in: the name and the number that Moodle or Canvas gives to a folder or file."""
-    known = MOODLE.match(path.name) or CANVAS.match(path.name)
-    return (known["student"], known["id"]) if known else (path.name if path.is_dir() else path.stem, path.suffix)
+    known, path = MOODLE.match(name) or CANVAS.match(name), PurePosixPath(name)
+    return (known["student"], known["id"]) if known else (name if is_folder else path.stem, path.suffix)
 
 
 def _files(path: Path, folder: Path, depth: int = 1) -> Iterator[Path]:
@@ -78,7 +79,7 @@ def _files(path: Path, folder: Path, depth: int = 1) -> Iterator[Path]:
     elif depth <= DEEPEST and zipfile.is_zipfile(path):
         try:
             unpack(path, folder / "files")
-        except (zipfile.BadZipFile, OSError, RuntimeError, NotImplementedError):  # damaged, or with a password
+        except (zipfile.BadZipFile, OSError, RuntimeError, NotImplementedError):  # damaged
             yield path
             return
         inner = list(_files(folder / "files", folder / "inner", depth + 1))
@@ -91,25 +92,6 @@ def _order(exercise: str, path: Path) -> tuple[bool, bool, bool, str]:
     """Sorts the files of one submission: code first, and files with the exercise's name before others."""
     code = path.suffix.lower() in (".py", ".ipynb")
     return not code, exercise not in path.name.lower(), path.name.startswith("test_"), str(path)
-
-
-def unpack(archive: Path, folder: Path) -> None:
-    """Unpack a zip archive. Files that are too large for a solution are left out."""
-    folder.mkdir(parents=True, exist_ok=True)
-    with zipfile.ZipFile(archive) as opened:
-        for member in opened.infolist():
-            name = member.filename
-            if not member.flag_bits & 0x800:  # the name is said to be in an old encoding, but macOS writes UTF-8
-                with suppress(UnicodeError):
-                    name = name.encode("cp437").decode("utf-8")
-            parts = [re.sub(r'[<>:"|?*\x00-\x1f]', "_", part)[-150:] for part in PurePosixPath(name).parts]
-            parts = [part for part in parts if part not in ("/", "..", ".")]
-            if member.is_dir() or not parts or any(map(IGNORED.match, parts)) or member.file_size > LARGEST:
-                continue
-            target = folder.joinpath(*parts)
-            target.parent.mkdir(parents=True, exist_ok=True)
-            with opened.open(member) as source, open(target, "wb") as copy:
-                shutil.copyfileobj(source, copy)
 
 
 # -- grading them
@@ -136,9 +118,27 @@ def first_mistake(result: Result) -> str:
     return f"{failed['name']}: {failed['text'].splitlines()[0]}" if failed else ""
 
 
+def save_table(path: Path, submissions: list[Submission], results: list[Result], points: float) -> Path:
+    """Write the table, to a new file if ``path`` cannot be written: Excel locks what it shows. Returns the file."""
+    try:
+        write_table(path, submissions, results, points)
+        return path
+    except OSError as error:
+        print(f"{path} cannot be written ({error.strerror}). Is it open in another program?", file=sys.stderr)
+    numbered = (path.with_stem(f"{path.stem}-{number}") for number in itertools.count(2))
+    other = next(one for one in numbered if not os.path.lexists(one))
+    try:
+        write_table(other, submissions, results, points)
+    except OSError:  # the whole folder cannot be written
+        other = Path(tempfile.mkdtemp(prefix="groupkit-"), "grades.csv")
+        write_table(other, submissions, results, points)
+    print(f"The grades are in {other} instead.", file=sys.stderr)
+    return other
+
+
 def write_table(path: Path, submissions: list[Submission], results: list[Result], points: float) -> None:
     """Write the grades as CSV, in the encoding that Excel expects. Without a grade, the points are empty."""
-    with open(path, "w", newline="", encoding="utf-8-sig") as file:
+    with open(path, "w", newline="", encoding="utf-8-sig", errors="backslashreplace") as file:
         table = csv.writer(file)
         table.writerow(COLUMNS)
         for submission, result in zip(submissions, results):

@@ -114,7 +114,7 @@ def test_in_pytest_a_check_is_an_assertion(solution, tmp_path):
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--rootdir", str(tmp_path),
          solution(WRONG + test, "test_mine.py")],
-        capture_output=True, text=True, cwd=tree.ROOT, timeout=200,
+        capture_output=True, text=True, cwd=tmp_path, timeout=200,
     )  # fmt: skip
     assert done.returncode == 1
     assert "assert <vote: 2 of 4 parts passed; failed: the log of the candidate, random faults>" in done.stdout

@@ -99,11 +99,11 @@ def test_helpers_and_renamed_classes_are_understood(tmp_path):
     start = "from groupkit import Node, exercises\n"
     request = "    def on_client_request(self, request, value): self.answer(request, 'commit')\n"
     decision = "    decision = None\n"
-    path.write_text(f"{start}class Boss(Node):\n{decision}{request}class Clerk(Node):\n{decision}")
+    path.write_text(f"{start}class Boss(Node):\n{decision}{request}class Clerk(Node):\n{decision}", encoding="utf-8")
     assert "votes" in graded(exercises.two_phase_commit, [str(path)], "", 1).printed
-    path.write_text(f"{start}class A(Node):\n{request}class B(Node):\n{request}class C(Node): pass\n")
+    path.write_text(f"{start}class A(Node):\n{request}class B(Node):\n{request}class C(Node): pass\n", encoding="utf-8")
     assert "mine.py defines A, B, C. Name what is to be graded: mine.py:A,B" in (
         graded(exercises.two_phase_commit, [str(path)], "", 1).printed
     )
-    path.write_text(f"{start}class Mine(Node):\n    def grants_vote(self, *values): return True\n")
+    path.write_text(f"{start}class Mine(Node):\n    def grants_vote(self, *values): return True\n", encoding="utf-8")
     assert "Inherit from exercises.vote.Start" in graded(exercises.vote, [str(path)], "", 1).printed

@@ -38,7 +38,7 @@ def test_names_of_moodle_and_canvas_are_understood(tmp_path):
     found = {one.student: one.files for one in find(tmp_path / "all.zip", tmp_path / "unpacked", "vote")}
     assert [*found] == ["=1+1", "Ann Lee", "Bob Ray (4712)", "Bob Ray (4715)", "Zoë Fox", "leeann"]
     assert len(found["Bob Ray (4712)"]) == 2
-    assert [file.rpartition("/")[2] for file in found["Zoë Fox"]] == ["vote.ipynb", "notes.txt"]
+    assert [Path(file).name for file in found["Zoë Fox"]] == ["vote.ipynb", "notes.txt"]
 
 
 def test_two_archives_in_one_submission_do_not_overwrite_each_other(tmp_path):
@@ -55,7 +55,7 @@ def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, 
         "=1+1.py": DISK,
         "ends.py": f"import os\n{DISK}\nos._exit(0)",
         "floods.py": f"print('x' * 10**7)\n{DISK.replace(', ', ',').replace(',', ', ')}",
-        "fills.py": f"x = 'x' * 10**11\n{DISK}",
+        "fills.py": f"x = 'x' * 10**15\n{DISK}",
         "wrong.py": DISK.replace("'vote', ", ""),
         "paper.pdf": "%PDF",
     }

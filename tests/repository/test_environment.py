@@ -66,4 +66,4 @@ def test_the_python_versions_agree():
     versions = [f"3.{minor}" for minor in range(oldest[1], newest[1] + 1)]
     named = [line.split(" :: ")[-1] for line in PROJECT["classifiers"] if ":: Python :: 3." in line]
     assert named == versions
-    assert PROJECT["requires-python"] == f">={versions[0]},<3.{newest[1] + 1}"
+    assert PROJECT["requires-python"] == f">={versions[0]}"

@@ -1,0 +1,101 @@
+"""Grading gives the same result with the encodings, file names and locked files of every system."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from groupkit import exercises
+from groupkit.exercises import __main__ as command
+from groupkit.exercises import file_grading, submissions
+from groupkit.exercises.file_formats import Unreadable, read
+from tests.exercises.test_submissions import DISK, packed
+
+PRINTS = f"""print("→")
+{DISK}
+    print("✓")
+    def send(self, *arguments, **named):
+        print("→")
+        super().send(*arguments, **named)
+"""
+
+
+def without_utf8(folder: Path, *arguments: str) -> subprocess.CompletedProcess[bytes]:
+    env = {**os.environ, "LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0", "PYTHONIOENCODING": "cp1252"}
+    return subprocess.run([sys.executable, *arguments], cwd=folder, env=env, capture_output=True, timeout=200)
+
+
+def test_a_file_may_print_any_text(tmp_path):
+    (tmp_path / "mine.py").write_text(PRINTS, encoding="utf-8")
+    assert b"3 of 3 parts passed" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout
+
+
+def test_a_class_may_print_any_text_while_it_is_checked(tmp_path):
+    script = DISK + PRINTS[PRINTS.index("    def send") :] + "print(exercises.disk.check(Mine))"
+    (tmp_path / "mine.py").write_text(script, encoding="utf-8")
+    assert b"3 of 3 parts passed" in without_utf8(tmp_path, "mine.py").stdout
+
+
+def test_a_grade_is_printed_into_a_pipe_that_lacks_a_character(tmp_path):
+    (tmp_path / "mine.py").write_text("raise ValueError('Łukasz')", encoding="utf-8")
+    assert rb"ValueError: \u0141ukasz" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout
+
+
+def test_every_name_in_an_archive_is_unpacked_and_students_keep_their_names(tmp_path):
+    members = {
+        "Ann": "Ann/week 1 /vote.py",
+        "ann": "ann/week 1 /vote.py",
+        "Bob Jr.": "Bob Jr./vote.py.",
+        "Bob Jr": "Bob Jr/ /vote.py",
+        "Con": "Con/aux.py",
+        "Dee": "Dee\\..\\work\\vote.py",
+        "Eve?": "Eve?.py",
+        "Eve*": "Eve*.py",
+        "Fay": f"Fay/{'長' * 140}/{'long' * 30}/{'long' * 30}/vote.py",
+    }
+    (tmp_path / "all.zip").write_bytes(packed({name: student for student, name in members.items()}))
+    found = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote")
+    texts = {one.student: [Path(file).read_text(encoding="utf-8") for file in one.files] for one in found}
+    assert texts == {student: [student] for student in members}
+    paths = [one.files[0].lower() for one in found]
+    assert len(set(paths)) == len(paths)
+    parts = {part for path in paths for part in Path(path).parts}
+    assert not [part for part in parts if part.endswith((" ", ".")) or part in ("con", "aux.py")]
+
+
+def test_a_damaged_file_in_the_archive_concerns_only_its_student(tmp_path):
+    (tmp_path / "all.zip").write_bytes(packed({"ann.py": "x = 123", "bob.py": "y = 1"}).replace(b"x = 123", b"x = 124"))
+    ann, bob = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote")
+    with pytest.raises(Unreadable, match="damaged in its archive, or needs a password"):
+        read(ann.files[0])
+    assert read(bob.files[0])[0].text == "y = 1"
+
+
+def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("all.zip").write_bytes(packed({"ann.py": DISK}))
+    Path("grades-2.csv").write_bytes(b"older")
+
+    def grade_all(exercise, found, seed):
+        Path("grades.csv").mkdir()  # no system can write to it now
+        return [file_grading.ungraded(exercise, "why")]
+
+    monkeypatch.setattr(submissions, "grade_all", grade_all)
+    assert command.main(["class", "disk", "all.zip"]) == 0
+    printed = capsys.readouterr()
+    assert "grades.csv cannot be written" in printed.err and printed.out.startswith("grades-3.csv: 1 submissions")
+    assert b"ann,,why" in Path("grades-3.csv").read_bytes() and Path("grades-2.csv").read_bytes() == b"older"
+    with pytest.raises(SystemExit):
+        command.main(["class", "disk", "all.zip"])
+    assert "'grades.csv' is a folder: name a file" in capsys.readouterr().err
+
+
+def test_memory_is_limited_also_where_the_system_does_not_do_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(file_grading, "MEMORY", 2**27)  # the other process keeps the larger limit of the system
+    (tmp_path / "mine.py").write_text("x = b'x' * 2**28\nwhile True: pass", encoding="utf-8")
+    result = file_grading.grade_file(exercises.disk, [str(tmp_path / "mine.py")])
+    assert "used more than 128 MB of memory" in result.printed
