@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs everything in this repository: lessons, tests, checks, benchmarks. Needs only Python 3.11 to 3.14.
+"""Runs everything in this repository: lessons, tests, checks, benchmarks. Needs only Python 3.11 or newer.
 
     python3 dev.py lab      open JupyterLab on your copies of the lessons    (--edit opens the lessons themselves)
     python3 dev.py demo     run the demo in the terminal
@@ -8,8 +8,9 @@
     python3 dev.py check    check style, types and imports    (--fix corrects what it can)
     python3 dev.py bench    run the benchmarks
     python3 dev.py docs     build the documentation site and open it    (--lite adds JupyterLite, --no-open only builds)
+    python3 dev.py pin      write constraints.txt, the versions that tests use    (--upgrade takes the newest)
 
-The first run creates an environment in .venv and installs groupkit into it.
+The first run creates an environment in .venv. Each command installs what it needs into it.
 Further arguments are passed on:  python3 dev.py test -k leader      python3 dev.py lab --no-browser --port 9000
 """
 
@@ -19,13 +20,13 @@ import http.server
 import json
 import os
 import pathlib
+import runpy
 import shutil
 import subprocess
 import sys
-import typing
 import webbrowser
 
-OLDEST, NEWEST = (3, 11), (3, 14)
+OLDEST = (3, 11)
 ROOT = pathlib.Path(__file__).resolve().parent
 VENV = ROOT / ".venv"
 STAMP = VENV / "groupkit.stamp"
@@ -34,6 +35,9 @@ LESSONS = ROOT / "notebooks"
 COPIES = ROOT / "my-lessons"
 FIRST = "01_first_group.ipynb"
 SITE = ROOT / "build" / "site"
+PINS = "constraints.txt"
+# The extras of pyproject.toml that each command needs. "dev" includes all others.
+EXTRAS = {"demo": "", "pin": "", "lab": "lab", "docs": "docs,lab", "test": "dev", "check": "dev", "bench": "dev"}
 
 
 def say(text: str) -> None:
@@ -51,13 +55,13 @@ def runs(name: str) -> bool:
 
 def check_python() -> None:
     """Exit if groupkit does not run on this Python, and name one that works."""
-    if OLDEST <= sys.version_info[:2] <= NEWEST:
+    if sys.version_info[:2] >= OLDEST:
         return
-    others = [f"python3.{minor}" for minor in range(NEWEST[1], OLDEST[1] - 1, -1)]
+    others = [f"python3.{minor}" for minor in range(OLDEST[1] + 20, OLDEST[1] - 1, -1)]
     found = [name for name in others if runs(name)]
-    way_out = f"Try:  {found[0]} {' '.join(sys.argv)}" if found else "Install one of them and run this again with it."
+    way_out = f"Try:  {found[0]} {' '.join(sys.argv)}" if found else "Install a newer one and run this again with it."
     sys.exit(
-        f"dev.py: groupkit runs on Python {dotted(OLDEST)} to {dotted(NEWEST)}, "
+        f"dev.py: groupkit runs on Python {dotted(OLDEST)} or newer, "
         f"and this is {dotted(sys.version_info[:3])} ({sys.executable}). {way_out}"
     )
 
@@ -71,9 +75,9 @@ def venv_python() -> pathlib.Path:
 
 def fault_of_venv() -> "str | None":
     """Why the environment cannot be used, or None."""
-    ask = "import sys, pip; print(*sys.version_info[:2]); print(sys.prefix)"
+    ask = "import json, sys, pip; print(*sys.version_info[:2]); print(json.dumps(sys.prefix))"
     try:
-        answer = subprocess.run([venv_python(), "-I", "-c", ask], capture_output=True, text=True, timeout=60)
+        answer = subprocess.run([venv_python(), "-I", "-c", ask], capture_output=True, timeout=60)
     except (OSError, subprocess.TimeoutExpired):
         return "is broken"
     lines = answer.stdout.splitlines()
@@ -82,7 +86,7 @@ def fault_of_venv() -> "str | None":
     version = tuple(map(int, lines[0].split()))
     if version != sys.version_info[:2]:
         return f"was made by Python {dotted(version)}, and this is {dotted(sys.version_info[:2])}"
-    if pathlib.Path(lines[1]).resolve() != VENV.resolve():
+    if pathlib.Path(json.loads(lines[1])).resolve() != VENV.resolve():
         return "is not an environment of its own"
     stamped = read_stamp()
     if stamped and stamped[0] != str(ROOT):
@@ -99,7 +103,9 @@ def read_stamp() -> "list[str]":
 
 
 def wanted_stamp() -> "list[str]":
-    return [str(ROOT), hashlib.sha256((ROOT / "pyproject.toml").read_bytes()).hexdigest()]
+    """The first two lines of the stamp. The further lines are "groupkit" and its installed extras."""
+    wanted = b"".join(file.read_bytes() for file in (ROOT / "pyproject.toml", ROOT / PINS) if file.exists())
+    return [str(ROOT), hashlib.sha256(wanted).hexdigest()]
 
 
 def remove_venv() -> None:
@@ -121,20 +127,33 @@ def make_venv() -> None:
         )
 
 
-def install() -> None:
-    """Install groupkit (editable) and the development tools with uv, or with pip if uv fails."""
-    python, what = str(venv_python()), ["--editable", ".[dev]"]
-    pip = [python, "-m", "pip", "--disable-pip-version-check", "--no-input"]
-    quiet = [] if sys.stderr.isatty() else ["--quiet"]
-    uv = [python, "-m", "uv", "pip", "install", *quiet, "--python", python, *what]
-    got_uv = subprocess.run([*pip, "install", "--quiet", "uv"]).returncode == 0
-    if got_uv and subprocess.run(uv, cwd=ROOT).returncode == 0:
+def install(extras: str) -> None:
+    """Install groupkit (editable) with uv, or with pip if uv fails. Only the tools for development are pinned.
+
+    An older wheel is better than a newer release that needs a compiler.
+    """
+    python, what = str(venv_python()), ["--editable", f".[{extras}]" if extras else "."]
+    pins = ["--constraint", PINS] if extras == "dev" else []
+    pip = [python, "-m", "pip", "--disable-pip-version-check", "--no-input", "install"]
+    uv = [python, "-m", "uv", "pip", "install", "--python", python, *([] if sys.stderr.isatty() else ["--quiet"])]
+    wheels = ["--only-binary=:all:", "--no-binary=groupkit", "--no-binary=pysyncobj"]  # these two are plain Python
+
+    def works(*command: str) -> bool:
+        return subprocess.run(command, cwd=ROOT).returncode == 0
+
+    got_uv = works(*pip, "--quiet", *wheels, *pins, "uv")
+    if got_uv and works(*uv, *wheels, *pins, *(["--build-constraint", PINS] if pins else []), *what):
         return
     say("uv failed; trying pip, which takes longer")
-    status = subprocess.run([*pip, "install", *what], cwd=ROOT).returncode
-    if status:
-        say("the installation failed; see the lines above. To try again, run the same command.")
-        sys.exit(status)
+    if pins and works(*pip, *wheels, *pins, *what):
+        return
+    if pins:
+        say(f"the versions in {PINS} cannot be installed here. After a change of pyproject.toml, run: dev.py pin")
+        if os.environ.get("CI"):
+            sys.exit(1)
+        say("trying other versions; tests may have other results than in CI")
+    if not works(*pip, "--prefer-binary", *what):
+        sys.exit("dev.py: the installation failed; see the lines above. To try again, run the same command.")
 
 
 def configure_lab() -> None:
@@ -147,18 +166,21 @@ def configure_lab() -> None:
     file.write_text(json.dumps({"@jupyterlab/apputils-extension:notification": notification}), encoding="utf-8")
 
 
-def ensure_venv() -> None:
+def ensure_venv(extras: str) -> None:
     fault = fault_of_venv() if VENV.exists() or VENV.is_symlink() else None
     if fault:
         say(f".venv {fault}; creating it again")
         remove_venv()
     if not VENV.exists():
         make_venv()
-    if read_stamp() != wanted_stamp():
-        say("installing groupkit and its tools into .venv")
-        install()
+    stamp = read_stamp()
+    installed = set(stamp[2:]) if stamp[:2] == wanted_stamp() else set()
+    needed = {"groupkit", *filter(None, extras.split(","))}
+    if "dev" not in installed and not needed <= installed:
+        say("installing what this command needs into .venv")
+        install(extras)
         configure_lab()
-        STAMP.write_text("\n".join(wanted_stamp()) + "\n", encoding="utf-8")
+        STAMP.write_text("\n".join([*wanted_stamp(), *sorted(installed | needed)]) + "\n", encoding="utf-8")
 
 
 # ------------------------------------------------------------------------------------------------- the commands
@@ -179,44 +201,11 @@ def run_python(*arguments: str) -> int:
             continue  # the child process was interrupted too, and handles it
 
 
-def digest(notebook: "dict[str, typing.Any]") -> str:
-    """A hash of the cells' text. Outputs and empty cells do not count: to run a lesson is not to change it."""
-    cells = [(cell["cell_type"], "".join(cell["source"])) for cell in notebook["cells"]]
-    return hashlib.sha256(json.dumps([cell for cell in cells if cell[1].strip()]).encode()).hexdigest()
-
-
-def digests(copy: pathlib.Path) -> "tuple[str | None, str | None]":
-    """Of the lesson that was copied, and of the copy as it is now. Both are None if there is no copy."""
-    if not copy.exists():
-        return None, None
-    try:
-        notebook = json.loads(copy.read_text(encoding="utf-8"))
-        return notebook["metadata"].get("copied_lesson"), digest(notebook)
-    except (ValueError, LookupError, TypeError, AttributeError):
-        return None, "no notebook"
-
-
-def copy_lessons() -> None:
-    """Copy new and corrected lessons to my-lessons. A copy that somebody has changed stays as it is."""
-    COPIES.mkdir(exist_ok=True)
-    for lesson in sorted(LESSONS.glob("*.ipynb")):
-        notebook = json.loads(lesson.read_text(encoding="utf-8"))
-        newest, copy = digest(notebook), COPIES / lesson.name
-        copied, now = digests(copy)
-        if newest in (copied, now):
-            continue
-        if copied != now:
-            say(f"{lesson.name} has a new version. You have changed your copy, so it stays. Rename it to get both.")
-            continue
-        notebook["metadata"]["copied_lesson"] = newest
-        copy.write_text(json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
-
-
 def lab(arguments: "list[str]") -> int:
     """JupyterLab on the first lesson, for this computer only. `--edit` opens the lessons themselves, not the copies."""
     edit = "--edit" in arguments
     if not edit:
-        copy_lessons()
+        runpy.run_path(str(ROOT / "groupkit" / "lessons.py"))["copy"](LESSONS.parent, COPIES, say)
     fixed = ["--ServerApp.ip=127.0.0.1", f"--ServerApp.root_dir={LESSONS if edit else COPIES}"]
     fixed.append(f"--LabApp.default_url=/lab/tree/{FIRST}")
     if hasattr(os, "geteuid") and os.geteuid() == 0:
@@ -309,7 +298,14 @@ def check(arguments: "list[str]") -> int:
     return 1 if failed else 0
 
 
-COMMANDS = {"lab": lab, "test": test, "demo": demo, "check": check, "bench": bench, "docs": docs}
+def pin(arguments: "list[str]") -> int:
+    """Resolve pyproject.toml for all systems and versions of Python. Pins that still fit stay."""
+    options = ["--extra=dev", "--universal", f"--python-version={dotted(OLDEST)}", "--no-annotate", "--quiet"]
+    output = [f"--output-file={PINS}", "--custom-compile-command=python3 dev.py pin"]
+    return run_python("-m", "uv", "pip", "compile", "pyproject.toml", *options, *output, *arguments)
+
+
+COMMANDS = {"lab": lab, "test": test, "demo": demo, "check": check, "bench": bench, "docs": docs, "pin": pin}
 
 
 def main(words: "list[str]") -> int:
@@ -320,7 +316,7 @@ def main(words: "list[str]") -> int:
     if words[0] not in COMMANDS:
         sys.exit(f"dev.py: there is no command {words[0]!r}; there are: {', '.join(COMMANDS)}")
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or each kernel compiles pandas and Jupyter again: 4 s a start
-    ensure_venv()
+    ensure_venv(EXTRAS[words[0]])
     return COMMANDS[words[0]](words[1:])
 
 

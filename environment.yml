@@ -1,4 +1,4 @@
-# For conda:  conda env create -f environment.yml && conda activate groupkit && jupyter lab notebooks
+# For conda:  conda env create -f environment.yml && conda activate groupkit && groupkit lessons && jupyter lab my-lessons
 # The same packages as in pyproject.toml, the extras `dask` and `lab` included; a test compares the two.
 name: groupkit
 channels:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from importlib import import_module
 
 from groupkit import __version__
+from groupkit.console import print_any_text
 
 COMMANDS = {
+    "lessons": ("groupkit.lessons", "copy the lessons into a folder"),
     "storm": ("groupkit.experiments.storm_command", "run your protocol or state machine with random faults"),
     "check": ("groupkit.check.__main__", "check whether a recorded history is linearizable"),
     "exercises": ("groupkit.exercises.__main__", "grade a solution of an exercise, or write a notebook with its task"),
@@ -17,7 +20,11 @@ COMMANDS = {
 
 def main(arguments: list[str]) -> int:
     """Run the command that the first argument names. Returns the exit status."""
+    print_any_text()
     name = arguments[0] if arguments else ""
+    if name == "--version":
+        print(f"groupkit {__version__}")
+        return 0
     if name in COMMANDS:
         return int(import_module(COMMANDS[name][0]).main(arguments[1:]) or 0)
     lines = [f"  {known:10} {purpose}" for known, (_, purpose) in COMMANDS.items()]
@@ -34,6 +41,12 @@ def main(arguments: list[str]) -> int:
         return 0
     print(f"there is no command {name!r}\n\n{text}", file=sys.stderr)
     return 2
+
+
+def script() -> int:
+    """The command ``groupkit``. Like ``python -m groupkit``, it finds the user's modules in the current folder."""
+    sys.path.append(os.getcwd())
+    return main(sys.argv[1:])
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ class WideFrame(pd.DataFrame):
     ``merge_asof`` needs equal dtypes. Categorical column labels are not enough: ``reset_index`` turns them into text.
     """
 
-    _metadata = ["_peers"]  # noqa: RUF012 - pandas hands these attributes on to derived frames
+    _metadata = ["_peers"]
     _peers: tuple[str, ...] = ()
 
     @property

@@ -6,6 +6,11 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.repository import tree
+
+PINS = (tree.ROOT / "constraints.txt").as_uri()  # uv would split a path at its spaces
+PINNED = [f"--constraint={PINS}", f"--build-constraint={PINS}"]
+
 
 def uv(*words: object) -> subprocess.CompletedProcess[str]:
     """Run uv, which ``dev.py`` has installed. It keeps packages, so that the second time takes seconds."""

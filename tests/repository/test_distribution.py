@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from groupkit import __version__
+from groupkit import __version__, lessons
 from hatch_build import description
 from tests.repository import tree
-from tests.repository.environments import Environment
+from tests.repository.environments import PINNED, Environment
 
 PACKAGES = {"groupkit": "groupkit", "groupkit_widgets": "widgets/groupkit_widgets"}
 
@@ -42,7 +42,7 @@ def test_the_wheel_holds_both_packages_whole(built):
     assert wheel.name == f"groupkit-{__version__}-py3-none-any.whl"
     names = set(zipfile.ZipFile(wheel).namelist())
     code = {name for name in names if ".dist-info/" not in name}
-    assert code == expected()
+    assert code == expected() | {f"groupkit/course/{name}" for name in lessons.contents(tree.ROOT, teacher=True)}
     assert {name for name in code if name.endswith(".js")}, "the widgets have come without their scripts"
     assert any(name.endswith("licenses/LICENSE") for name in names)
 
@@ -52,7 +52,7 @@ def test_the_sdist_holds_what_is_needed_to_work_on_it(built):
     (sdist,) = built.glob("*.tar.gz")
     with tarfile.open(sdist) as archive:
         names = {name.partition("/")[2] for name in archive.getnames()}
-    assert {"pyproject.toml", "README.md", "LICENSE", "dev.py", "environment.yml"} <= names
+    assert {"pyproject.toml", "README.md", "LICENSE", "dev.py", "environment.yml", "constraints.txt"} <= names
     assert any(name.startswith("notebooks/") for name in names)
     assert not any(name.startswith((".venv", ".screens")) for name in names)
 
@@ -78,12 +78,16 @@ print(run(main))
 def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tmp_path):
     environment = Environment(tmp_path / "venv")
     for kind in ("whl", "tar.gz"):
-        assert environment.install("--reinstall-package=groupkit", *built.glob(f"*.{kind}")) == ""
+        assert environment.install(*PINNED, "--reinstall-package=groupkit", *built.glob(f"*.{kind}")) == ""
         command = [environment.python, "-c", FIRST_USE]
         used = subprocess.run(
             command, capture_output=True, text=True, env=environment.variables(), cwd=tmp_path, timeout=600
         )
         assert used.stdout == "(PeerId('a'), True, True)\n", used.stderr
+        command = [environment.python.with_name("groupkit"), "lessons", kind]
+        subprocess.run(command, check=True, env=environment.variables(), cwd=tmp_path, timeout=600)
+        copies = {path.name for path in (tmp_path / kind).glob("*.ipynb")}
+        assert copies == {path.name for path in tree.ROOT.glob("notebooks/*.ipynb")}
     assert not environment.versions().keys() & {"ipykernel", "jupyterlab", "notebook", "jupyter-server"}
 
 

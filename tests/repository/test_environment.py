@@ -2,10 +2,14 @@
 
 import re
 import tomllib
+from itertools import chain
+from types import SimpleNamespace
 
+import pytest
 import yaml
 from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
+from packaging.utils import canonicalize_name
 
 from tests.repository import tree
 
@@ -58,12 +62,22 @@ def test_every_runtime_dependency_says_the_oldest_release_that_will_do():
 
 
 def test_the_python_versions_agree():
-    """pyproject, its classifiers and dev.py name the same range."""
+    """pyproject, its classifiers and dev.py begin with the same version, and none refuses a newer one."""
     namespace: dict[str, object] = {"__name__": "dev", "__file__": str(tree.ROOT / "dev.py")}
     exec((tree.ROOT / "dev.py").read_text(encoding="utf-8"), namespace)
-    oldest, newest = namespace["OLDEST"], namespace["NEWEST"]
-    assert isinstance(oldest, tuple) and isinstance(newest, tuple)
-    versions = [f"3.{minor}" for minor in range(oldest[1], newest[1] + 1)]
+    oldest = "{}.{}".format(*namespace["OLDEST"])
     named = [line.split(" :: ")[-1] for line in PROJECT["classifiers"] if ":: Python :: 3." in line]
-    assert named == versions
-    assert PROJECT["requires-python"] == f">={versions[0]}"
+    assert named[0] == oldest
+    assert PROJECT["requires-python"] == f">={oldest}"
+    namespace["sys"] = SimpleNamespace(version_info=(3, 99, 0), exit=pytest.fail)
+    namespace["check_python"]()
+
+
+def test_every_dependency_is_pinned_within_its_bounds():
+    lines = (tree.ROOT / "constraints.txt").read_text(encoding="utf-8").splitlines()
+    pins = [Requirement(line) for line in lines if not line.startswith("#")]
+    assert all(str(pin.specifier).startswith("==") and not pin.url for pin in pins)
+    for needed in map(Requirement, chain(PROJECT["dependencies"], *PROJECT["optional-dependencies"].values())):
+        if needed.name != "groupkit":
+            versions = [str(pin.specifier)[2:] for pin in pins if pin.name == canonicalize_name(needed.name)]
+            assert versions and all(map(needed.specifier.contains, versions)), f"{needed}: run python3 dev.py pin"

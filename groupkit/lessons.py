@@ -1,0 +1,158 @@
+"""Copies the lessons into a folder: ``python -m groupkit lessons [FOLDER]``.
+
+``dev.py`` and ``hatch_build.py`` run this file before anything is installed, so it uses only the standard library.
+"""
+
+import argparse
+import hashlib
+import json
+import os
+import posixpath
+import re
+import sys
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote, unquote
+
+PACKAGED = "course"  # the folder of the package in which a wheel has notebooks/ and docs/
+FOR_TEACHERS = "notebooks/README.md"  # it has the answers
+RECORD = ".copied.json"  # a digest of each copy that is no notebook. A notebook has it in its metadata
+CODE_OR_LINK = re.compile(
+    r"(`+)[\s\S]*?\1|(?P<picture>!?)\[(?P<text>[^\]]*)\]\((?!\w+:)(?P<path>[^)\s#]+)(?P<anchor>#[^)\s]*)?\)"
+)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the command line. Returns the exit status."""
+    parser = argparse.ArgumentParser(
+        prog="python -m groupkit lessons",
+        description="Copy the lessons into a folder. Run it again to get new and corrected lessons. "
+        "A file that you have changed is never overwritten.",
+    )
+    parser.add_argument("folder", nargs="?", default="my-lessons", metavar="FOLDER", help="default: my-lessons")
+    parser.add_argument("--teacher", action="store_true", help="add README.md, with plans for a course and the answers")
+    options = parser.parse_args(arguments)
+    folder, package = Path(os.path.expanduser(options.folder)), Path(__file__).resolve().parent
+    root = package / PACKAGED if (package / PACKAGED).is_dir() else package.parent
+    lessons = sorted(root.glob("notebooks/*.ipynb"))
+    if not lessons:
+        parser.error(f"there are no lessons in {root}: install groupkit again")
+    if folder.resolve() in (root, root / "notebooks"):
+        parser.error(f"{folder} has the originals of the lessons: name another folder")
+    if folder.is_file():
+        parser.error(f"{folder} is a file: name a folder")
+    try:
+        written = copy(root, folder, print, options.teacher)
+    except OSError as error:
+        parser.error(f"the lessons cannot be copied to {folder} ({error}): name another folder")
+    print(f"{folder} has {len(lessons)} lessons. New or corrected files: {written}.")
+    print(f'Open {lessons[0].name} in Jupyter, for example with: jupyter lab "{folder}"')
+    return 0
+
+
+# -- which files belong to the lessons
+
+
+def contents(root: Path, teacher: bool) -> dict[str, bytes]:
+    """The files in notebooks/, and what they link to in docs/. The links are changed to work among the copies."""
+    names = sorted(path.relative_to(root).as_posix() for path in root.glob("notebooks/**/*") if path.is_file())
+    names = [name for name in names if not re.search(r"/(\.|__pycache__)", name) and (teacher or name != FOR_TEACHERS)]
+
+    def relink(name: str, link: re.Match[str]) -> str:
+        if not link["path"]:
+            return link[0]
+        target = posixpath.normpath(posixpath.join(posixpath.dirname(name), unquote(link["path"])))
+        if target not in names:
+            if not target.startswith("docs/") or not (root / target).is_file():
+                return link["text"]
+            names.append(target)
+        path = posixpath.relpath(f"/{_place(target)}", posixpath.dirname(f"/{_place(name)}"))
+        return f"{link['picture']}[{link['text']}]({quote(path)}{link['anchor'] or ''})"
+
+    return {name: _read(root / name, partial(relink, name)) for name in names}  # the list grows meanwhile
+
+
+def _place(name: str) -> str:
+    """Where a file stands among the copies. Jupyter opens nothing above its folder, so docs/ goes inside."""
+    return name.removeprefix("notebooks/")
+
+
+def _read(path: Path, relink: Callable[[re.Match[str]], str]) -> bytes:
+    if path.suffix == ".md":
+        return CODE_OR_LINK.sub(relink, path.read_text(encoding="utf-8")).encode()
+    if path.suffix != ".ipynb":
+        return path.read_bytes()
+    notebook = json.loads(path.read_bytes())
+    for cell in notebook["cells"]:
+        if cell["cell_type"] == "markdown":
+            cell["source"] = CODE_OR_LINK.sub(relink, "".join(cell["source"])).splitlines(keepends=True)
+    notebook["metadata"]["copied_lesson"] = _digest_of_cells(notebook)
+    return (json.dumps(notebook, indent=1, ensure_ascii=False) + "\n").encode()
+
+
+# -- copying them
+
+
+def copy(root: Path, folder: Path, say: Callable[[str], object], teacher: bool = False) -> int:
+    """Copy new and corrected files, and return their number. A copy that somebody has changed stays as it is."""
+    record, written = _read_record(folder), 0
+    for original, content in contents(root, teacher).items():
+        name = _place(original)
+        _, newest = _digests(name, content, record)
+        if (folder / name).exists():
+            copied, now = _digests(name, (folder / name).read_bytes(), record)
+            if newest in (copied, now):
+                continue
+            if copied is None:
+                say(f"Another file is called {name}, and it stays. Rename it to get both.")
+                continue
+            if copied != now:
+                say(f"{name} has a new version. You have changed your copy, so it stays. Rename it to get both.")
+                continue
+        _write(folder / name, content)
+        written += 1
+        if not name.endswith(".ipynb"):
+            record[name] = newest
+            _write(folder / RECORD, json.dumps(record, indent=1).encode())
+    return written
+
+
+def _read_record(folder: Path) -> dict[str, str]:
+    try:
+        return dict(json.loads((folder / RECORD).read_bytes()))
+    except (OSError, ValueError, TypeError):
+        return {}
+
+
+def _digests(name: str, content: bytes, record: dict[str, str]) -> tuple[str | None, str]:
+    """The digest of a file when it was copied (None if it is no copy), and its digest now."""
+    if not name.endswith(".ipynb"):
+        return record.get(name), hashlib.sha256(content).hexdigest()
+    try:
+        notebook = json.loads(content)
+        return notebook["metadata"].get("copied_lesson"), _digest_of_cells(notebook)
+    except (ValueError, LookupError, TypeError, AttributeError):
+        return None, "no notebook"
+
+
+def _digest_of_cells(notebook: dict[str, Any]) -> str:
+    """A hash of the cells' text. Outputs and empty cells do not count: to run a lesson is not to change it."""
+    cells = [(cell["cell_type"], "".join(cell["source"])) for cell in notebook["cells"]]
+    return hashlib.sha256(json.dumps([cell for cell in cells if cell[1].strip()]).encode()).hexdigest()
+
+
+def _write(path: Path, content: bytes) -> None:
+    """Write all or nothing: half a file would count as changed, and would stay."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    new = path.with_name(f".{path.name}.{os.getpid()}")
+    try:
+        new.write_bytes(content)
+        new.replace(path)
+    finally:
+        new.unlink(missing_ok=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

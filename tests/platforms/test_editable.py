@@ -1,0 +1,33 @@
+"""An editable installation, as `dev.py` and conda make it, works in a folder with any name."""
+
+import os
+import shutil
+import subprocess
+import sys
+import zipfile
+
+from hatch_build import hash_and_size
+from tests.repository import tree
+
+NEEDED = ["pyproject.toml", "hatch_build.py", "README.md", "LICENSE"]
+PACKAGES = ["groupkit/__init__.py", "widgets/groupkit_widgets/__init__.py"]
+FIND = """
+import importlib.util, site
+site.addsitedir("site")
+print(ascii([importlib.util.find_spec(name).origin for name in ("groupkit", "groupkit_widgets")]))
+"""
+
+
+def test_both_packages_are_found_in_a_folder_with_any_name(tmp_path):
+    folder = tmp_path / "José Ñ Łukasz"
+    for name in NEEDED + PACKAGES:
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(tree.ROOT / name, folder / name)
+    build = "from hatchling.build import build_editable; build_editable('dist')"
+    subprocess.run([sys.executable, "-c", build], cwd=folder, check=True)
+    with zipfile.ZipFile(*folder.glob("dist/*.whl")) as wheel:
+        wheel.extractall(tmp_path / "site")
+    (paths,), (record,) = tmp_path.glob("site/*.pth"), tmp_path.glob("site/*/RECORD")
+    assert paths.read_bytes().isascii() and hash_and_size(paths.read_bytes()) in record.read_bytes()
+    found = subprocess.check_output([sys.executable, "-I", "-S", "-c", FIND], cwd=tmp_path, text=True)
+    assert found.strip() == ascii([os.fspath(folder / name) for name in PACKAGES])

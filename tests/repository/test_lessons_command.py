@@ -1,0 +1,66 @@
+"""`python -m groupkit lessons` copies the lessons with their data and the pages that they link to."""
+
+import re
+from urllib.parse import unquote
+
+import nbformat
+import pytest
+
+from groupkit import lessons
+from groupkit.__main__ import main
+from tests.repository import tree
+
+
+def text_of(path) -> str:
+    if path.suffix == ".md":
+        return path.read_text(encoding="utf-8")
+    return "\n".join(cell.source for cell in nbformat.read(path, as_version=4).cells if cell.cell_type == "markdown")
+
+
+@pytest.mark.parametrize("options", [[], ["--teacher"]])
+def test_all_lessons_are_copied_and_every_link_leads_to_a_copy(options, tmp_path, capsys):
+    folder = tmp_path / "course" / "José"
+    assert main(["lessons", str(folder), *options]) == 0
+    assert {path.name for path in folder.glob("*.ipynb")} == {path.name for path in tree.ROOT.glob("notebooks/*.ipynb")}
+    assert (folder / "README.md").exists() == bool(options), "it has the answers"
+    targets = [
+        (path.parent / unquote(link)).resolve()
+        for path in [*folder.glob("*.ipynb"), *folder.rglob("*.md")]
+        for link in re.findall(r"\]\((?!https?:)([^)#\s]+\.\w+)[)#]", text_of(path))
+    ]
+    assert targets and [path for path in targets if not (path.is_file() and path.is_relative_to(folder))] == []
+    assert main(["lessons", str(folder), *options]) == 0
+    assert "New or corrected files: 0." in capsys.readouterr().out
+
+
+def test_data_and_linked_pages_come_along_and_changed_ones_stay(tmp_path):
+    source = "[page](../docs/a.md#top) [code](../dev.py) `calls[0](x)`"
+    files = {
+        "notebooks/01.ipynb": nbformat.writes(nbformat.v4.new_notebook(cells=[nbformat.v4.new_markdown_cell(source)])),
+        "notebooks/data/calls.csv": "old",
+        "notebooks/.ipynb_checkpoints/01.ipynb": "",
+        "docs/a.md": "[back](../notebooks/01.ipynb)",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text, encoding="utf-8")
+    mine, said = tmp_path / "mine", []
+    assert lessons.copy(tmp_path, mine, said.append) == 3
+    assert text_of(mine / "01.ipynb") == "[page](docs/a.md#top) code `calls[0](x)`"
+    assert text_of(mine / "docs/a.md") == "[back](../01.ipynb)"
+    (mine / "data/calls.csv").write_bytes(b"mine")
+    for name in ("notebooks/data/calls.csv", "docs/a.md"):
+        (tmp_path / name).write_bytes(b"new")
+    assert lessons.copy(tmp_path, mine, said.append) == 1
+    assert (mine / "data/calls.csv").read_bytes() == b"mine" and (mine / "docs/a.md").read_bytes() == b"new"
+    assert len(said) == 1 and said[0].startswith("data/calls.csv has a new version.")
+
+
+@pytest.mark.parametrize(
+    "folder, message",
+    [("dev.py", "is a file: name a folder"), ("dev.py/a", "cannot be copied"), ("notebooks", "has the originals")],
+)
+def test_a_wrong_folder_is_refused(folder, message, capsys):
+    with pytest.raises(SystemExit):
+        main(["lessons", str(tree.ROOT / folder)])
+    assert message in capsys.readouterr().err
