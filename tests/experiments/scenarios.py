@@ -1,9 +1,9 @@
 """Scenarios for the tests of sweeps; worker processes import them from here."""
 
-import os
-import signal
 from pathlib import Path
 from random import Random
+
+import psutil
 
 from groupkit import Cluster, ConsensusConfig
 
@@ -36,11 +36,11 @@ async def deadly_once(seed, marker, victim=7):
     """The worker process of this run is killed, the first time."""
     if seed == victim and not Path(marker).exists():
         Path(marker).touch()
-        os.kill(os.getpid(), signal.SIGKILL)
+        psutil.Process().kill()
     return {"square": seed * seed}
 
 
 async def deadly(seed, victim=7):
     if seed == victim:
-        os.kill(os.getpid(), signal.SIGKILL)
+        psutil.Process().kill()
     return {"square": seed * seed}

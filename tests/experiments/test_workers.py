@@ -22,7 +22,8 @@ from groupkit import SweepWarning, sweep
 from groupkit.experiments.workers import own_processes
 from tests.experiments.scenarios import deadly, deadly_once, downtime, drawn, leader_of_three
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="kills by signal")]
+pytestmark = pytest.mark.slow
+sends_interrupt = pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot send SIGINT to another process")
 quiet = functools.partial(sweep, progress=False)
 
 
@@ -78,6 +79,7 @@ for interrupted in (False, True):
 """
 
 
+@sends_interrupt
 def test_all_cores_from_a_plain_script_and_nothing_is_left_after_an_interrupt(tmp_path):
     """The script has no ``if __name__ == "__main__"``, and its scenario is its own."""
     (tmp_path / "script.py").write_text(SCRIPT)
@@ -91,6 +93,7 @@ def test_all_cores_from_a_plain_script_and_nothing_is_left_after_an_interrupt(tm
     assert left == left_after == []
 
 
+@sends_interrupt
 def test_a_worker_survives_an_interrupt_while_it_starts():
     before = set(multiprocessing.active_children())
     with own_processes(1) as pool:

@@ -2,7 +2,6 @@
 
 import asyncio
 import math
-import os
 import signal
 import sys
 import threading
@@ -13,12 +12,10 @@ import pytest
 from groupkit import Cluster, run
 from groupkit.runtime.interrupts import catch_interrupts
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="kills by signal")
-
 
 def test_run_is_ended_though_the_cell_awaits_too():
     async def interrupted():
-        os.kill(os.getpid(), signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
         await asyncio.Event().wait()
 
     async def cell():
@@ -36,7 +33,7 @@ def test_who_ignores_the_signal_goes_on_ignoring_it():
         before = signal.signal(signal.SIGINT, signal.SIG_IGN)
         try:
             with catch_interrupts():
-                os.kill(os.getpid(), signal.SIGINT)
+                signal.raise_signal(signal.SIGINT)
                 assert signal.getsignal(signal.SIGINT) is signal.SIG_IGN
         finally:
             signal.signal(signal.SIGINT, before)
@@ -60,7 +57,7 @@ def test_on_another_thread_nothing_is_touched():
 
 def test_the_first_press_waits_for_who_looks_and_the_second_is_raised_at_once():
     def press():
-        os.kill(os.getpid(), signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
 
     with catch_interrupts() as heard:
         heard.check()

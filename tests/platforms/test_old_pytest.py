@@ -1,0 +1,20 @@
+"""pytest loads the plugin in every project of an environment, also where pytest is old, as in Anaconda."""
+
+import subprocess
+
+import pytest
+
+from tests.repository import tree
+from tests.repository.environments import PINNED, Environment
+
+
+@pytest.mark.long
+def test_plain_tests_and_seeds_work_from_pytest_7_4_on(tmp_path):
+    environment = Environment(tmp_path / "venv")
+    assert environment.install(*PINNED, tree.ROOT) == ""
+    (tmp_path / "test_other.py").write_bytes((tree.ROOT / "tests/platforms/other_project.py").read_bytes())
+    for version, pluggy in (("7.4.4", "1.0.0"), ("7.4.4", "1.5.0"), ("8.0.2", "1.5.0"), ("8.1.1", "1.5.0")):
+        assert environment.install(f"pytest=={version}", f"pluggy=={pluggy}") == ""
+        command = [environment.python, "-m", "pytest"]
+        done = subprocess.run(command, cwd=tmp_path, env=environment.variables(), capture_output=True, text=True)
+        assert f"pytest-{version}" in done.stdout and "3 passed" in done.stdout, done.stdout + done.stderr
