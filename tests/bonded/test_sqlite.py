@@ -171,7 +171,7 @@ def test_given_a_cluster_that_was_refused_for_a_disk_then_the_others_are_free_ag
     def file(name: str) -> SqliteLog:
         return SqliteLog(tmp_path / f"{name}.db")
 
-    (tmp_path / "c.db").write_text("no disk at all")
+    (tmp_path / "c.db").write_text("no disk at all", encoding="utf-8")
     with pytest.raises(
         DamagedLog, match=r"c\.db cannot be a peer's disk"
     ) as kept:  # as a notebook keeps the last error

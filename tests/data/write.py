@@ -109,7 +109,7 @@ def write(folder: Path) -> None:
     facts["storm"] = {"harm": stored["storm"].harm, "call": stored["storm"].replay_line}
     for name, value in stored.items():
         (folder / f"{name}.pickle.gz").write_bytes(gzip.compress(pickle.dumps(value), mtime=0))
-    (folder / "facts.json").write_text(json.dumps(facts, indent=1) + "\n")
+    (folder / "facts.json").write_text(json.dumps(facts, indent=1) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -362,9 +362,9 @@ def test_sets_without_an_order_are_fine(node):
 
 def test_a_violation_that_does_not_happen_in_a_live_cluster_is_none(tmp_path):
     path = tmp_path / "numbers"
-    path.write_text("xy")
+    path.write_text("xy", encoding="utf-8")
 
-    with path.open() as file:
+    with path.open(encoding="utf-8") as file:
 
         class Reads(Node):
             def __init__(self):

@@ -82,7 +82,7 @@ for interrupted in (False, True):
 @sends_interrupt
 def test_all_cores_from_a_plain_script_and_nothing_is_left_after_an_interrupt(tmp_path):
     """The script has no ``if __name__ == "__main__"``, and its scenario is its own."""
-    (tmp_path / "script.py").write_text(SCRIPT)
+    (tmp_path / "script.py").write_text(SCRIPT, encoding="utf-8")
     done = subprocess.run(
         [sys.executable, tmp_path / "script.py"], capture_output=True, text=True, timeout=120, start_new_session=True
     )
@@ -208,7 +208,7 @@ def test_dask_workers_and_one_of_them_killed(tmp_path):
 def test_workers_with_another_groupkit_are_refused(tmp_path):
     """Also if it has the same version number."""
     shutil.copytree(Path(groupkit.__file__).parent, tmp_path / "groupkit", ignore=shutil.ignore_patterns("__pycache__"))
-    with (tmp_path / "groupkit/sim/links.py").open("a") as file:
+    with (tmp_path / "groupkit/sim/links.py").open("a", encoding="utf-8") as file:
         file.write("# changed\n")
     start = f"import sys; sys.path.insert(0, {str(tmp_path)!r})"
     with (

@@ -91,9 +91,9 @@ def test_a_changed_copy_is_never_overwritten(course, capsys):
 @pytest.mark.parametrize("text", ["", "my notes", "[]", '{"cells": [], "metadata": {}}'])
 def test_a_file_that_dev_py_did_not_write_is_never_overwritten(course, text):
     course.copies.mkdir()
-    (course.copies / LESSON).write_text(text)
+    (course.copies / LESSON).write_text(text, encoding="utf-8")
     course.start()
-    assert (course.copies / LESSON).read_text() == text
+    assert (course.copies / LESSON).read_text(encoding="utf-8") == text
 
 
 def test_edit_opens_the_lessons_themselves(course):

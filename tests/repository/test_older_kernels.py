@@ -41,7 +41,7 @@ def start_kernel(environment: Environment) -> KernelManager:
     spec = environment.folder / "kernels" / "older" / "kernel.json"
     spec.parent.mkdir(parents=True)
     argv = [str(environment.python), "-m", "ipykernel_launcher", "-f", "{connection_file}"]
-    spec.write_text(json.dumps({"argv": argv, "display_name": "older", "language": "python"}))
+    spec.write_text(json.dumps({"argv": argv, "display_name": "older", "language": "python"}), encoding="utf-8")
     specs = KernelSpecManager(kernel_dirs=[str(spec.parent.parent)])
     manager = KernelManager(kernel_name="older", kernel_spec_manager=specs)
     manager.start_kernel(env=environment.variables(), cwd=str(environment.folder))

@@ -13,7 +13,7 @@ from groupkit.plot import committed, logs, spacetime
 from groupkit.timeline.old_versions import early_reason
 
 OLD = Path(__file__).parents[1] / "data" / "0.1.0"
-FACTS = json.loads((OLD / "facts.json").read_text())
+FACTS = json.loads((OLD / "facts.json").read_text(encoding="utf-8"))
 
 
 @pytest.mark.parametrize("name", FACTS)
@@ -31,7 +31,7 @@ def test_a_run_of_0_1_0_is_drawn_and_saved_again(name: str, tmp_path: Path) -> N
     for plot in (committed, logs, spacetime):
         assert plot(timeline).figure is not None
     timeline.to_html(tmp_path / "run.html")
-    assert "<script" in (tmp_path / "run.html").read_text()
+    assert "<script" in (tmp_path / "run.html").read_text(encoding="utf-8")
     timeline.save(tmp_path / "again")
     assert Timeline.load(tmp_path / "again").digest() == timeline.digest()
 

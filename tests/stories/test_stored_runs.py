@@ -18,7 +18,7 @@ RELEASES = ("2d80049", "30165a8", "0.2.0")
 
 
 def facts(release: str) -> dict[str, Any]:
-    return json.loads((DATA / release / "facts.json").read_text())
+    return json.loads((DATA / release / "facts.json").read_text(encoding="utf-8"))
 
 
 def opened(release: str, name: str) -> Any:
