@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from groupkit import plot as plot
     from groupkit import schedules as schedules
     from groupkit import textbook as textbook
+    from groupkit.cluster.apps import App as App
+    from groupkit.cluster.apps import AppFailed as AppFailed
     from groupkit.cluster.cluster import Cluster as Cluster
     from groupkit.cluster.errors import ApplyFailed as ApplyFailed
     from groupkit.cluster.errors import ChangeFailed as ChangeFailed
@@ -46,6 +48,8 @@ if TYPE_CHECKING:
     from groupkit.cluster.queries import QueryResult as QueryResult
     from groupkit.cluster.replay import ReplayDiverged as ReplayDiverged
     from groupkit.cluster.replay import replay as replay
+    from groupkit.cluster.status import ClusterStatus as ClusterStatus
+    from groupkit.cluster.status import Status as Status
     from groupkit.cluster.when import CursorWatcher as CursorWatcher
     from groupkit.cluster.when import When as When
     from groupkit.experiments.explore import Exploration as Exploration
@@ -89,6 +93,8 @@ __version__ = "0.2.1"
 
 _HOMES = {
     "groupkit.cluster.cluster": ("Cluster",),
+    "groupkit.cluster.apps": ("App", "AppFailed"),
+    "groupkit.cluster.status": ("ClusterStatus", "Status"),
     "groupkit.cluster.queries": ("QueryResult",),
     "groupkit.cluster.errors": (
         "ApplyFailed", "ChangeFailed", "CommandError", "CommandLost", "DiskFailed", "GroupTerminated", "NoCommands",

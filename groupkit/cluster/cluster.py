@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Never
 
-from groupkit.cluster import summary
+from groupkit.cluster import status, summary
+from groupkit.cluster.apps import App, AppFunction, apps_of
 from groupkit.cluster.changes import ClusterChanges
 from groupkit.cluster.invariants import checked_invariants, copied_invariants
 from groupkit.cluster.network import Network
@@ -14,6 +15,7 @@ from groupkit.cluster.raft_cluster import MachineFactory, RaftCluster, StorageFa
 from groupkit.cluster.when import LED, ClusterWhen
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import NoOp
+from groupkit.runtime.futures import refuse_ended_app
 from groupkit.sim.faults import name_of
 from groupkit.sim.links import USUAL
 from groupkit.sim.places import Latency, checked_latencies
@@ -21,6 +23,7 @@ from groupkit.sim.process import Process
 
 if TYPE_CHECKING:
     from groupkit.cluster.peer import Peer
+    from groupkit.cluster.status import ClusterStatus
     from groupkit.plain import PeerId
     from groupkit.raft.config import ConsensusConfig, Rules
     from groupkit.raft.types import Quorum
@@ -119,6 +122,7 @@ class Cluster(Network):
 
         With quorum "members" it is an observer until ``group.add_voter(peer)`` gives it a vote. During a partition it
         stands on the largest side."""
+        refuse_ended_app()
         return self._peer(self._protocol.add_peer(name, place))
 
     def __getitem__(self, peer: Any) -> Peer:
@@ -153,6 +157,28 @@ class Cluster(Network):
         """Futures for what will happen to the whole cluster."""
         self._pump.check_caller("when()")
         return ClusterWhen(self._changes)
+
+    def status(self) -> ClusterStatus:
+        """The leader and the status of each peer now, as one frozen value."""
+        self._pump.check_caller("status()")
+        return status.of_cluster(self._changes)
+
+    def on_each_peer(self, function: AppFunction | App) -> App:
+        """A decorator: run ``async def app(group)`` on each peer. In a protocol of your own it gets the ``Peer``.
+
+        It ends at a kill, begins again at a restart, and stands still while its peer is frozen; so do the tasks that
+        it creates. It replaces an app of the same name. An exception in it is ``AppFailed``."""
+        return App(self._run, self._peer, function, "on_each_peer")
+
+    def on_leader(self, function: AppFunction | App) -> App:
+        """As ``on_each_peer``, but only for as long as a peer believes that it leads. Two peers can believe that."""
+        self._protocol.need("on_leader", "role")
+        return App(self._run, self._peer, function, "on_leader")
+
+    @property
+    def apps(self) -> dict[str, App]:
+        """The apps that have not been stopped, by name."""
+        return {app.name: app for app in apps_of(self._run)}
 
     def _repr_html_(self) -> str:
         return summary.of_cluster(self._run, *self._protocol.table(self._changes.leader()))

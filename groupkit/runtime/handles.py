@@ -65,5 +65,5 @@ class Conditions(Handle):
     if not TYPE_CHECKING:  # a type checker finds that mistake by itself
 
         def __await__(self) -> NoReturn:
-            calls = ", ".join(f"{name}(...)" for name in dir(type(self)) if not name.startswith("_"))
+            calls = ", ".join(f"{name}(...)" for name in dir(type(self)) if name[0] != "_" and name != "latest")
             raise TypeError(f"{self!r} cannot be awaited itself: await one of {calls}")

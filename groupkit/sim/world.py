@@ -7,7 +7,7 @@ import warnings
 from collections.abc import Callable, Set
 from heapq import heappop, heappush
 from random import Random
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.checks import is_whole
 from groupkit.plain import short_repr
@@ -81,6 +81,16 @@ def _nanoseconds(time: float) -> int:
     return int(min(time, 1e290) * 1e9 + 0.5)  # the product must stay finite
 
 
+class Watcher(Protocol):
+    """Something that follows a world without changing it."""
+
+    def look(self) -> None:
+        """Called after each event, and after each call from outside."""
+
+    def end(self, error: BaseException) -> None:
+        """The simulation is about to end. ``error`` is for code that waits."""
+
+
 class World:
     """The simulation: virtual clock, event queue, processes and links.
 
@@ -105,6 +115,7 @@ class World:
         self._trim_at = TRIM_EVERY
         self.woken = False  # a task outside was woken: it runs before the next event
         self.after_event: Callable[[], None] | None = None  # checks invariants and conditions
+        self.watchers: dict[Watcher, None] = {}  # an ordered set
         self.busy = False  # an event is running: calls of users from inside are refused
         self.processes: dict[str, Process] = {}
         self.links: dict[tuple[str, str], Link] = {}
@@ -165,6 +176,8 @@ class World:
                         self.events, self.busy = before + most - left, False
                         after_event()
                         self.busy = True
+                    if self.watchers:
+                        self.call_watchers()
                     if self.woken or not left:
                         return most - left
                 if not left or not alarms or alarms[0][2] > until:
@@ -184,6 +197,16 @@ class World:
                 for recorder in self.recorders:
                     recorder.trim()
         return most - left
+
+    def call_watchers(self) -> None:
+        """Something may have changed."""
+        for watcher in list(self.watchers):
+            watcher.look()
+
+    def end_watchers(self, error: BaseException) -> None:
+        """Nothing will change any more. They can still read the last state."""
+        for watcher in list(self.watchers):
+            watcher.end(error)
 
     def close(self) -> None:
         """End the simulation. References are cleared, so that memory is returned at once."""

@@ -228,13 +228,13 @@ ROWS: dict[str, tuple[Check, ...]] = {
     "violation": (text, reason, names, whole, whole),
     "stall": (seconds,),
     "pace": (pace,),
+    "print": (text,),
 }
 NODE_ROWS: dict[str, tuple[Check, ...]] = {  # of users' own protocols
-    **{kind: ROWS[kind] for kind in ("log", "fault", "violation", "stall", "pace")},
+    **{kind: ROWS[kind] for kind in ("log", "fault", "violation", "stall", "pace", "print")},
     "state": (text, optional(number), optional(name)),
     "committed": (number,),
     "values": (several(fields(text, decode)),),
-    "print": (text,),
 }
 OF_THE_WORLD = frozenset({"fault", "violation", "stall", "pace"})  # of no peer, or of a peer of any group
 COMMANDS: dict[str, Check] = {

@@ -87,8 +87,8 @@ async def test_what_cannot_be_awaited_itself_says_what_can() -> None:
     group = cluster["b"].group
     for asked, offers in (
         (group.when().committed(), "advanced(...), changed(...), reaches(...), reverted(...)"),
-        (cluster.when(), "converged(...), holds(...), leader_changed(...), leader_elected(...)"),
-        (group.when(), "committed(...), is_follower(...)"),
+        (cluster.when(), "changed(...), converged(...), holds(...), leader_changed(...), leader_elected(...)"),
+        (group.when(), "changed(...), committed(...), is_follower(...)"),
     ):
         with pytest.raises(TypeError) as caught:
             await asked  # type: ignore[misc]

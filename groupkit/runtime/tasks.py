@@ -1,0 +1,188 @@
+"""The asyncio tasks of an app on one peer: they stand still and end together with their process."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Callable, Coroutine, Generator
+from contextlib import redirect_stdout
+from contextvars import Context, copy_context
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.runtime import internals
+from groupkit.runtime.futures import PassiveWait, current_app
+
+if TYPE_CHECKING:
+    from groupkit.runtime.pump import Pump
+    from groupkit.sim.process import Process
+
+LAST_STEPS: Final = 100  # of a task after its end, for ``finally`` blocks that await
+
+
+def guard(pump: Pump) -> asyncio.Task[None]:
+    """A task that does nothing. An event loop that ends cancels all its tasks, and this one shows that."""
+
+    async def wait() -> None:
+        await PassiveWait(pump, "the end of the event loop")
+
+    context = copy_context()
+    context.run(current_app.set, None)
+    task = asyncio.Task(wait(), loop=pump.loop, context=context)
+    internals.may_stay_pending(task)
+    return task
+
+
+class AppTasks:
+    """One call of an app's function, with all tasks that it creates.
+
+    ``printed`` gets each line that they print, and ``failed`` an exception that no other task awaits."""
+
+    def __init__(
+        self,
+        pump: Pump,
+        process: Process,
+        guard: asyncio.Task[Any],
+        printed: Callable[[str], None],
+        failed: Callable[[BaseException], None],
+    ) -> None:
+        self.pump = pump
+        self.process = process
+        self.tasks: dict[asyncio.Task[Any], None] = {}  # an ordered set
+        self._guard = guard
+        self._printed = printed
+        self._failed = failed
+        self._ended = False
+        self._frozen: list[PassiveWait[None]] = []
+
+    @property
+    def ended(self) -> bool:
+        """Whether its calls have no effect any more."""
+        return self._ended or self._guard.cancelling() > 0
+
+    def start(self, coroutine: Coroutine[Any, Any, Any], context: Context) -> None:
+        """Run ``coroutine`` before the next event, in a copy of ``context``."""
+        context = context.copy()
+        context.run(current_app.set, self)
+        self._create_task(self._guard.get_loop(), coroutine, context=context)
+        self.pump.let_apps_run()
+
+    def thaw(self) -> None:
+        """Let the tasks continue that were woken while the process was frozen."""
+        while self._frozen:
+            self._frozen.pop(0).resolve(None)
+            self.pump.let_apps_run()
+
+    def end(self) -> None:
+        """Cancel all tasks."""
+        self._ended = True
+        if self.tasks and not self._guard.get_loop().is_closed():
+            for task in list(self.tasks):
+                task.cancel()
+            self.pump.let_apps_run()
+
+    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+        options.pop("eager_start", None)
+        task: asyncio.Task[Any] = asyncio.Task(_Steps(self, coroutine), loop=loop, **options)
+        internals.may_stay_pending(task)
+        self.tasks[task] = None
+        if self.ended:
+            task.cancel()
+        return task
+
+    def until_thawed(self) -> Any:
+        """What a task yields to stand still."""
+        self._frozen.append(PassiveWait(self.pump, f"the thaw of {self.process.id}"))
+        return next(self._frozen[-1].__await__())
+
+    def step(self, method: Callable[[Any], Any], argument: Any) -> Any:
+        """Run a coroutine up to its next await. Tasks that it creates and lines that it prints belong to this app."""
+        loop, output = self._guard.get_loop(), _Output(sys.stdout)
+        factory = loop.get_task_factory()
+        loop.set_task_factory(self._create_task)
+        try:
+            with redirect_stdout(output):
+                return method(argument)
+        finally:
+            loop.set_task_factory(factory)
+            if self.process.alive:
+                for line in output.text.splitlines():
+                    self._printed(line)
+            self.pump.let_apps_run()
+
+    def finished(self, error: BaseException) -> None:
+        """The current task has returned or raised. An exception that no other task awaits ends the app on this peer."""
+        task = asyncio.current_task()
+        assert task is not None
+        self.tasks.pop(task, None)
+        usual = StopIteration | asyncio.CancelledError | KeyboardInterrupt | SystemExit
+        if not isinstance(error, usual) and not internals.callbacks_of(task):
+            task.add_done_callback(lambda task: task.exception())  # or asyncio would report it a second time
+            frames = error.__traceback__
+            while frames is not None and frames.tb_frame.f_code.co_filename == __file__:
+                frames = frames.tb_next
+            self._failed(error.with_traceback(frames))
+            self.end()
+
+
+class _Steps(Coroutine[Any, Any, Any]):
+    """Stands between a task and the user's coroutine, and decides when it takes a step."""
+
+    def __init__(self, app: AppTasks, coroutine: Coroutine[Any, Any, Any]) -> None:
+        self._app = app
+        self._coroutine: Any = coroutine
+        self._error: Any = None  # to be raised at the next step
+        self._last_steps = 0
+
+    def send(self, value: None) -> Any:
+        app = self._app
+        if app.process.frozen and not app.ended:
+            return app.until_thawed()
+        error, self._error = self._error, None
+        try:
+            awaited = app.step(self._coroutine.send if error is None else self._coroutine.throw, error)
+            if app.ended:
+                self._cancel_again()
+            elif awaited is not None and "sleep" in internals.awaited_functions(self._coroutine, asyncio.tasks):
+                app.pump.hints.app_sleeps()
+        except BaseException as raised:
+            app.finished(raised)
+            raise
+        return awaited
+
+    def _cancel_again(self) -> None:
+        """The coroutine awaits something after its end."""
+        self._last_steps += 1
+        if self._last_steps > LAST_STEPS:
+            self._coroutine = None
+            raise RuntimeError("it goes on after it was cancelled: write 'except Exception:' in place of 'except:'")
+        task = asyncio.current_task()
+        assert task is not None
+        task.cancel()
+
+    def throw(self, error: Any, *_: Any) -> Any:
+        self._error = error
+        return self.send(None)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        raise TypeError("await the task, not its coroutine")
+
+
+class _Output:
+    """Stands in for ``sys.stdout``, and keeps a copy of what is written."""
+
+    def __init__(self, stdout: Any) -> None:
+        self.text = ""
+        self._stdout = stdout
+
+    def write(self, text: str) -> int:
+        self.text += text
+        return int(self._stdout.write(text) or 0)
+
+    def flush(self) -> None:
+        self._stdout.flush()
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stdout, name)

@@ -1,0 +1,219 @@
+"""``on_each_peer`` and ``on_leader``: code that lives and dies with its server."""
+
+import asyncio
+from contextlib import suppress
+
+import pytest
+
+from groupkit import AppFailed, Cluster, CommandError, Counter, Node, Timeline, replay, run, run_sync
+from tests.fake_time import in_wall_time
+from tests.helpers import led, others, virtual
+
+
+def ticking(cluster, ticks):
+    async def tick(name):
+        while True:
+            await cluster.clock.sleep(1)
+            ticks.append(name)
+
+    @cluster.on_each_peer
+    async def app(group):
+        child = asyncio.create_task(tick(group.peer_id().upper()))
+        await tick(group.peer_id())
+        await child
+
+    return app
+
+
+@virtual
+async def test_an_app_and_its_tasks_follow_the_life_of_their_peer():
+    cluster, ticks = Cluster(3), []
+
+    async def seen():
+        ticks.clear()
+        await cluster.clock.sleep(1.01)
+        return "".join(sorted(ticks))
+
+    for _ in range(3):
+        app = ticking(cluster, ticks)
+    assert await seen() == "ABCabc"
+    cluster.kill("a"), cluster.freeze("b")
+    assert await seen() == "Cc" and app.peers == ("b", "c")
+    cluster.restart("a"), cluster.thaw("b"), cluster.add_peer(), cluster["c"].group.leave()
+    assert await seen() == "ABBDabbd"
+    cluster.apps["app"].stop()
+    assert await seen() == "" and not cluster.apps
+
+
+@virtual
+async def test_finally_has_no_effect_though_the_peer_restarts_at_once():
+    cluster, leader = await led()
+    ends = []
+
+    @cluster.on_each_peer
+    async def app(group):
+        try:
+            await cluster.clock.sleep(1000)
+        finally:
+            ends.append(group.peer_id())
+            for call in (lambda: cluster.kill(leader), cluster.add_peer, group.leave):
+                with suppress(asyncio.CancelledError):
+                    call()
+            await group.execute(Counter.Increment(1))
+
+    await cluster.clock.sleep(1)
+    peer = others(cluster, leader)[0]
+    cluster.kill(peer), cluster.restart(peer)
+    await cluster.clock.sleep(20)
+    assert ends == [peer] and app.peers == ("a", "b", "c")
+    assert cluster.timeline.commands().empty
+    cluster.freeze(peer)  # run() has to end all the same
+
+
+@pytest.mark.parametrize(("fault", "repair", "stale"), [("kill", "restart", False), ("freeze", "thaw", True)])
+def test_only_a_frozen_leader_works_after_the_next_one(fault, repair, stale):
+    async def main():
+        (cluster, old), terms = await led(), []
+
+        @cluster.on_leader
+        async def job(group):
+            while True:
+                await cluster.clock.sleep(0.1)
+                terms.append(group.term())
+
+        cluster.at(1, fault, old), cluster.at(15, repair, old)
+        await cluster.clock.sleep(25)
+        assert len(set(terms)) == 2 and (terms != sorted(terms)) is stale
+        assert job.peers == (cluster.leader(),)
+
+    for seed in range(5):
+        run(main, seed=seed)
+
+
+def test_runs_repeat_and_are_saved_and_replayed_with_what_apps_print(tmp_path):
+    async def main():
+        cluster = Cluster(3, machine=Counter)
+
+        async def nested(depth):
+            await (asyncio.gather(nested(depth - 1)) if depth else cluster.clock.sleep(0.5))
+
+        @cluster.on_each_peer
+        async def app(group):
+            while True:
+                await nested(4)
+                with suppress(CommandError):
+                    print("at", await group.execute(Counter.Increment(1), timeout=2))
+
+        cluster.random_faults(3)
+        await cluster.clock.sleep(30)
+        await cluster.close()
+        cluster.timeline.save(tmp_path / "run.jsonl")
+        loaded = Timeline.load(tmp_path / "run.jsonl")
+        assert "prints: at" in loaded.events().to_csv()
+        assert min(time for _, time, verb, *_ in loaded.recorder.inputs if verb == "submit") == 0.5
+        await replay(loaded).close()
+        return loaded.digest()
+
+    assert run(main) == run(main)
+
+
+def test_apps_let_no_time_pass_at_pace_inf_and_follow_any_other_pace():
+    async def main(loop):
+        async with Cluster(1) as cluster:
+            ticks = []
+            ticking(cluster, ticks)
+            await asyncio.sleep(1)
+            assert cluster.clock.now == 0
+            cluster.clock.pace = 2
+            await asyncio.sleep(2.2)
+            assert ticks.count("a") == 4
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("where", ["app", "task", "unawaited"])
+def test_an_exception_fails_the_script(where, caplog):
+    async def broken(group):
+        raise KeyError("x")
+
+    async def parent(group):
+        return asyncio.create_task(broken(group))
+
+    async def main():
+        async with Cluster(3) as cluster:
+            cluster.on_each_peer(parent if where == "task" else broken)
+            await (asyncio.sleep(0) if where == "unawaited" else cluster.clock.sleep(1))
+
+    with pytest.raises(AppFailed, match=r"has ended on a at 0\.000 s: it raised KeyError"):
+        run(main)
+    assert caplog.text.count('raise KeyError("x")') == 1
+
+
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # Python cannot close it either
+@virtual
+async def test_an_app_that_swallows_its_cancellation_does_not_hang():
+    cluster, leader = await led()
+
+    @cluster.on_leader
+    async def job(group):
+        while True:
+            with suppress(BaseException):
+                await group.execute(Counter.Increment(1))
+
+    cluster.at(0.1, "kill", leader)
+    with pytest.raises(AppFailed, match="goes on after it was cancelled"):
+        await cluster.clock.sleep(1)
+
+
+@virtual
+async def test_a_script_without_a_majority_ends_though_apps_run():
+    cluster = Cluster(3)
+    ticking(cluster, [])
+    cluster.kill("a"), cluster.kill("b")
+    with pytest.raises(RuntimeError, match="2 of 3 peers are down"):
+        await cluster.when().leader_elected()
+
+
+@pytest.mark.parametrize("wait", [run, lambda main: run_sync(main())])
+def test_an_app_may_be_defined_before_an_event_loop_runs(wait):
+    cluster, ticks = Cluster(1), []
+    ticking(cluster, ticks)
+
+    async def main():
+        async with cluster:
+            await cluster.clock.sleep(2.5)
+
+    wait(main)
+    assert ticks.count("a") == 2
+
+
+@virtual
+async def test_in_a_users_protocol_an_app_gets_its_peer():
+    class Echo(Node):
+        def on_client_request(self, request, value):
+            self.answer(request, self.id)
+
+    cluster, answers = Cluster(2, node=Echo), []
+
+    @cluster.on_each_peer
+    async def app(peer):
+        answers.append(await peer.request(1))
+
+    await cluster.clock.sleep(1)
+    assert answers == ["a", "b"]
+    with pytest.raises(TypeError, match="Echo has no role"):
+        cluster.on_leader(app)
+    with pytest.raises(TypeError, match="async def app"):
+        cluster.on_each_peer(lambda peer: None)
+
+
+@virtual
+async def test_asyncio_sleep_in_an_app_gets_one_hint(caplog):
+    cluster = Cluster(3)
+
+    @cluster.on_each_peer
+    async def app(group):
+        await asyncio.sleep(100)
+
+    await cluster.clock.sleep(1)
+    assert caplog.text.count("Use await cluster.clock.sleep") == 1
