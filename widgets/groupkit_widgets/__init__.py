@@ -1,6 +1,19 @@
-"""Live widgets for notebooks: ``Dashboard(cluster)``, each of its parts alone, and ``Replay(timeline)``."""
+"""Live widgets for notebooks: ``Dashboard(cluster)``, its parts, ``Replay(timeline)``, ``bind`` and ``LivePlot``."""
 
+from groupkit_widgets.binding import bind
 from groupkit_widgets.live import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, Topology
+from groupkit_widgets.live_plot import LivePlot
 from groupkit_widgets.replay import Replay
 
-__all__ = ["Dashboard", "Topology", "CommitPlot", "Leadership", "Logs", "Feed", "Controls", "Replay"]
+__all__ = [
+    "Dashboard",
+    "Topology",
+    "CommitPlot",
+    "Leadership",
+    "Logs",
+    "Feed",
+    "Controls",
+    "Replay",
+    "bind",
+    "LivePlot",
+]

@@ -1,0 +1,73 @@
+"""Bindings, plots, apps and hints in a real JupyterLab, over several cells."""
+
+import pytest
+
+pytestmark = pytest.mark.browser
+
+SETUP = """
+import asyncio, base64
+from ipywidgets import Label, VBox
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, LivePlot, bind
+from groupkit_widgets.follower import Follower
+cluster = Cluster(5, machine=Counter, seed=7, pace=10)
+group = cluster["b"].group
+await cluster.when().converged()
+"""
+WIDGETS = """
+draw = lambda ax: ax.bar(["b"], [group.committed()])
+alone, boxed = LivePlot(group.when().committed(), draw), LivePlot(group.when().committed(), draw)
+display(alone, VBox([bind(Label(), group.when(), lambda status: f"at {status.committed}"), boxed]))
+"""
+WRITE = "await group.execute(Counter.Increment(1));"
+WATCHER = """
+async def watch():
+    await group.when().leader_changed()
+task = asyncio.create_task(watch())
+await cluster.clock.sleep(30)
+"""
+APP = """
+@cluster.on_leader
+async def job(group):
+    await group.when().committed().advanced()
+    raise KeyError("mine")
+"""
+
+
+def test_widgets_follow_while_a_cell_awaits_do_not_pile_up_and_are_saved(notebook):
+    nb = notebook([SETUP, WIDGETS, f"{WRITE} await cluster.clock.sleep(1e6)", "len(Follower.active)", WRITE])
+    for cell in (0, 1, 1, 3):
+        nb.run_cell(cell)
+    nb.wait_output(3, "^3")
+    for writes, cell in ((1, 2), (2, 4)):
+        nb.wait_text(".widget-label", f"at {writes - 1}")
+        before = nb.locator(".gk-live-plot").nth(1).get_attribute("src")
+        nb.run_cell(cell, wait=False)
+        nb.wait_text(".widget-label", f"at {writes}")
+        now = nb.locator(f'.gk-live-plot:not([src="{before}"])').nth(1).get_attribute("src")
+        if cell == 2:
+            nb.interrupt()
+        nb.wait_done(check=False)
+        nb.save()
+        saved = [output.data["image/png"] for output in nb.saved().cells[1].outputs if "image/png" in output.data]
+        assert saved == [now.partition(",")[2]] * 2
+        if cell == 2:
+            nb.reload()
+
+
+def test_hints_and_tracebacks_stand_below_their_own_cells(notebook):
+    waits = ["await cluster.when().leader_changed()", "await asyncio.gather(task)"]
+    nb = notebook([f"{SETUP}Dashboard(cluster, show=('ring',))", WATCHER, APP, WRITE[6:], *waits], shared=True)
+    for cell in range(4):
+        nb.run_cell(cell)
+    assert 'raise KeyError("mine")' in nb.wait_output(2, "KeyError: 'mine'[^]*KeyError: 'mine'")
+    for peer in "ced":  # the leader is the last
+        nb.click_on(f"[data-peer={peer}]")
+        nb.locator(f"[data-peer={peer}][data-role=down]").first.wait_for()
+    for cell, what in ((4, "of the cluster"), (5, "on b")):
+        nb.run_cell(cell, wait=False)
+        nb.wait_output(cell, rf"still waiting for leader_changed\(\) {what}: 3 of 5 peers are down")
+        nb.interrupt()
+        nb.wait_done(check=False)
+    nb.save()
+    assert [str(cell.outputs).count("still waiting") for cell in nb.saved().cells] == [0, 0, 0, 0, 1, 1]

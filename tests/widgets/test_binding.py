@@ -1,0 +1,116 @@
+"""``bind`` and ``LivePlot``, on an event loop whose wall clock is a number."""
+
+import asyncio
+
+import matplotlib.pyplot as plt
+import pytest
+from ipywidgets import HTML, Button, IntProgress, Label
+
+from groupkit import Cluster, Counter, run
+from groupkit_widgets import LivePlot, bind, live_plot
+from groupkit_widgets.follower import Follower
+from tests.fake_time import in_wall_time
+from tests.helpers import led, virtual
+
+ONE = Counter.Increment(1)
+
+
+def test_a_binding_shows_the_first_and_the_last_value_of_a_burst_and_ends_with_its_cluster():
+    async def main(loop):
+        cluster, leader = await led()
+        group, seen = cluster[leader].group, []
+        label = bind(Label(), group.when().committed(), lambda index: seen.append(index) or index)
+        bar = bind(IntProgress(), group.when().log())
+        assert label.value == "0"
+        for _ in range(50):
+            await group.execute(ONE)
+        now = cluster.clock.now
+        await asyncio.sleep(1)
+        assert (seen, bar.value, cluster.clock.now) == ([0, 50], 50, now)
+        await group.execute(ONE)
+        await cluster.close()
+        await asyncio.sleep(0)
+        assert label.value == "51" and (label, "value") not in Follower.active
+
+    in_wall_time(main)
+
+
+def test_a_binding_ends_with_its_widget_or_the_next_binding_and_survives_an_exception(caplog):
+    async def main(loop):
+        async with Cluster(3) as cluster:
+            seen = []
+            bind(Label(), cluster.when(), seen.append).close()
+            label = bind(Label(), cluster.when(), seen.append)
+            bind(label, cluster.when(), lambda status: status.leader.upper())
+            leader = await cluster.when().leader_elected()
+            await asyncio.sleep(1)
+            assert len(seen) == 2 and label.value == leader.upper()
+            assert "status.leader.upper()" in caplog.text
+
+    in_wall_time(main)
+
+
+def test_bindings_change_no_run():
+    async def main(bound):
+        async with Cluster(3, machine=Counter) as cluster:
+            if bound:
+                bind(Label(), cluster.when())
+            cluster.random_faults(2)
+            for _ in range(30):
+                cluster["a"].group.execute(ONE)
+                await cluster.clock.sleep(1)
+            return cluster.timeline.digest()
+
+    assert run(main, True) == run(main, False)
+
+
+@pytest.mark.parametrize("plots", [1, 4])
+def test_all_plots_together_take_a_fifth_of_the_time_and_none_while_nothing_changes(plots, monkeypatch):
+    monkeypatch.setattr(live_plot, "_render", lambda draw, size: draw(None) or b"")
+
+    async def main(loop):
+        cluster, leader = await led(pace=1.0)
+        drawn, began = [], loop.time()
+        for _ in range(plots):
+            LivePlot(cluster, lambda ax: drawn.append(loop.block(0.1)))
+        while loop.time() < began + 30:
+            await cluster[leader].group.execute(ONE)
+        assert 3 < 0.1 * len(drawn) <= 6
+        await asyncio.sleep(10)
+        drawn.clear()
+        await asyncio.sleep(30)
+        assert not drawn
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+@virtual
+async def test_a_plot_takes_pyplot_and_figures_of_its_own_and_leaves_other_figures_alone():
+    plt.switch_backend("agg")
+    mine = plt.figure()
+    before = plt.get_fignums()
+    async with Cluster(3) as cluster:
+        plain = LivePlot(cluster, lambda ax: ax.plot([1, 2])).png
+        assert plain.startswith(b"\x89PNG")
+        assert LivePlot(cluster, lambda ax: (plt.plot([1, 2]), plt.show())).png == plain
+        assert LivePlot(cluster, lambda ax: plt.subplots(figsize=(6, 2.8))[1].plot([1, 2])).png == plain
+        assert LivePlot(cluster, lambda ax: 1 / 0).error.startswith("ZeroDivisionError")
+    assert plt.get_fignums() == before and plt.gcf() is mine and not mine.axes
+    plt.close(mine)
+
+
+@virtual
+async def test_wrong_arguments_are_refused_at_the_call_and_names_stay_text():
+    async with Cluster(["<b>", "x"]) as cluster:
+        group = cluster["x"].group
+        assert "<b>" not in bind(HTML(), group.when()).value
+        for arguments, text in [
+            ((Label, group.when()), "takes an open widget"),
+            ((Button(), group.when()), "has no trait 'value'"),
+            ((Label(), group.committed()), "bind follows cluster.when"),
+            ((IntProgress(), group.when()), "add a function"),
+            ((Label(), group.when(), lambda: 1), "does not fit"),
+        ]:
+            with pytest.raises((TypeError, ValueError), match=text):
+                bind(*arguments)

@@ -1,0 +1,96 @@
+"""``LivePlot``: a matplotlib picture that is drawn again when a value of the When API changes."""
+
+from __future__ import annotations
+
+import base64
+import io
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import traitlets
+
+from groupkit.checks import require
+from groupkit_widgets.follower import Follower, check_plain_function, latest_of
+from groupkit_widgets.saved import PICTURE, SavedWidget
+
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+
+SHARE = 1 / 7  # of the wall time, for all plots
+
+
+class LivePlot(SavedWidget):
+    """Calls ``draw(ax)`` with empty axes, now and whenever ``source`` changes, and shows the picture.
+
+    ``source`` is a cluster, a group, or what ``bind`` takes; the plot ends as a binding does. ``figsize`` is in
+    inches. ``png`` has the last picture, and ``error`` the text of an exception in the last drawing."""
+
+    _esm = Path(__file__).with_suffix(".js").read_text("utf-8")
+    _output: Any = traitlets.Dict().tag(sync=True)  # the picture, as an output of a notebook
+    error = traitlets.Unicode().tag(sync=True)
+    png = b""
+
+    def __init__(self, source: Any, draw: Callable[[Axes], object], *, figsize: tuple[float, float] = (6, 2.8)) -> None:
+        latest = latest_of(source, "LivePlot")
+        check_plain_function(draw, "LivePlot takes a function of the axes, such as lambda ax: frame.plot(ax=ax)")
+        require("matplotlib", "pandas")
+        _render(lambda ax: None, figsize)  # refuses a wrong size; and to load fonts does not count as drawing
+        super().__init__()
+        Follower(self, "png", latest, lambda _: self._draw(draw, figsize), SHARE)
+
+    def redraw(self, *_: object) -> None:
+        """Draw again though the cluster has not changed, as in ``slider.observe(plot.redraw, "value")``."""
+        if (follower := Follower.active.get((self, "png"))) is not None:
+            follower.update_soon()
+
+    def _draw(self, draw: Callable[[Axes], object], figsize: tuple[float, float]) -> None:
+        try:
+            self.png = _render(draw, figsize)
+        except Exception as error:
+            self.error = f"{type(error).__name__}: {error}"
+            raise
+        picture = base64.b64encode(self.png).decode()
+        page = PICTURE.replace("svg+xml", "png").format(uid=self._uid, alt="A plot of the cluster", svg=picture)
+        self.error, self._output = "", {"text/plain": repr(self), "text/html": page, "image/png": picture}
+        self._update_still()
+
+    def _as_output(self) -> dict[str, str]:
+        return dict(self._output or {"text/plain": ""})
+
+    def _repr_mimebundle_(self, **kwargs: Any) -> Any:
+        data, metadata = super()._repr_mimebundle_(**kwargs)
+        return {**data, **{kind: value for kind, value in self._output.items() if kind != "text/html"}}, metadata
+
+    def _still(self) -> None:
+        """There is no SVG."""
+
+    def __repr__(self) -> str:
+        return "<LivePlot>"
+
+
+def _render(draw: Callable[[Axes], object], figsize: tuple[float, float]) -> bytes:
+    """The picture as PNG. ``draw`` may use pyplot, or make a figure of its own; other figures stay as they are."""
+    import matplotlib.pyplot as plt
+
+    # This loads the backend, which may switch the interactive mode on; the end of ioff() would undo that.
+    plt.draw_if_interactive()  # type: ignore[no-untyped-call]
+    before, show = plt.get_fignums(), plt.show
+    current = plt.gcf() if before else None
+    try:
+        with plt.ioff():
+            figure, ax = plt.subplots(figsize=figsize)
+            plt.show = lambda *_, **__: None
+            draw(ax)
+            own = [number for number in plt.get_fignums() if number not in before]
+            if own and not ax.has_data():
+                figure = plt.figure(own[-1])
+            file = io.BytesIO()
+            figure.savefig(file, format="png", bbox_inches="tight")
+            return file.getvalue()
+    finally:
+        plt.show = show
+        for number in set(plt.get_fignums()).difference(before):
+            plt.close(number)
+        if current is not None:
+            plt.figure(current)
