@@ -76,6 +76,7 @@ notebooks/[0-9]*
 :hidden:
 :caption: Guide
 :glob:
+docs/when
 docs/guide
 docs/protocols
 docs/machines
