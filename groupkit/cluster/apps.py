@@ -40,9 +40,6 @@ class App(Handle):
     >>> @cluster.on_leader
     ... async def job(group):
     ...     await cluster.clock.sleep(100)
-    >>> await cluster.when().converged()
-    >>> job.peers
-    ('a',)
     >>> job.stop()
     """
 

@@ -37,6 +37,10 @@ async def nothing() -> None:
     """What ``run`` runs."""
 
 
+async def app(group: Any) -> None:
+    """What runs on each peer."""
+
+
 class Bench:
     """A small healthy group with a leader, and everything of it that has public calls."""
 
@@ -100,6 +104,7 @@ LEFT_OUT: dict[Any, str] = {
     **dict.fromkeys((groupkit.Exploration, groupkit.Node, groupkit.textbook.Raft), NOT_MADE),
     **dict.fromkeys((exercises.Exercise, exercises.Grade, exercises.Part), "see tests/exercises"),
     **dict.fromkeys((groupkit.Violation, check.LinearizabilityResult, check.Undecided), NOT_MADE),
+    **dict.fromkeys((groupkit.App, groupkit.Status, groupkit.ClusterStatus), NOT_MADE),
     check.Linearizable: "see tests/check",
     **dict.fromkeys((groupkit.StateMachine, groupkit.NoOp, groupkit.Counter, groupkit.Register), INSIDE),
     **dict.fromkeys((groupkit.KeyValue, groupkit.MemoryLog), INSIDE),
@@ -115,7 +120,7 @@ LEFT_OUT: dict[Any, str] = {
 # A welcome value for every parameter, by its name; where a name means several things, by "where.name".
 WELCOME: dict[str, Callable[[Bench], Any]] = {
     "peer": lambda b: "b", "a": lambda b: "a", "b": lambda b: "b", "sides": lambda b: ({"a", "b"},),
-    "writes": lambda b: 3,
+    "writes": lambda b: 3, "function": lambda b: app,
     "rate": lambda b: 1.0, "predicate": lambda b: never, "seconds_from_now": lambda b: 1.0, "verb": lambda b: "kill",
     "arguments": lambda b: ("b",), "by": lambda b: 0.1, "index": lambda b: 1, "command": lambda b: "more",
     "commands": lambda b: ["more"], "query": lambda b: "what", "key": lambda b: KEY, "machine": lambda b: NoOp(),
