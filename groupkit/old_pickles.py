@@ -23,6 +23,7 @@ MODULES: Final = frozenset(  # of earlier versions, with classes that pickles ma
         "groupkit.timeline.state", "groupkit.timeline.timeline", "groupkit.timeline.violation", "groupkit.values",
     }
 )  # fmt: skip
+RENAMED: Final = {"groupkit.check.histories": "groupkit.check.formats"}  # old path -> new path
 HOMES: Final = (  # where the classes and functions are now that pickles may name
     "groupkit", "groupkit.plain", "groupkit.check.models", "groupkit.check.result", "groupkit.raft.bonds",
     "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.sim.links", "groupkit.sim.recorder",
@@ -37,7 +38,7 @@ class MovedModules:
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
         """Called by the import system where no module of this name was found."""
-        if name in MODULES or ".".join(name.split(".")[:2]) in PACKAGES:
+        if name in MODULES or name in RENAMED or ".".join(name.split(".")[:2]) in PACKAGES:
             return ModuleSpec(name, MovedModules, is_package=name in PACKAGES)  # type: ignore[arg-type]
         return None
 
@@ -59,6 +60,8 @@ class MovedModules:
 
 def moved(module: str, name: str) -> Any:
     """The class that an earlier version had under this name. Where its attributes have changed, it translates them."""
+    if module in RENAMED:
+        return getattr(import_module(RENAMED[module]), name)
     if module == "groupkit.record.recorder" and name == "Recorder":
         from groupkit.timeline.old_versions import OldRecorder
 

@@ -7,7 +7,7 @@ Not linearizable: 2 operations, RegisterModel...
 """
 
 from groupkit.check.checker import Linearizable, linearizable
-from groupkit.check.histories import read_history
+from groupkit.check.formats import read_history
 from groupkit.check.models import CounterModel, KeyValueModel, Model, Operation, RegisterModel
 from groupkit.check.result import LinearizabilityResult, Undecided
 
