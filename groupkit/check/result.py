@@ -1,21 +1,19 @@
-"""The result of a check: verdict, explanation in sentences, HTML and matplotlib picture."""
+"""The result of a check: the verdict, and its explanation as text and HTML."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from html import escape
-from math import inf
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check.models import Operation, short_repr, short_text, time_text
+from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
+from groupkit.check.picture import Bar as Bar  # pickles may name it here
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 LINES_SHOWN, BARS_SHOWN = 12, 30  # of the failing prefix, as text and in a cell's output
-WIDTH, ROW, TOP = 520, 30, 6  # of the SVG picture, in pixels: its text is readable in half a window, too
-RED, GREY = "#d64545", "#808080"
 
 
 class Undecided(RuntimeError):
@@ -128,7 +126,7 @@ class LinearizabilityResult:
         Shows the last `limit` calls of the failing prefix, with the failed call marked, or the first `limit` calls of
         the history if nothing failed. A triangle marks where in `order` a call took effect.
         """
-        return _plot(drawing(self, limit), ax)
+        return plot(drawing(self, limit), ax)
 
     def _repr_html_(self) -> str:
         return _html(self)
@@ -204,7 +202,7 @@ def _html(result: LinearizabilityResult) -> str:
     parts = [f"<p><b>{mark} {escape(_headline(result))}</b></p>"]
     parts += [f"<p>{escape(reason)}</p>" for reason in _reasons(result)]
     if drawn.bars:
-        parts.append(_svg(drawn))
+        parts.append(svg(drawn))
         notes = ["dashed: not returned"]
         if any(bar.effect is not None for bar in drawn.bars):
             notes.append("▲ where a call takes effect in the order found")
@@ -236,201 +234,10 @@ def _table(result: LinearizabilityResult) -> str:
     return f"<details><summary>The failing prefix</summary><table><tr>{heads}</tr>{''.join(rows)}</table></details>"
 
 
-def _svg(drawn: Drawing) -> str:
-    height = TOP + ROW * len(drawn.rows) + 24
-    parts = [
-        f'<svg viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{escape(drawn.title)}" '
-        f'style="width:100%;max-width:{WIDTH}px" font-family="sans-serif" font-size="12" fill="currentColor">'
-    ]
-    for row, name in enumerate(drawn.rows):
-        parts.append(f'<text x="{drawn.left - 8}" y="{_middle(row) + 4}" text-anchor="end">{escape(name[:15])}</text>')
-    parts += [_bar(drawn, bar, label) for bar, label in _labels(drawn)]
-    base = height - 16
-    parts.append(f'<path d="M{drawn.left} {base}H{WIDTH - 4}" stroke="currentColor" stroke-opacity=".4"/>')
-    parts.append(f'<text x="{drawn.left}" y="{height - 3}">{drawn.start:g}</text>')
-    last = _x(drawn, drawn.last)
-    if last > drawn.left + 100:
-        parts.append(f'<text x="{last:.1f}" y="{height - 3}" text-anchor="end">{drawn.last:g}</text>')
-    parts.append("</svg>")
-    return "".join(parts)
-
-
-def _labels(drawn: Drawing) -> Iterator[tuple[Bar, str]]:
-    """Each bar and the SVG text of its label. A label that does not fit into its bar stands beside it."""
-    ends = dict.fromkeys(range(len(drawn.rows)), float(drawn.left))  # where there is room again in each row
-    for bar in sorted(drawn.bars, key=lambda bar: bar.start):
-        left, right = _x(drawn, bar.start), max(_x(drawn, bar.end), _x(drawn, bar.start) + 3)
-        later = [_x(drawn, other.start) for other in drawn.bars if other.row == bar.row and other.start > bar.start]
-        label = ("✗ " if bar.failed else "") + bar.label
-        needed = 6.5 * len(label) + 8
-        x, anchor, end = left + 4, "start", right
-        if needed > right - left:
-            if right + needed <= min(later, default=WIDTH):
-                x, end = right + 4, right + needed
-            elif left - needed >= ends[bar.row]:
-                x, anchor = left - 4, "end"
-            else:
-                fits = int((right - left - 4) / 6.5)
-                label = label[: fits - 1] + "…" if fits > 2 else ""
-        ends[bar.row] = end
-        yield bar, f'<text x="{x:.1f}" y="{_middle(bar.row) + 4}" text-anchor="{anchor}">{escape(label)}</text>'
-
-
-def _bar(drawn: Drawing, bar: Bar, label: str) -> str:
-    left, right = _x(drawn, bar.start), _x(drawn, bar.end)
-    width = max(right - left, 3)
-    top = TOP + ROW * bar.row + 4
-    colour, thick, tint = (RED, 2.5, 0.25) if bar.failed else ("currentColor", 1, 0.08)
-    dash = "" if bar.returned else ' stroke-dasharray="4 3"'
-    effect = ""
-    if bar.effect is not None:
-        x = _x(drawn, bar.effect)
-        effect = f'<path d="M{x:.1f} {top + ROW - 13}l4 7h-8z" fill="currentColor"/>'
-    return (
-        f"<g><title>{escape(bar.text)}</title>"
-        f'<rect x="{left:.1f}" y="{top}" width="{width:.1f}" height="{ROW - 8}" rx="3" fill="{colour}" '
-        f'fill-opacity="{tint}" stroke="{colour}" stroke-width="{thick}"{dash}/>{effect}{label}</g>'
-    )
-
-
-def _middle(row: int) -> float:
-    return TOP + ROW * (row + 0.5)
-
-
-def _x(drawn: Drawing, time: float) -> float:
-    return drawn.left + (time - drawn.start) / (drawn.end - drawn.start) * (WIDTH - 4 - drawn.left)
-
-
-def _plot(drawn: Drawing, ax: Axes | None) -> Axes:
-    if ax is None:
-        try:
-            from matplotlib import pyplot
-        except ModuleNotFoundError:
-            raise ModuleNotFoundError("plot() needs matplotlib: pip install matplotlib", name="matplotlib") from None
-
-        _, ax = pyplot.subplots(figsize=(10, 1.6 + 0.5 * len(drawn.rows)), layout="constrained")
-    least = (drawn.end - drawn.start) * 0.004  # so that calls without duration are visible
-    for bar in drawn.bars:
-        [patch] = ax.barh(
-            bar.row,
-            max(bar.end - bar.start, least),
-            left=bar.start,
-            height=0.7,
-            facecolor=(RED if bar.failed else GREY, 0.25),
-            edgecolor=RED if bar.failed else GREY,
-            linewidth=2.5 if bar.failed else 1,
-            linestyle="-" if bar.returned else "--",
-            hatch="//" if bar.failed else None,
-        )
-        if bar.effect is not None:
-            ax.plot(bar.effect, bar.row + 0.35, marker="^", color=ax.xaxis.label.get_color(), markersize=6)
-        text = _literal(f" ✗ {bar.label}" if bar.failed else f" {bar.label}")
-        ax.text(bar.start, bar.row, text, va="center", fontsize=8, clip_on=True).set_clip_path(patch)
-    ax.set_yticks(range(len(drawn.rows)), [_literal(name) for name in drawn.rows])
-    ax.set_ylim(max(len(drawn.rows), 1) - 0.4, -0.6)
-    ax.set_xlim(drawn.start - (drawn.end - drawn.start) * 0.01, drawn.end)
-    ax.set_xlabel("time (dashed: not returned; ▲ effect in the order found)")
-    ax.set_ylabel("client")
-    title = [drawn.title, *(f"✗ {bar.text}" for bar in drawn.bars if bar.failed)]
-    if drawn.left_out:
-        title.append(f"{drawn.left_out:,} more calls are not drawn")
-    ax.set_title(_literal("\n".join(title)), fontsize=10)
-    return ax
-
-
-def _literal(text: str) -> str:
-    """`text` for matplotlib, which would take what stands between two dollar signs as a formula."""
-    return text.replace("$", r"\$")
-
-
-@dataclass(frozen=True, slots=True)
-class Bar:
-    """One call in a picture. `end` is the end of the picture if it never returned; `effect`: when it took effect."""
-
-    row: int
-    start: float
-    end: float
-    returned: bool
-    label: str
-    text: str
-    failed: bool
-    effect: float | None
-
-
-@dataclass(frozen=True, slots=True)
-class Drawing:
-    """What the SVG and the matplotlib picture show. `rows`: clients, "" for a further row of the same one."""
-
-    title: str
-    rows: tuple[str, ...]
-    bars: tuple[Bar, ...]
-    start: float
-    last: float  # the last known time
-    end: float
-    left_out: int  # calls that are not drawn
-
-    @property
-    def left(self) -> int:
-        """Where the time begins in the SVG picture. Before it are the names."""
-        return 16 + 7 * max([len(name[:15]) for name in self.rows], default=0)
-
-
 def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     """The failing prefix, or the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit is at least 1 operation, not {limit!r}")
     whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))
     shown = _tail(result, limit) if result.prefix else whole[:limit]
-    times = [float(time) for one in shown for time in (one.call, one.ret) if time is not None] or [0.0]
-    start, last = min(times), max(times)
-    end = last + ((last - start) * 0.06 or 1.0)
-    rows, row_of = _rows(shown)
-    effects = _effects(result.order, end)
-    bars = [
-        Bar(
-            row=row_of[id(operation)],
-            start=float(operation.call),
-            end=end if operation.ret is None else float(operation.ret),
-            returned=operation.ret is not None,
-            label=operation.summary(),
-            text=str(operation),
-            failed=operation is result.failed,
-            effect=effects.get(id(operation)),
-        )
-        for operation in shown
-    ]
-    return Drawing(_headline(result), rows, tuple(bars), start, last, end, len(whole) - len(shown))
-
-
-def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]]:
-    """Names of the rows, and the row of each call by `id`. Overlapping calls of one client get further rows."""
-    ends: dict[str, list[float]] = {}
-    place: dict[int, tuple[str, int]] = {}
-    for operation in sorted(shown, key=lambda operation: operation.call):
-        client = short_text(operation.client)
-        free = ends.setdefault(client, [])
-        level = next((level for level, end in enumerate(free) if end <= operation.call), len(free))
-        free[level : level + 1] = [inf if operation.ret is None else operation.ret]
-        place[id(operation)] = client, level
-    firsts: dict[str, int] = {}
-    names: list[str] = []
-    for client, levels in ends.items():
-        firsts[client] = len(names)
-        names += [client, *[""] * (len(levels) - 1)]
-    return tuple(names), {one: firsts[client] + level for one, (client, level) in place.items()}
-
-
-def _effects(order: tuple[Operation, ...], end: float) -> dict[int, float]:
-    """When each operation took effect, by `id`: between call and return, and in this order."""
-    latest_end: list[float] = []
-    soonest = end
-    for operation in reversed(order):
-        soonest = soonest if operation.ret is None else min(soonest, float(operation.ret))
-        latest_end.append(soonest)
-    effects: dict[int, float] = {}
-    now = -inf
-    for operation, bound in zip(order, reversed(latest_end)):
-        now = max(now, float(operation.call))
-        now += max(0.0, bound - now) / 3
-        effects[id(operation)] = now
-    return effects
+    return lay_out(_headline(result), shown, result.order, result.failed, len(whole) - len(shown))
