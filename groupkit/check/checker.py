@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from math import inf
 from typing import Any
 
+from groupkit.check.formats import is_frame, read_history
 from groupkit.check.models import Model, Operation, short_repr
 from groupkit.check.result import Failure, LinearizabilityResult
 from groupkit.check.search import STATES_SHOWN, CachedModel, Part, Search, Timed, split
@@ -18,15 +19,20 @@ STEPS_FOR_STATES = 20_000
 
 
 def linearizable(
-    history: Iterable[Operation], model: Model | type[Model], *, budget: int | None = None
+    history: Iterable[Operation],
+    model: Model | type[Model],
+    *,
+    budget: int | None = None,
+    progress: Callable[[int], object] | None = None,
 ) -> LinearizabilityResult:
     """Whether each operation can have taken effect at one instant between its call and its return.
 
-    `history`: `Operation`s, in any order. `model`: how the object behaves: a ready-made model or your own (see
-    `Model`), as an instance or as a class that needs no arguments.
+    `history`: `Operation`s, in any order, or a DataFrame as for `read_history`.
+    `model`: how the object behaves: a ready-made model or your own (see `Model`), as an instance or as a class
+    that needs no arguments.
     `budget`: the most steps to search. In a step the model (or its cache) is asked once; a second has about a million.
     Without a budget the search ends when the verdict is certain. If many operations are concurrent, that can take much
-    time and memory.
+    time and memory. `progress` is called often during the search, with the number of steps so far.
 
     The result is true or false. If the budget ran out it is neither, and `bool(result)` raises `Undecided`. False
     means that every order was tried. The result then has the shortest prefix that fails; the search for it has a
@@ -36,7 +42,9 @@ def linearizable(
     """
     operations = _operations(history)
     model = _ready(model)
-    verdict = Budget(_steps(budget))
+    if progress is not None and not callable(progress):
+        raise TypeError(f"progress is a function that takes the number of steps, not {short_repr(progress)}")
+    verdict = Budget(_steps(budget), progress)
     _check_operations(operations, model)
     searches = [Search(part, CachedModel(model)) for part in split(operations, model)]
     failed = take_turns(searches, verdict)
@@ -44,11 +52,11 @@ def linearizable(
     undecided = tuple(search.part.key for search in searches if search.outcome is None)
     order: tuple[Operation, ...] = ()
     if failed is not None:
-        narrowing = Budget(max(NARROWING_STEPS, NARROWING_FACTOR * verdict.spent))
+        narrowing = Budget(max(NARROWING_STEPS, NARROWING_FACTOR * verdict.spent), progress, verdict.spent)
         others = [search for search in searches if search is not failed]
         failure, undecided = earliest(narrow(failed, narrowing), others, narrowing)
         order = failure.order
-        verdict.spent += narrowing.spent
+        verdict.spent = narrowing.spent
     elif not undecided:
         order = _merged([search.order() for search in searches])
     return LinearizabilityResult(
@@ -80,7 +88,8 @@ class Linearizable:
 
     def __call__(self, nodes: object, history: Iterable[Operation]) -> None:
         found = linearizable(history, self.model)
-        assert found, f"{found.failed} fits no order of the calls until then"
+        if not found:  # python -O would remove an assert
+            raise AssertionError(f"{found.failed} fits no order of the calls until then")
 
     def __repr__(self) -> str:
         return f"Linearizable({self.model!r})"
@@ -88,6 +97,8 @@ class Linearizable:
 
 def _operations(history: Iterable[Operation]) -> tuple[Operation, ...]:
     """The history as a tuple; refuses anything but `Operation`s."""
+    if is_frame(history):
+        return tuple(read_history(history))
     try:
         operations = tuple(history)
     except TypeError:
@@ -151,9 +162,10 @@ def _merged(orders: Sequence[Sequence[Timed]]) -> tuple[Operation, ...]:
 class Budget:
     """Counts the steps of several searches, up to a limit."""
 
-    def __init__(self, steps: float) -> None:
+    def __init__(self, steps: float, progress: Callable[[int], object] | None = None, spent: int = 0) -> None:
         self.left = steps
-        self.spent = 0
+        self.spent = spent
+        self._progress = progress
 
     def run(self, search: Search, steps: int) -> bool | None:
         """Continues this search for at most so many steps."""
@@ -161,6 +173,8 @@ class Budget:
         outcome = search.run(int(min(steps, self.left)))
         self.left -= search.steps - before
         self.spent += search.steps - before
+        if self._progress is not None:
+            self._progress(self.spent)
         return outcome
 
 
@@ -193,7 +207,8 @@ def narrow(failed: Search, budget: Budget) -> Failure:
         if not explained < middle < fails:
             continue
         search = Search(part.until(returns[middle]), model)
-        outcome = budget.run(search, 1 << 62)
+        take_turns([search], budget)
+        outcome = search.outcome
         if outcome is None:
             break
         if outcome:

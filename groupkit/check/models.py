@@ -184,17 +184,22 @@ class KeyValueModel:
     `("get", k)` returns the value. The output of `("put", k, v)` is ignored: it cannot depend on other calls.
     `("append", k, v)` may return the new text: an output that is longer than `v` and ends with it is checked, any other
     one is ignored. Only text can be appended, and only to text. `("cas", k, old, new)` is as for
-    `RegisterModel`. Keys that are equal are one key.
+    `RegisterModel`. `("delete", k)` makes the key missing; its output is ignored. Keys that are equal are one key.
+    `init`: the value of every key at the start.
     """
 
     init: Any = ""
 
+    def __init__(self, init: Any = None) -> None:
+        if init is not None:  # a subclass may have its own
+            self.init = init
+
     def __repr__(self) -> str:
-        return f"{type(self).__name__}()"
+        return f"{type(self).__name__}({short_repr(self.init) if 'init' in vars(self) else ''})"
 
     def key(self, input: Any) -> Any:
         match input:
-            case ("get", key) | ("put", key, _) | ("append", key, _) | ("cas", key, _, _):
+            case ("get", key) | ("put", key, _) | ("append", key, _) | ("cas", key, _, _) | ("delete", key):
                 return key
         raise _unknown_store_input(input)
 
@@ -204,6 +209,8 @@ class KeyValueModel:
                 return same(self._value(state), self._value(output)), state
             case ("put", _, value):
                 return True, self._value(value)
+            case ("delete", _):
+                return True, self._value(None)
             case ("append", _, str() as text):
                 if state is not None and not isinstance(state, str):
                     return False, state
@@ -225,6 +232,8 @@ class KeyValueModel:
                 return Hint(needs=token(self._value(output)))
             case ("put", _, value):
                 return Hint(gives=token(self._value(value)), blind=True)
+            case ("delete", _):
+                return Hint(gives=token(self._value(None)), blind=True)
             case ("append", _, text) if type(text) is str:
                 if _is_new_text(output, text):
                     return Hint(needs=token(self._value(output.removesuffix(text))), appends=text)
@@ -234,8 +243,10 @@ class KeyValueModel:
         return NO_HINT
 
     def _value(self, value: Any) -> Any:
-        """None and "" as `init` has them."""
-        return self.init if _is_empty(value) and _is_empty(self.init) else value
+        """None and "" as one value: as `init` has it, if that is empty."""
+        if not _is_empty(value):
+            return value
+        return self.init if _is_empty(self.init) else ""
 
     def check(self, operation: Operation) -> None:
         self.step(self.init, operation.input, operation.output)
@@ -301,7 +312,7 @@ class CounterModel:
 
 def _unknown_store_input(input: object) -> ValueError:
     return ValueError(
-        'a key-value store takes ("get", k), ("put", k, v), ("append", k, v) and ("cas", k, old, new), '
+        'a key-value store takes ("get", k), ("put", k, v), ("append", k, v), ("delete", k) and ("cas", k, old, new), '
         f"not {short_repr(input)}"
     )
 

@@ -61,7 +61,7 @@ def test_the_place_of_an_unknown_peer_is_named() -> None:
         (RegisterModel, ("cas", 1, 2), None, "True or False, not None"),
         (RegisterModel, ("cas", 1, 2), 1, "True or False, not 1"),
         (KeyValueModel, ("read",), None, '("get", k)'),
-        (KeyValueModel, ("delete", "x"), None, "not ('delete', 'x')"),
+        (KeyValueModel, ("scan", "x"), None, "not ('scan', 'x')"),
         (KeyValueModel, ("append", "x", 1), None, "only text can be appended, not 1"),
         (CounterModel, ("inc",), None, '("inc", n)'),
         (CounterModel, ("inc", True), None, "whole number, not True"),

@@ -1,0 +1,173 @@
+"""Reads EDN, the data format of Clojure, and what Clojure prints beyond it: ratios, `##Inf`, `#object[...]`.
+
+Keywords, symbols and characters become text. Lists, vectors and sets become lists, sets in a fixed order; as keys of a
+map, collections become tuples. A tagged value is the value without its tag.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections import Counter
+from collections.abc import Iterator
+from decimal import Decimal
+from fractions import Fraction
+from typing import Any, Final
+
+from groupkit.check.formats.text import DEEPEST, TOO_DEEP, TOO_LONG
+from groupkit.check.models import short_repr
+
+TOKEN: Final = re.compile(
+    r"""
+    (?: [\s,]++ | ;.*+ )*+                      # blanks and comments
+    (?: (?P<word> (?:\#[\#']|[^\s,;"()\[\]{}\\\#]) [^\s,;"()\[\]{}\\]*+ )
+      | (?P<open> \#?\{ | \[ | \( )
+      | (?P<close> [}\])] )
+      | (?P<text> \#?"(?:[^"\\]++|\\.)*+" )
+      | (?P<discard> \#_ )
+      | (?P<tag> \#[\w:][^\s,;"()\[\]{}\\]*+ )  # such as #jepsen.history.Op{...}
+      | (?P<character> \\ (?:\w++|\S) )
+      | (?P<end> \Z )
+      | (?P<other> .{1,20} ) )
+    """,
+    re.VERBOSE,
+)
+NUMBER: Final = re.compile(
+    r"[+-]?(?:(?P<whole>\d++N?)|(?P<ratio>\d++/[1-9]\d*+)|(?:\d++\.?\d*+|\.\d++)(?:[eE][+-]?\d{1,9})?M?)", re.ASCII
+)
+WORDS: Final = {
+    "nil": None, "null": None, "true": True, "false": False, "##Inf": math.inf, "##-Inf": -math.inf, "##NaN": math.nan,
+}  # fmt: skip
+CHARACTERS: Final = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "formfeed": "\f", "backspace": "\b"}
+CLOSED_BY: Final = {"(": ")", "[": "]", "{": "}", "#{": "}"}
+Token = re.Match[str]
+
+
+def items(text: str) -> Iterator[tuple[int, Any]]:
+    """Each value of a text with its line. Of a list or vector at the top, each value in it."""
+    reader = Reader(text)
+    while (token := reader.token(0)).lastgroup != "end":
+        for first in reader.inside(token, 0) if token["open"] in ("(", "[") else [token]:
+            yield reader.line(first), reader.value(first, 0)
+
+
+def first_value(text: str, line: int = 1) -> tuple[Any, str]:
+    """The value with which a text begins, and the rest of the text."""
+    reader = Reader(text, line)
+    return reader.value(reader.token(0), 0), text[reader.place :]
+
+
+class Reader:
+    """A place in a text that begins at this `line` of a file."""
+
+    def __init__(self, text: str, line: int = 1) -> None:
+        self.place = 0
+        self._text = text
+        self._tokens = TOKEN.finditer(text)
+        self._counted, self._line = 0, line
+
+    def line(self, token: Token) -> int:
+        """The line of a token. It is counted from the one that was asked for last."""
+        place = token.start(token.lastgroup or 0)
+        self._line += self._text.count("\n", self._counted, place) - self._text.count("\n", place, self._counted)
+        self._counted = place
+        return self._line
+
+    def token(self, depth: int) -> Token:
+        """The next token after tags and discarded values."""
+        tag = None
+        while True:
+            token = next(self._tokens)
+            kind, self.place = token.lastgroup, token.end()
+            if depth > DEEPEST + 1:  # the event is a level, too
+                raise self._error(token, TOO_DEEP)
+            if kind == "discard":
+                self.value(self.token(depth + 1), depth + 1)
+            elif kind == "tag":
+                tag = token
+            elif tag and kind in ("close", "end"):
+                raise self._error(tag, f"the tag {short_repr(tag['tag'])} has no value")
+            else:
+                return token
+
+    def inside(self, opening: Token, depth: int) -> Iterator[Token]:
+        """The first token of each value in a collection. The caller reads the value."""
+        while (token := self.token(depth)).lastgroup != "close":
+            if token.lastgroup == "end":
+                raise self._error(opening, f"{opening['open']} is never closed; is the file complete?")
+            yield token
+        if token["close"] != CLOSED_BY[opening["open"]]:
+            raise self._error(token, f"{token['close']} cannot close {opening['open']} of line {self.line(opening)}")
+
+    def value(self, token: Token, depth: int) -> Any:
+        """The value that begins with this token."""
+        kind = token.lastgroup or ""
+        parts = [self.value(one, depth + 1) for one in self.inside(token, depth + 1)] if kind == "open" else None
+        try:
+            return _simple(kind, token[kind]) if parts is None else _collection(token[kind], parts)
+        except ValueError as error:
+            raise self._error(token, str(error)) from None
+
+    def _error(self, token: Token, what: str) -> ValueError:
+        return ValueError(f"line {self.line(token)}: {what}")
+
+
+def _simple(kind: str, text: str) -> Any:
+    if kind == "word":
+        return text[1:] if text[0] == ":" else _word(text)
+    if kind == "text":
+        if text[0] == "#" or "\\" not in text:  # a regular expression keeps its backslashes
+            return text.removeprefix("#")[1:-1]
+        try:
+            return json.loads(text, strict=False)
+        except ValueError:
+            raise ValueError(f"{short_repr(text)} has an unknown escape; write a backslash twice") from None
+    if kind == "character":
+        name = text[1:]
+        if len(name) == 1 or name in CHARACTERS:
+            return CHARACTERS.get(name, name)
+        if re.fullmatch("u[0-9a-fA-F]{4}", name):
+            return chr(int(name[1:], 16))
+    if kind == "close":
+        raise ValueError(f"{text} closes nothing")
+    if kind == "end" or text[0] == '"':
+        raise ValueError(f"{'a quote is never closed' if text else 'a value is missing'}; is the file complete?")
+    raise ValueError(f"{short_repr(text)} cannot be read")
+
+
+def _word(text: str) -> Any:
+    number = NUMBER.fullmatch(text)
+    if number is None:
+        return WORDS.get(text, text)
+    try:
+        if number["whole"]:
+            return int(text.removesuffix("N"))
+        return Fraction(text) if number["ratio"] else Decimal(text[:-1]) if text[-1] == "M" else float(text)
+    except ValueError:
+        raise ValueError(TOO_LONG) from None
+
+
+def _collection(bracket: str, parts: list[Any]) -> Any:
+    if bracket == "#{":
+        return sorted(parts, key=lambda part: (0, part) if type(part) is int else (1, repr(_hashable(part))))
+    if bracket != "{":
+        return parts
+    if len(parts) % 2:
+        raise ValueError(f"a map has a key without a value: {short_repr(parts)}")
+    return as_dict(list(zip(map(_hashable, parts[::2]), parts[1::2])))
+
+
+def as_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
+    """The pairs as a dict. Refuses a repeated key, since one of its values would be lost."""
+    found = dict(pairs)
+    if len(found) < len(pairs):
+        [(twice, _)] = Counter(key for key, _ in pairs).most_common(1)
+        raise ValueError(f"the key {short_repr(twice)} stands twice in one map; remove one")
+    return found
+
+
+def _hashable(value: Any) -> Any:
+    if isinstance(value, dict):
+        return tuple(sorted([(key, _hashable(part)) for key, part in value.items()], key=repr))
+    return tuple(map(_hashable, value)) if isinstance(value, list) else value

@@ -1,0 +1,37 @@
+"""Reads JSON: objects one after another, or in lists."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+from groupkit.check.formats.edn import as_dict
+from groupkit.check.formats.text import TOO_DEEP, TOO_LONG
+
+NEXT: Final = re.compile(r"[^\s,]")
+
+
+def items(text: str) -> Iterator[tuple[int, Any]]:
+    """Each value with its line. A list at the top is read value by value, so that a wrong one is refused at once."""
+    decoder = json.JSONDecoder(object_pairs_hook=as_dict)
+    place, counted, line, in_list = 0, 0, 1, False
+    while found := NEXT.search(text, place):
+        line += text.count("\n", counted, found.start())
+        counted = found.start()
+        if found[0] == ("]" if in_list else "["):
+            place, in_list = found.end(), not in_list
+            continue
+        try:
+            value, place = decoder.raw_decode(text, found.start())
+        except json.JSONDecodeError as error:
+            raise ValueError(f"line {error.lineno}: {error.msg}; is the file complete?") from None
+        except RecursionError:
+            raise ValueError(f"line {line}: {TOO_DEEP}") from None
+        except ValueError as error:
+            raise ValueError(f"line {line}: {TOO_LONG if 'int_max_str_digits' in str(error) else error}") from None
+        yield line, value
+    if in_list:
+        line += text.count("\n", counted)
+        raise ValueError(f"line {line}: [ is never closed; is the file complete?")

@@ -1,0 +1,42 @@
+"""Reads Jepsen's log and `history.txt`: lines such as `INFO jepsen.util - 0 :invoke :write 3`, among other lines."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+from groupkit.check.formats import edn
+from groupkit.check.models import short_repr
+
+TYPE: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"
+# In a printed map, the word before the type is `:type`.
+EVENT: Final = re.compile(rf'(?<!\S)(?!:type\s)("[^"\n]*+"|[^\s"()\[\]{{}}]++)[ \t]++{TYPE}', re.IGNORECASE)
+DAMAGED: Final = re.compile(r"(?:^|jepsen\.util(?: -|:) )\d++\s++(?::|\S++\s++:)|\t:(?:invoke|ok|fail|info)")
+DATE: Final = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?")
+COLOUR: Final = re.compile(r"\x1b\[[\d;]*+m")
+
+
+def has_events(text: str) -> bool:
+    """Whether a line of the text is an event."""
+    return bool(re.search(TYPE, text, re.IGNORECASE) and EVENT.search(text))  # the first search is much faster
+
+
+def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
+    """Each event with its line."""
+    for number, line in enumerate(COLOUR.sub("", text).split("\n"), 1):
+        found = EVENT.search(line)
+        if found is None:
+            if DAMAGED.search(line):
+                raise ValueError(f"line {number} is {short_repr(line)}: write an event as 0 :ok :read 3")
+            continue
+        process, kind, name = found.groups()
+        event = {"process": edn.first_value(process, number)[0], "type": kind, "f": name}
+        rest = line[found.end() :].strip()
+        if rest and kind.lower() in ("invoke", "ok"):  # the others may have any text of an error
+            event["value"], rest = edn.first_value(rest, number)
+            if re.search(TYPE, rest):
+                raise ValueError(f"line {number} has two events: write each in a line of its own")
+        if date := DATE.search(line, 0, found.start()):
+            event["time"] = date[0]
+        yield number, event

@@ -1,0 +1,151 @@
+"""Reads CSV files and DataFrames with the columns client, call, start, end and result."""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from itertools import chain
+from typing import Any, Final
+
+from groupkit.check.formats.cells import DONE, OUTCOMES, Cells, Outcome, plain_word, value_of
+from groupkit.check.formats.reading import Reading
+from groupkit.check.formats.text import check_value
+from groupkit.check.formats.times import Times, as_floats
+from groupkit.check.models import Operation, short_repr
+
+COLUMNS: Final = ("client", "call", "start", "end", "result")
+NO_TIME: Final = ("", "none", "nil", "null", "nan", "nat", "na", "n/a", "inf", *OUTCOMES)
+SUCCESS: Final = {"status": DONE, "outcome": DONE, "success": (*DONE, "1"), "error": ("none", "null", "false", "0")}
+HEADER_WITHIN: Final = 100_000  # characters
+Row = tuple[str, list[str]]  # its place, for errors, and its cells
+
+
+def find_header(text: str) -> tuple[int, str] | None:
+    """How many lines stand before the header, and what separates its columns."""
+    for place, line in enumerate(text[:HEADER_WITHIN].split("\n")):
+        for delimiter in ",;\t|":
+            if {name.strip().strip('"').strip().lower() for name in line.split(delimiter)}.issuperset(COLUMNS):
+                return place, delimiter
+    return None
+
+
+def from_csv(text: str, header: int, delimiter: str, raw_results: bool) -> Reading:
+    """The history in a CSV file."""
+    lines = text.split("\n")
+    rows = _rows(lines, header, delimiter)
+    names = _names(next(rows)[1])
+    for number, line in enumerate(lines[:header], 1):
+        cells = dict(zip(names, line.split(delimiter)))
+        if cells.keys() >= set(COLUMNS) and re.match(r'[\s"]*\d', cells["start"]):
+            raise ValueError(f"line {number} is a call above the header: move the header to the top")
+    return _history("CSV", names, rows, Times(decimal_comma=delimiter == ";"), raw_results)
+
+
+def from_frame(frame: Any, raw_results: bool) -> Reading:
+    """The history in a DataFrame. Its cells mean what they would in a CSV file."""
+    labels = frame.index
+    if any(str(name).lower() in COLUMNS and name not in frame.columns for name in labels.names):
+        frame = frame.reset_index(allow_duplicates=True)
+    cells = frame.astype(object).where(frame.notna(), "").itertuples(index=False, name=None)
+    rows = ((f"row {label}", [str(_plain(cell)) for cell in row]) for label, row in zip(labels, cells))
+    return _history("DataFrame", _names(frame.columns), rows, Times(), raw_results)
+
+
+def _plain(cell: Any) -> Any:
+    """A call with Python's numbers in place of numpy's."""
+    if isinstance(cell, tuple | list):
+        parts = [part.tolist() if hasattr(part, "tolist") else part for part in cell]
+        return tuple(parts) if isinstance(cell, tuple) else parts
+    return cell
+
+
+def _names(header: Iterable[Any]) -> list[str]:
+    names = [str(name).strip().lower() for name in header]
+    while names and not names[-1]:
+        names.pop()
+    for name in COLUMNS:
+        if names.count(name) != 1:
+            raise ValueError(f"{names.count(name)} columns are called {name}: give it one each of {', '.join(COLUMNS)}")
+    return names
+
+
+def _rows(lines: list[str], header: int, delimiter: str) -> Iterator[Row]:
+    ended = (line + "\n" for line in chain(lines[header:], [""]))  # only an open quote takes the added line into a row
+    rows = csv.reader(ended, delimiter=delimiter, skipinitialspace=True)
+    number = header + 1
+    try:
+        for row in rows:
+            last = header + rows.line_num
+            # A later quote may close it, and then one cell has the rows between them.
+            has_rows = any("\n" in cell and cell.count(delimiter) >= len(COLUMNS) - 1 for cell in row)
+            if row and (last > len(lines) or has_rows):
+                raise ValueError(f"line {number}: a quote is never closed in this row; close it or remove it")
+            yield f"line {number}", row
+            number = last + 1
+    except csv.Error:
+        raise ValueError(
+            f"line {number}: a quote is never closed, or a cell has more than {csv.field_size_limit():,} characters"
+        ) from None
+
+
+def _records(names: list[str], rows: Iterable[Row]) -> Iterator[tuple[str, dict[str, str]]]:
+    """The rows that are calls, with their cells by name."""
+    for where, cells in rows:
+        row = [cell.strip() for cell in cells]
+        if not any(row) or [cell.lower() for cell in row[: len(names)]] == names:  # joined files repeat the header
+            continue
+        if len(row) < len(names) or any(row[len(names) :]):
+            way_out = "add the empty cells" if len(row) < len(names) else "put a cell that has the separator in quotes"
+            raise ValueError(f"{where} has {len(row)} columns, and the header has {len(names)}: {way_out}")
+        record = dict(zip(names, row))
+        with _at(where):
+            check_value([record[name] for name in COLUMNS])
+            if not record["start"] or not record["call"]:
+                raise ValueError(f"{'call' if record['start'] else 'start'} is empty")
+        yield where, record
+
+
+def _history(format: str, names: list[str], rows: Iterable[Row], times: Times, raw_results: bool) -> Reading:
+    cells, calls = Cells(), []
+    for where, record in _records(names, rows):
+        start = times.read(record["start"], f"{where}: start")
+        end = None if plain_word(record["end"]) in NO_TIME else times.read(record["end"], f"{where}: end")
+        with _at(where):
+            calls.append((where, record, cells.call(record["call"]), start, end))
+    times.check()
+    floats = as_floats(time for *_, start, end in calls for time in (start, end) if time is not None)
+    found = Reading(format)
+    if unused := [name for name in names if name and name not in COLUMNS]:
+        found.notes.append(f"These columns were not used: {short_repr(unused)[1:-1]}.")
+    for where, record, call, start, end in calls:
+        with _at(where):
+            text = record["result"]
+            result = value_of(text) if raw_results else cells.result(call, text, returned=end is not None)
+            if end is None or isinstance(result, Outcome):
+                one = Operation(record["client"], floats[start], None, call)
+            else:
+                one = Operation(record["client"], floats[start], floats[end], call, result)
+                if not raw_results and result is not False:
+                    _check_success(record)
+        (found.failed if result is Outcome.FAILED else found.operations).append(one)
+    return found
+
+
+def _check_success(record: dict[str, str]) -> None:
+    """Refuses a call that counts as done, if another column may say that it failed."""
+    for name, words in SUCCESS.items():
+        if record.get(name) and plain_word(record[name]) not in words:
+            raise ValueError(
+                f"{name} is {short_repr(record[name])}, but only the result says whether a call failed: write fail or "
+                f"timeout there, or remove the column {name}"
+            )
+
+
+@contextmanager
+def _at(where: str) -> Iterator[None]:
+    try:
+        yield
+    except ValueError as error:
+        raise ValueError(f"{where}: {error}") from None

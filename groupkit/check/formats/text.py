@@ -1,0 +1,59 @@
+"""The text of a history file, and the limits of all readers."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any, Final
+
+from groupkit.check.models import short_repr
+
+MAX_BYTES: Final = 250_000_000
+DEEPEST: Final = 100  # levels of a value: the checker's functions call themselves for each
+TOO_DEEP: Final = f"a value is nested more than {DEEPEST} levels deep; write a flatter one"
+TOO_LONG: Final = "a number has too many digits; write it as text, in quotes"
+NOT_UTF8: Final = re.compile("[\ud800-\udfff]")
+OTHER_FILES: Final = {
+    b"PK\3\4": "a spreadsheet or a zip archive: save it as CSV, or unpack it",
+    b"\xd0\xcf\x11\xe0": "a spreadsheet: save it as CSV",
+    b"\x1f\x8b": "compressed with gzip: unpack it",
+    b"PAR1\x15": "a Parquet file: save it as CSV",
+}
+
+
+def text_of(path: Path, max_bytes: int) -> str:
+    """The text of a file. Bytes that are not UTF-8 stay in it as surrogates, since they may not matter."""
+    data = bytearray()
+    size = path.stat().st_size
+    with path.open("rb") as file:
+        while size <= max_bytes and (piece := file.read(1 << 20)):
+            data += piece
+            size = max(size, len(data))  # a pipe has no size
+    if size > max_bytes:
+        raise ValueError(
+            f"{path.name} has more than {max_bytes:,} bytes: check a shorter history, or raise the limit with "
+            "max_bytes= (--max-bytes)"
+        )
+    for mark, what in OTHER_FILES.items():
+        if data.startswith(mark):
+            raise ValueError(f"{path.name} is {what}")
+    try:
+        text = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "surrogateescape")
+    except UnicodeDecodeError:
+        raise ValueError(f"{path.name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
+    if "\0" in text:
+        raise ValueError(f"{path.name} is no text file, or UTF-16 without a mark: save it as UTF-8")
+    # Files that were joined have a byte order mark each.
+    return text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
+
+
+def check_value(value: Any, levels: int = DEEPEST) -> None:
+    """Refuses a value that is nested too deeply, or has bytes that are not UTF-8."""
+    if isinstance(value, str):
+        if not value.isascii() and NOT_UTF8.search(value):
+            raise ValueError(f"{short_repr(NOT_UTF8.sub('?', value))} is not UTF-8: save the file as UTF-8")
+    elif isinstance(value, (list, tuple, set, dict)):
+        if not levels:
+            raise ValueError(TOO_DEEP)
+        for part in [*value, *value.values()] if isinstance(value, dict) else value:
+            check_value(part, levels - 1)
