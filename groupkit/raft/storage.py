@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.plain import Stamp, from_bytes, short_repr, to_bytes
+from groupkit.raft.disk_pickles import NotData, check_pickle
 from groupkit.raft.messages import Snapshot
 
 if TYPE_CHECKING:
@@ -180,15 +181,21 @@ class SqliteLog:
     """A peer's disk in the file ``path``, made if it is not there. It is kept when the Python process is killed.
 
     Term, vote, entries and snapshot that belong together are written in one transaction. A file that is damaged, of
-    something else, or in use raises ``DamagedLog`` and is left untouched. Commands are kept as pickles: open only files
-    that you or your peers wrote.
+    something else, or in use raises ``DamagedLog`` and is left untouched.
+
+    Commands and snapshots are kept as pickles. A file is refused if they hold more than data and objects of your own
+    classes. This is no sandbox: the file chooses the attributes of these objects. ``trusted=True`` opens any pickle,
+    which can run any code; use it for your own file, if the machine's state has objects of other libraries.
 
     >>> cluster = Cluster(3, machine=Counter, storage=lambda name: SqliteLog(f"{name}.db"))
     >>> await cluster["a"].group.execute(Counter.Increment(1))
     Index(1)
     """
 
-    def __init__(self, path: str | os.PathLike[str]) -> None:
+    def __init__(self, path: str | os.PathLike[str], *, trusted: bool = False) -> None:
+        if not isinstance(trusted, bool):
+            raise TypeError(f"trusted is True or False, not {trusted!r}")
+        self._trusted = trusted
         if not isinstance(path, str | os.PathLike):
             raise TypeError(f"SqliteLog takes the path of a file, not {path!r}")
         if os.fspath(path) in ("", b"") or "\0" in str(path):
@@ -372,11 +379,24 @@ class SqliteLog:
         base, last = max([row[0] for row in rows["snapshot"]], default=0), rows["hard"][0][3]
         if [row[0] for row in rows["entries"]] != list(range(base + 1, last + 1)):
             self._refuse(f"entries are missing: there are {len(rows['entries'])} of those from {base + 1} to {last}")
-        for blob in [row[2] for row in rows["entries"]] + [row[3] for row in rows["snapshot"]]:
-            try:
-                from_bytes(blob)
-            except Exception as error:
-                self._refuse(f"a command in it cannot be read ({short_repr(error)})")
+        for row in rows["entries"]:
+            self._inspect_pickle("a command", row[2])
+        for _, stamp, state, latest, _ in rows["snapshot"]:
+            for blob in (stamp, latest) if state is None else (stamp, state, latest):
+                self._inspect_pickle("the snapshot", blob)
+
+    def _inspect_pickle(self, what: str, blob: bytes) -> None:
+        try:
+            if not self._trusted:
+                check_pickle(blob)
+            from_bytes(blob)
+        except NotData as error:
+            raise DamagedLog(
+                f"{self.path} was not opened: {what} in it has {error}, which is not plain data and could run code. "
+                "If you or your peers wrote the file, use SqliteLog(path, trusted=True)"
+            ) from None
+        except Exception as error:
+            self._refuse(f"{what} in it cannot be read ({short_repr(error)})")
 
     def _refuse(self, why: str) -> None:
         raise DamagedLog(

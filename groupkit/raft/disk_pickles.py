@@ -1,0 +1,184 @@
+"""Checks that a pickle on a disk holds only data, before it is loaded.
+
+To load a pickle calls whatever it names. So it is first loaded with stand-ins for classes and functions, which only
+check how they are used.
+"""
+
+from __future__ import annotations
+
+import enum
+import io
+import pickle
+import sys
+from dataclasses import is_dataclass
+from functools import lru_cache
+from importlib import import_module
+from pathlib import PurePath
+from types import FunctionType
+from typing import Any, Final
+
+from groupkit.plain import BLANK, Packed, of_groupkit
+from groupkit.raft.machine import StateMachine
+
+DATA: Final = {  # package -> its classes of data, and the functions that rebuild them
+    "builtins": "bool bytearray bytes complex dict Ellipsis float frozenset int list object range set slice str tuple",
+    "array": "array _array_reconstructor",
+    "collections": "ChainMap Counter OrderedDict UserDict UserList UserString defaultdict deque",
+    "datetime": "date datetime time timedelta timezone",
+    "decimal": "Decimal",
+    "fractions": "Fraction",
+    "ipaddress": "IPv4Address IPv4Network IPv6Address IPv6Network",
+    "itertools": "count",
+    "pathlib": "PosixPath PurePosixPath PureWindowsPath WindowsPath",
+    "random": "Random",
+    "re": "_compile",
+    "types": "SimpleNamespace",
+    "uuid": "UUID",
+    "zoneinfo": "ZoneInfo",
+    "dateutil": "tzfile tzlocal tzoffset tzutc _ttinfo",
+    "pytz": "FixedOffset _UTC _p",
+    "numpy": "dtype ndarray scalar _frombuffer _reconstruct MT19937 PCG64 SeedSequence __bit_generator_ctor "
+    "__generator_ctor __randomstate_ctor __pyx_unpickle_SeedSequence",
+    "pandas": "BlockManager Categorical CategoricalDtype DataFrame DatetimeArray DatetimeIndex Index MultiIndex "
+    "RangeIndex Series SingleBlockManager StringArray StringDtype ArrowStringArray _new_DatetimeIndex _new_Index "
+    "_timedelta_unpickle _unpickle_block _unpickle_timestamp __pyx_unpickle_NDArrayBacked",
+    "pyarrow": "_restore_array py_buffer type_for_alias",
+    "groupkit": "Context Cursor GroupKey IndexRange Shown Stamp",
+}
+LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}
+BASES: Final = (int, float, str, bytes, tuple, list, dict, set, frozenset, StateMachine)
+
+
+class NotData(pickle.UnpicklingError):
+    """A pickle names something that is not known to be data."""
+
+
+def check_pickle(data: bytes) -> None:
+    """Raises ``NotData`` if the pickle holds more than data, and another exception if it cannot be loaded."""
+    trial = _Trial(data)
+    trial.load()
+    if Packed in trial.named and len(trial.named) > 1:  # it is a whole command, so nothing else may build it
+        raise NotData("a packed command inside another value")
+
+
+class _Trial(pickle.Unpickler):
+    def __init__(self, data: bytes) -> None:
+        super().__init__(io.BytesIO(data))
+        self.named: set[Any] = set()
+
+    def find_class(self, module: str, name: str) -> Any:
+        label = f"{module}.{name}"
+        listed = _is_listed(module, name)
+        real = label if listed else _find(module, name)
+        if real is getattr:
+            self.named.add(real)
+            return _attribute
+        if not (listed or real is BLANK or real is Packed or _is_own(real) or _is_data_class(real)):
+            raise NotData(label)
+        self.named.add(real)
+        return _stand_in(label, real, listed or _is_rebuilt_by_call(real))
+
+
+class _Kind(type):
+    """Stands for the class or function ``real``."""
+
+    real: Any
+    may_be_called: bool
+
+    def __call__(cls, *arguments: Any) -> Any:
+        if not cls.may_be_called:
+            raise NotData(f"a call of {cls.__name__}")
+        return _Value.__new__(cls)  # type: ignore[type-var]
+
+
+class _Value(metaclass=_Kind):
+    """Stands for an object. It takes any content and keeps none."""
+
+    def __new__(cls, /, *arguments: Any, **named: Any) -> _Value:
+        return object.__new__(cls)
+
+    def __setstate__(self, state: Any) -> None:
+        if type(self).real is Packed:
+            check_pickle(state[1]["data"])
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        pass
+
+    def extend(self, values: Any) -> None:
+        pass
+
+
+@lru_cache(256)
+def _stand_in(label: str, real: Any, may_be_called: bool) -> _Kind:
+    return _Kind(label, (_Value,), {"real": real, "may_be_called": may_be_called})
+
+
+def _attribute(owner: Any, name: str) -> _Kind:
+    """Stands for ``getattr``, by which time zones, methods and, in some Pythons, members of enums are pickled."""
+    real = getattr(owner if isinstance(owner, _Kind) else type(owner), "real", None)
+    is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
+    found = getattr(real, name, None) if isinstance(real, type) else None
+    if not (is_zone or isinstance(found, enum.Enum) or _is_own(getattr(found, "__func__", found))):
+        raise NotData(f"the attribute {name!r} of an object")
+    return _stand_in(name, None, is_zone)
+
+
+def _is_listed(module: str, name: str) -> bool:
+    """Libraries move their classes between inner modules, so any counts that the package itself has loaded."""
+    package = module.partition(".")[0]
+    if name not in DATA.get(package, "").split():
+        return False
+    import_module(LOADED_BY.get(package, package))
+    return module in sys.modules or package == "groupkit" or module.replace(".core.", "._core.") in sys.modules
+
+
+def _find(module: str, name: str) -> Any:
+    """What a pickle names. Only groupkit's modules are imported for it, since an import runs code."""
+    ours = module.partition(".")[0] == "groupkit"
+    if not ours and module not in sys.modules:
+        raise NotData(f"{module}.{name} (if {module} is your module, import it first)")
+    try:
+        found: Any = import_module(module)
+        for part in name.split("."):
+            found = getattr(found, part)
+    except (ImportError, AttributeError):
+        if not ours:
+            raise
+        return of_groupkit(name)
+    return found
+
+
+def _is_own(real: Any) -> bool:
+    """Whether this is a class or function of the user's program: not installed, or installed with a state machine."""
+    if not isinstance(real, type | FunctionType):
+        return False
+    package = _package(real)
+    if package == "__main__":
+        return True
+    if package == "groupkit" or package in sys.stdlib_module_names:
+        return False
+    file = getattr(sys.modules.get(real.__module__), "__file__", None)
+    if file and {"site-packages", "dist-packages"}.isdisjoint(PurePath(file).parts):
+        return True
+    machines = [StateMachine]
+    for machine in machines:  # grows while it is read
+        machines += machine.__subclasses__()
+    return package in map(_package, machines)
+
+
+def _package(real: Any) -> str:
+    return str(real.__module__).partition(".")[0]
+
+
+def _is_data_class(real: Any) -> bool:
+    if not isinstance(real, type):
+        return False
+    if is_dataclass(real) and real.__dataclass_params__.frozen:  # type: ignore[attr-defined]
+        return True
+    return issubclass(real, (*BASES, enum.Enum)) or (issubclass(real, Exception) and _package(real) == "builtins")
+
+
+def _is_rebuilt_by_call(real: Any) -> bool:
+    """Whether pickle calls this class. It makes the objects of most classes without their ``__init__``."""
+    ways = ("__reduce__", "__reduce_ex__")
+    return isinstance(real, type) and any(getattr(real, way) is not getattr(object, way) for way in ways)
