@@ -29,6 +29,9 @@ text, and so are calls of ``partition``, see ``old_versions.py``. They end with
 Version 1 has no ``waits``, so its replay has no timers.
 
 The checksum finds damage, but somebody can write a new one. So ``schema.py`` checks every value that is read.
+
+Limits: the file has at most 1 GiB, and its text at most 1 GiB or 100 times the size of the file. The header has at most
+16 MiB, another line 256 MiB, and a value 100 levels. Sizes are checked before the first row is read.
 """
 
 from __future__ import annotations
@@ -43,10 +46,10 @@ import os
 import zlib
 from array import array
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from operator import is_
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import IO, Any, NoReturn
 
 from groupkit.plain import decode, encode
 from groupkit.sim.recorder import Recorder, SavedMessage, Waits
@@ -60,6 +63,8 @@ from groupkit.timeline.timers import election_timeouts
 FORMAT = "groupkit timeline"
 VERSION = 4
 LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
+LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
+ENTRIES_A_LINE = 10_000
 WRONG = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
 
 
@@ -104,8 +109,8 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     for row in recorder.rows:
         if row[1] == "log":
             new, numbers = logs.add(row[4])
-            if new:
-                yield write(["entries", [encode(entry) for entry in new]]) + "\n"
+            for start in range(0, len(new), ENTRIES_A_LINE):
+                yield write(["entries", [encode(entry) for entry in new[start : start + ENTRIES_A_LINE]]]) + "\n"
             row = (*row[:4], numbers, *row[5:])
         yield write(["row", *map(encode, row)]) + "\n"
     written: dict[str, int] = {}
@@ -197,11 +202,13 @@ def load(path: str | os.PathLike[str]) -> Recorder:
     path = os.fspath(path)  # TypeError for an open file
     room = max(LARGEST, DENSEST * os.path.getsize(path))
     reading = _Reading(path, room)
+    if os.path.getsize(path) > LARGEST:
+        reading.refuse(_beyond("the file has", LARGEST, "LARGEST"))
     collecting = gc.isenabled()
     gc.disable()  # all that is read stays, so to look for garbage meanwhile takes a third of the time
     try:
         with gzip.open(path, "rb") as packed:
-            return reading.whole(io.BufferedReader(_Bounded(packed, room), 1 << 16))
+            return reading.whole(reading.lines(io.BufferedReader(packed, 1 << 16)))
     except EOFError:
         reading.cut_short()
     except (gzip.BadGzipFile, zlib.error, UnicodeDecodeError) as error:
@@ -225,22 +232,27 @@ class _TooLarge(Exception):
         )
 
 
-class _Bounded(io.RawIOBase):
-    """The text of a compressed file. Raises ``_TooLarge`` after ``most`` bytes."""
+def _measure(path: str | os.PathLike[str], room: int) -> None:
+    """Refuse a text that is too long, or has too long a line. To unpack it is much faster than to read its values."""
+    line, length = 1, 0
+    with suppress(EOFError, gzip.BadGzipFile, zlib.error), gzip.open(path, "rb") as packed:  # reading names the damage
+        while piece := packed.read(1 << 16):
+            room -= len(piece)
+            if room < 0:
+                raise _TooLarge
+            end = piece.find(b"\n")
+            length += len(piece) if end < 0 else end
+            if length > LONGEST_LINE:
+                raise TimelineFileError(path, line, _beyond("the line has", LONGEST_LINE, "LONGEST_LINE"))
+            if end >= 0:
+                line, length = line + piece.count(b"\n"), len(piece) - piece.rfind(b"\n") - 1
 
-    def __init__(self, packed: gzip.GzipFile, most: int) -> None:
-        self._packed = packed
-        self._left = most
 
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        count = self._packed.readinto(buffer)
-        self._left -= count
-        if self._left < 0:
-            raise _TooLarge
-        return count
+def _beyond(what: str, limit: int, name: str) -> str:
+    return (
+        f"{what} more than {limit:,} bytes, so it is not read; if you trust the file, set "
+        f"groupkit.timeline.files.{name} to a larger number first"
+    )
 
 
 class _Reading:
@@ -269,6 +281,22 @@ class _Reading:
         self.refuse(
             "the file ends here, before its last line: it was cut short; get another copy, or save the run again"
         )
+
+    def lines(self, text: IO[bytes]) -> Iterator[bytes]:
+        """The header and, if that was accepted and the rest is within the limits, the other lines."""
+        header = text.readline(LONGEST_HEADER + 1)
+        if len(header) > LONGEST_HEADER:
+            self.refuse(_beyond("the header has", LONGEST_HEADER, "LONGEST_HEADER"))
+        if header:
+            yield header
+        if os.path.isfile(self.path):  # a pipe can be read only once
+            _measure(self.path, self.room)
+        left = self.room
+        while line := text.readline(LONGEST_LINE + 1):
+            left -= len(line)
+            if left < 0:
+                raise _TooLarge
+            yield line
 
     def whole(self, lines: Iterable[bytes]) -> Recorder:
         put: dict[str, Callable[..., None]] = {
