@@ -20,7 +20,6 @@ MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
     "counter": CounterModel,
 }
 LINEARIZABLE, NOT_LINEARIZABLE, REFUSED, NOT_KNOWN = range(4)  # exit statuses
-BUDGET = 50_000_000
 QUIET_SECONDS = 2.0
 OWN_MODEL = "for another workload, write a model and call check.linearizable(check.read_history(FILE), model)"
 
@@ -52,7 +51,8 @@ def _parser() -> argparse.ArgumentParser:
     add("file", metavar="FILE")
     add("--model", choices=MODELS, help="default: the one that takes all calls")
     add("--initial", metavar="VALUE", help="the value at the start, in a store of each key (default: none; counter: 0)")
-    add("--budget", metavar="STEPS", type=_limit, default=BUDGET, help=f"of the search, or none (default: {BUDGET:,})")
+    add("--budget", metavar="STEPS", type=_limit, help="the most steps to search (default: none)")
+    add("--seconds", type=float, help="the longest time to search (default: no limit)")
     add("--max-bytes", metavar="N", type=_limit, default=MAX_BYTES, help=f"of the file (default: {MAX_BYTES:,})")
     return parser
 
@@ -72,11 +72,13 @@ def _check(given: argparse.Namespace) -> int:
     kind = MODELS[_model_name(reading, given)]
     model = kind() if given.initial is None else kind(value_of(given.initial))
     summary = "\n".join(_summary(reading, model))
-    found = linearizable(reading.operations, model, budget=given.budget, progress=Progress(summary))
+    found = linearizable(
+        reading.operations, model, budget=given.budget, seconds=given.seconds, progress=Progress(summary)
+    )
     if all(one.ret is None for one in reading.operations):
         status, verdict = NOT_KNOWN, "Not known whether linearizable: no call has a result, so nothing was checked."
     elif found.unknown:
-        status, verdict = NOT_KNOWN, str(found).replace("budget=, or none", "--budget, or --budget none")
+        status, verdict = NOT_KNOWN, str(found).replace("budget=", "--budget or --seconds")
     else:
         status, verdict = LINEARIZABLE if found else NOT_LINEARIZABLE, str(found)
     _print(f"{verdict}\n{summary}", sys.stdout)
@@ -123,7 +125,7 @@ class Progress:
     """Reports a long search on standard error: after two seconds, and then every five."""
 
     def __init__(self, summary: str) -> None:
-        self._before = f"{summary}\n"
+        self._before = f"{summary}\nThis search may take long; --seconds or --budget sets a limit.\n"
         self._began = monotonic()
         self._due = QUIET_SECONDS
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from math import inf
+from time import monotonic
 from typing import Any
 
 from groupkit.check.formats import is_frame, read_history
@@ -23,6 +24,7 @@ def linearizable(
     model: Model | type[Model],
     *,
     budget: int | None = None,
+    seconds: float | None = None,
     progress: Callable[[int], object] | None = None,
 ) -> LinearizabilityResult:
     """Whether each operation can have taken effect at one instant between its call and its return.
@@ -30,7 +32,8 @@ def linearizable(
     `history`: `Operation`s, in any order, or a DataFrame as for `read_history`.
     `model`: how the object behaves: a ready-made model or your own (see `Model`), as an instance or as a class
     that needs no arguments.
-    `budget`: the most steps to search. In a step the model (or its cache) is asked once; a second has about a million.
+    `budget`: the most steps to search. In a step the model (or its cache) is asked once; a second has up to a million.
+    `seconds`: a budget of wall time. How far the search gets in it depends on the computer.
     Without a budget the search ends when the verdict is certain. If many operations are concurrent, that can take much
     time and memory. `progress` is called often during the search, with the number of steps so far.
 
@@ -44,7 +47,7 @@ def linearizable(
     model = _ready(model)
     if progress is not None and not callable(progress):
         raise TypeError(f"progress is a function that takes the number of steps, not {short_repr(progress)}")
-    verdict = Budget(_steps(budget), progress)
+    verdict = Budget(_steps(budget), _seconds(seconds), progress)
     _check_operations(operations, model)
     searches = [Search(part, CachedModel(model)) for part in split(operations, model)]
     failed = take_turns(searches, verdict)
@@ -52,7 +55,9 @@ def linearizable(
     undecided = tuple(search.part.key for search in searches if search.outcome is None)
     order: tuple[Operation, ...] = ()
     if failed is not None:
-        narrowing = Budget(max(NARROWING_STEPS, NARROWING_FACTOR * verdict.spent), progress, verdict.spent)
+        narrowing = Budget(
+            max(NARROWING_STEPS, NARROWING_FACTOR * verdict.spent), _seconds(seconds), progress, verdict.spent
+        )
         others = [search for search in searches if search is not failed]
         failure, undecided = earliest(narrow(failed, narrowing), others, narrowing)
         order = failure.order
@@ -137,6 +142,16 @@ def _steps(budget: int | None) -> float:
     return budget
 
 
+def _seconds(seconds: float | None) -> float:
+    if seconds is None:
+        return inf
+    if isinstance(seconds, bool) or not isinstance(seconds, int | float):
+        raise TypeError(f"seconds is a number, or None for no limit, not {short_repr(seconds)}")
+    if not seconds > 0:
+        raise ValueError(f"seconds is above 0, not {short_repr(seconds)}; None sets no limit")
+    return seconds
+
+
 def _check_operations(operations: Sequence[Operation], model: Model) -> None:
     check = getattr(model, "check", None)
     if check is None:
@@ -160,11 +175,14 @@ def _merged(orders: Sequence[Sequence[Timed]]) -> tuple[Operation, ...]:
 
 
 class Budget:
-    """Counts the steps of several searches, up to a limit."""
+    """Counts the steps of several searches, up to a limit of steps or of time."""
 
-    def __init__(self, steps: float, progress: Callable[[int], object] | None = None, spent: int = 0) -> None:
+    def __init__(
+        self, steps: float, seconds: float = inf, progress: Callable[[int], object] | None = None, spent: int = 0
+    ) -> None:
         self.left = steps
         self.spent = spent
+        self._began, self._seconds = monotonic(), seconds
         self._progress = progress
 
     def run(self, search: Search, steps: int) -> bool | None:
@@ -173,6 +191,8 @@ class Budget:
         outcome = search.run(int(min(steps, self.left)))
         self.left -= search.steps - before
         self.spent += search.steps - before
+        if monotonic() - self._began >= self._seconds:
+            self.left = 0
         if self._progress is not None:
             self._progress(self.spent)
         return outcome

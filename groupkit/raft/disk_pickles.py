@@ -88,7 +88,7 @@ class _Kind(type):
     def __call__(cls, *arguments: Any) -> Any:
         if not cls.may_be_called:
             raise NotData(f"a call of {cls.__name__}")
-        return _Value.__new__(cls)  # type: ignore[type-var]
+        return _Value.__new__(cls)  # type: ignore[arg-type]
 
 
 class _Value(metaclass=_Kind):

@@ -147,6 +147,6 @@ def test_a_file_causes_no_import() -> None:
 
 def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
     path = written(tmp_path, data=to_bytes(partial(max, 3)))
-    with pytest.raises(DamagedLog, match="the snapshot in it has functools.partial"):
+    with pytest.raises(DamagedLog, match=r"the snapshot in it has functools.partial"):
         SqliteLog(path)
     assert read(path, trusted=True)[1](2) == 3

@@ -61,6 +61,8 @@ CASES = [
     (table("put x '1.1'>ok", "put x '1.10'>ok", "get x>1.1"), 1, "-> '1.1'"),
     (table("put 1.1 a>ok", "get 1.10>a"), 2, "one number or two"),
     (table("put x 1000>ok", 'get x>"1,000"'), 2, "one number or two"),
+    (table("put x 1200.5>ok", 'get x>"1 200,5"'), 2, "one number or two"),
+    (table("get x>#DIV/0!"), 2, "not understood"),
     (table("put x 1#a>ok", "get x>1#b"), 1, "'1#b'"),
     (table("put x 1>ok", "get x>1.0"), 0, "2 ok"),
     (table("append x '1'>ok", "append x '2'>12", "get x>12"), 0, "3 ok"),
@@ -121,6 +123,12 @@ def test_budget_progress_and_size(check: Check, monkeypatch: pytest.MonkeyPatch)
     assert check(text, "--budget", "none")[0] == 0
     status, printed = check(text, "--max-bytes", "100")
     assert status == 2 and "has more than 100 bytes" in printed
+
+
+def test_a_budget_of_time(check: Check) -> None:
+    text = table(*[f"inc {2**n}>timeout" for n in range(40)], "value>-1")  # 2**40 sums, and none fits
+    assert check(text, "--seconds", "0.01")[0] == 3
+    assert "seconds is above 0, not -1.0" in check(text, "--seconds", "-1")[1]
 
 
 def test_a_pipe_of_windows_takes_any_name(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -15,7 +15,6 @@ from typing import Any, Final
 
 from groupkit.check.formats.reading import READS, call_name, model_for
 from groupkit.check.formats.text import DEEPEST, TOO_DEEP, check_value
-from groupkit.check.formats.times import THOUSANDS
 from groupkit.check.models import same, short_repr, token
 
 
@@ -32,10 +31,13 @@ OUTCOMES: Final = {
     **dict.fromkeys(("fail", "failed", "failure", "rejected", "refused", "aborted"), Outcome.FAILED),
     **dict.fromkeys(("timeout", "timedout", "unknown", "info", "pending", "?"), Outcome.UNKNOWN),
 }
-UNCLEAR: Final = re.compile(r"error|exception|timed?out|^(?:ok|err|notfound|missing|nan|#?n/?a|\(nil\)|)$")
+UNCLEAR: Final = re.compile(
+    r"error|exception|timed?out|^(?:ok|err|notfound|missing|nan|#?n/?a|#[a-z/0]+[!?]|\(nil\)|)$"
+)
 WORD: Final = re.compile(r"""(?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+')(?!\S)|\S+""")
 WHOLE: Final = re.compile(r"0|-?[1-9][0-9]{0,99}")
 DECIMAL_COMMA: Final = re.compile(r"[+-]?[0-9]++,[0-9]++")
+GROUPED: Final = re.compile(r"-?[1-9]\d{0,2}([.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
 Call = tuple[Any, ...]
 
 
@@ -91,8 +93,10 @@ class Written:
         value = value_of(text)
         if self.appended and not self.numbers and value is not None and not isinstance(value, str):
             return text
-        if THOUSANDS.fullmatch(text) and value not in self.numbers and re.sub("[.,]", "", text) in self.others:
-            raise _two_spellings(re.sub("[.,]", "", text), text)
+        if (grouped := GROUPED.fullmatch(text)) and value not in self.numbers:
+            number = value_of(text.replace(grouped[1], ""))
+            if number in self.numbers:
+                raise _two_spellings(self.numbers[number], text)
         if type(value) in (int, float):
             written = self.numbers.get(value, text)
             # Spreadsheets and pandas change the decimal mark of a column, and write 1 as 1.0.

@@ -38,7 +38,9 @@ def text_of(path: Path, max_bytes: int) -> str:
         if data.startswith(mark):
             raise ValueError(f"{path.name} is {what}")
     try:
-        text = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "surrogateescape")
+        text = data.decode(
+            "utf-16" if bytes(data[:2]) in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "surrogateescape"
+        )
     except UnicodeDecodeError:
         raise ValueError(f"{path.name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
     if "\0" in text:
