@@ -44,6 +44,8 @@ def read(source: Any, *, raw_results: bool = False, max_bytes: int = MAX_BYTES) 
     """As `read_history`, with the format and the calls that failed."""
     if isinstance(max_bytes, bool) or not isinstance(max_bytes, int) or max_bytes < 1:
         raise ValueError(f"max_bytes is a whole number from 1, not {short_repr(max_bytes)}")
+    if not isinstance(raw_results, bool):
+        raise TypeError(f"raw_results is True or False, not {short_repr(raw_results)}")
     if is_frame(source):
         name, text = "the DataFrame", None
     elif isinstance(source, str | os.PathLike):
