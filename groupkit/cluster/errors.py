@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.obstacles import lost_majority
 from groupkit.plain import opened, short_repr
 from groupkit.raft.machine import ApplyError
 from groupkit.timeline.sentences import change_text
@@ -133,10 +134,12 @@ def command_error(outcome: str, why: str, commands: Sequence[Any], host: RaftHos
         return peer_failed(host, host.failed, outcome, what, commands)
     if outcome == "lost":
         return CommandLost(f"{what} is lost: {why}. It will never be applied; trying again is safe", commands)
+    why += lost_majority(host)
     if outcome == "offline":
         return Offline(f"{what} was never submitted: {why}. Trying again is safe", commands)
     return OutcomeUnknown(
-        f"the outcome of {what} is unknown: {why}. It may yet commit; before trying again, query whether it did",
+        f"the outcome of {what} is unknown: {why}. It may yet commit, even after a query has not seen it. To try "
+        "again safely, put an id into the command, and let the machine apply each id only once",
         commands,
     )
 
@@ -153,6 +156,7 @@ def admin_error(outcome: str, why: str, request: AdminRequest, host: RaftHost) -
         return peer_failed(host, host.failed, outcome, what, ())
     if outcome == "refused":
         return (TransferFailed if request.target else ChangeFailed)(f"{what} failed: {why}")
+    why += lost_majority(host)
     if outcome == "offline":
         return Offline(f"{what} has reached no leader: {why}. Trying again is safe")
     return OutcomeUnknown(f"the outcome of {what} is unknown: {why}. See voters() and leader() before trying again")

@@ -65,6 +65,14 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
     return f"no peer reaches a majority, since links are cut: {outcome} until some of them are healed"
 
 
+def lost_majority(host: RaftHost) -> str:
+    """For the error of a call at a running peer: why its group has no majority, after a semicolon; or ""."""
+    hosts: list[Any] = [one.hosts[host.group] for one in host.world.processes.values() if host.group in one.hosts]
+    why = no_majority(hosts, NO_COMMIT) if host.running else ""
+    voters = " and ".join([" ".join(names) for names in (host.node.before, host.node.voters) if names])
+    return f"; the majority of the voters {voters} is lost ({why})" if why and voters else ""
+
+
 def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     """Whether ``host`` could get a majority of the votes, if its log allows it."""
     node = host.node
@@ -101,6 +109,8 @@ def settled(hosts: Sequence[RaftHost]) -> str:
     running = [host for host in hosts if host.running]
     leader = next((host for host in running if host.node.role == LEADER), None)
     if leader is None or leader.world.rules or not all(_follows(host, leader) for host in running):
+        return ""
+    if leader.world.alarms:  # a task that sleeps may write later
         return ""
     return (
         f"{leader.id} leads, all running peers follow it, and no command is under way: only a command or a fault "

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.checks import choice, seconds
 from groupkit.cluster.errors import QueryError, QueryTimeout
-from groupkit.cluster.obstacles import NO_ANSWER
+from groupkit.cluster.obstacles import NO_ANSWER, lost_majority
 from groupkit.plain import Reason, checked, copied, opened, short_repr
 from groupkit.raft.requests import Reading
 from groupkit.raft.types import Consistency, Cursor
@@ -78,7 +78,7 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
             wait.fail(error)
 
     def fail(why: Reason) -> None:
-        text_of_why = f"{reason_text(why)}. Trying again is safe"
+        text_of_why = f"{reason_text(why)}{lost_majority(host)}. Trying again is safe"
         member.fail(wait, QueryError(f"the strong query {text} was not answered: {text_of_why}"))
 
     if level is Consistency.WEAK:

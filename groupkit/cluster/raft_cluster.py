@@ -19,7 +19,7 @@ from groupkit.nodes.node import Nodes
 from groupkit.plain import Names, PeerId, Voters, short_repr
 from groupkit.raft import bonds
 from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
-from groupkit.raft.machine import StateMachine
+from groupkit.raft.machine import NoOp, StateMachine
 from groupkit.raft.storage import LogStorage, checked_disk
 from groupkit.raft.types import GroupId, GroupKey, Quorum
 from groupkit.sim.faults import UnknownPeer, connect
@@ -249,7 +249,7 @@ def arguments_of(timeline: Timeline, peers: list[str], machine: Any, node: Any) 
     if node is not None:
         raise TypeError(f"this run is one of groupkit's own Raft: leave out node={short_repr(node)}")
     name = str(meta["machine"])
-    make: Any = machine or timeline.recorder.machine or getattr(machines, name, None)
+    make: Any = machine or timeline.recorder.machine or (NoOp if name == "NoOp" else getattr(machines, name, None))
     if make is None:
         raise ValueError(
             f"the recording is of a machine {name!r}, which is not here: give its class, replay(..., machine=...)"

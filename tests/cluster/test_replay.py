@@ -274,6 +274,7 @@ async def test_a_replay_may_print_more_but_not_do_more(tmp_path: Path, capsys: p
             self.count -= 1
 
     cluster = await voted(peers=3, node=Votes)
+    assert cluster.violations
     capsys.readouterr()
     replay(cluster.timeline, node=Loud)
     assert "a vote of a" in capsys.readouterr().out
@@ -327,3 +328,11 @@ async def test_a_run_whose_members_changed() -> None:
         assert again.timeline.digest() == cluster.timeline.digest() and again.leader() == "d"
         first = cluster.timeline.until(before)
         assert first.meta["peers"] == ["a", "b", "c"] == [peer.id for peer in replay(first)]
+
+
+@virtual
+async def test_a_saved_run_without_a_machine_is_played_again(tmp_path: Path) -> None:
+    cluster = Cluster(3)
+    await cluster["a"].group.execute("anything")
+    cluster.timeline.save(tmp_path / "run.json")
+    assert replay(Timeline.load(tmp_path / "run.json")).timeline.digest() == cluster.timeline.digest()

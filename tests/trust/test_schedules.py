@@ -32,6 +32,8 @@ def test_without_its_rule_a_schedule_does_harm(rule: str) -> None:
         played = await schedule.play()
         assert not played and played.harm, f"{schedule} did no harm"
         assert played.cluster.timeline.meta["rules"] == {rule: False}
+        for violation in played.cluster.violations:
+            assert violation.property != "Machines Equal" or violation.text.endswith("applied different commands")
         if schedule.falls in SAFETY:
             assert played.cluster.violations[0].property == schedule.falls
             assert schedule.falls in played.harm
