@@ -350,7 +350,8 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
 def divide(cluster: Cluster, shape: str) -> None:
     """Partition five peers around their leader."""
     leader = cluster.leader()
-    assert leader is not None, "there is no leader yet"
+    if leader is None:
+        raise AssertionError("there is no leader yet")
     others = [peer.id for peer in cluster if peer.id != leader]
     if shape == "leader alone":
         cluster.partition({leader})

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import sys
+import warnings
 import weakref
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
-from inspect import iscoroutinefunction, isgeneratorfunction, signature
+from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, isgeneratorfunction, isroutine, signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from groupkit.checks import check_function
@@ -166,7 +168,7 @@ class Observer:
         why = fallen(check, nodes, more)
         if why and place not in self._broken:
             self._broken.add(place)
-            self._run.invariant_broken(getattr(check, "__name__", type(check).__name__), why)
+            self._run.invariant_broken(name_of(check), why)
         elif not why:
             self._broken.discard(place)
 
@@ -177,7 +179,10 @@ def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], node
     if wait is None or wait.done():
         return True
     try:
-        if condition(nodes):
+        result = condition(nodes)
+        if type(result) is not bool and (_is_lazy(result) or _hides_false(result)):
+            _refuse(condition, result)
+        if result:
             wait.resolve(None)
     except NodeDown:
         pass
@@ -201,11 +206,67 @@ class UnderWay:
 
 def fallen(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str:
     """Why an invariant does not hold; empty if it does. One that asks for a node that is down holds."""
-    name = getattr(check, "__name__", type(check).__name__)
+    name = name_of(check)
     try:
-        return f"{name} does not hold" if check(nodes, **more) is False else ""
+        result = check(nodes, **more)
+        return "" if result is True or _holds(check, result) else f"{name} does not hold"
     except NodeDown:
         return ""
     except AssertionError as error:
         text = str(error).partition("\n")[0]  # pytest adds lines to the messages of asserts
         return f"{name} does not hold: {text}" if text else f"{name} does not hold"
+
+
+# -- What invariants and conditions return -------------------------------------------------------------------------
+
+COLLECTIONS: Final = (list, tuple, set, frozenset)
+
+
+def name_of(check: Any) -> str:
+    """The name of a function, or of the class of an object."""
+    return getattr(check, "__name__", type(check).__name__)
+
+
+def _holds(check: Any, result: Any) -> bool:
+    """What the result of an invariant means. None is the result of one that uses ``assert``."""
+    if result is None:
+        if sys.flags.optimize and not str(getattr(check, "__module__", "")).startswith("groupkit."):
+            _warn(check, "returns None, and python -O removes every assert: return True or False, or leave out -O")
+        return True
+    if _is_bool(result):
+        return bool(result)
+    several = getattr(result, "ndim", 0) or (isinstance(result, COLLECTIONS) and any(map(_is_bool, result)))
+    if several or _is_lazy(result):
+        _refuse(check, result)
+    if hasattr(result, "__bool__") and not hasattr(result, "__float__"):  # such as the result of ``linearizable``
+        return bool(result)
+    # 0 and [] may mean "false" as well as "nothing is wrong"
+    _warn(check, f"returns a value of type {type(result).__name__}, which is never a violation: return True or False")
+    return True
+
+
+def _is_bool(value: Any) -> bool:
+    """Of Python or of numpy."""
+    return type(value) is bool or (getattr(value, "shape", None) == () and getattr(value, "dtype", None) == "bool")
+
+
+def _is_lazy(value: Any) -> bool:
+    """Whether it counts as true although it has computed nothing yet, as a generator does."""
+    return isinstance(value, Iterator) or isawaitable(value) or isasyncgen(value) or isroutine(value)
+
+
+def _hides_false(value: Any) -> bool:
+    return isinstance(value, COLLECTIONS) and all(map(_is_bool, value)) and not all(value)
+
+
+def _refuse(check: Any, result: Any) -> NoReturn:
+    way_out = "write all(...) or any(...) around it" if isinstance(result, Iterable) else "call it"
+    if isawaitable(result) or isasyncgen(result):
+        way_out = "it cannot await, so look only at the nodes"
+    if iscoroutine(result):
+        result.close()
+    raise TypeError(f"{name_of(check)} must return True or False, not a {type(result).__name__}: {way_out}")
+
+
+def _warn(check: Any, text: str) -> None:
+    warnings.warn(f"the invariant {name_of(check)} {text}", RuntimeWarning, stacklevel=1)

@@ -6,8 +6,8 @@ Everything is drawn before the run begins, as actions with their times. A failin
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import redirect_stdout, suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
@@ -18,12 +18,20 @@ from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import written
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import ChangeFailed, NodeFailed, SafetyViolated, apply_failed
-from groupkit.cluster.invariants import checked_invariants, copied_invariants
+from groupkit.cluster.invariants import checked_invariants, copied_invariants, name_of
 from groupkit.cluster.network import run_of
 from groupkit.cluster.peer import MOST_PEERS, peer_names
-from groupkit.experiments.storm_checks import check_isolation, check_recovery, first_violation, voters
+from groupkit.experiments.explore.outside import Outside
+from groupkit.experiments.storm_checks import (
+    answers,
+    check_isolation,
+    check_recovery,
+    checked_text,
+    first_violation,
+    voters,
+)
 from groupkit.experiments.storm_faults import ALL_KINDS, RAFT_KINDS, Action, ends_of, named_peers, possible
-from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, with_repairs
+from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, short_plan, with_repairs
 from groupkit.experiments.storm_script import SETTLING, Code, node_code, raft_code
 from groupkit.experiments.sweep_runs import error_text
 from groupkit.machines import KeyValue
@@ -58,6 +66,7 @@ class Storm:
     unsettled: bool = False  # nothing was violated, but the nodes did not settle after the faults
     stopped: str = ""  # a peer whose state machine raised an error
     cluster: Cluster | None = field(default=None, compare=False, repr=False)
+    note: str = field(default="", compare=False)  # what was left out, and why
 
     def __bool__(self) -> bool:
         return not self.harm
@@ -81,7 +90,8 @@ class Storm:
 
     def shrunk(self) -> Storm:
         """The shortest failing storm that was found, run again. It has its own ``harm`` and ``cluster``."""
-        return _run(self.smallest or self.plan)
+        with _silent():
+            return _run(self.smallest or self.plan)
 
     @property
     def _code(self) -> Code:
@@ -89,6 +99,11 @@ class Storm:
         if isinstance(plan, Plan):
             return raft_code(plan, self.isolated, self.stopped)
         return node_code(plan, self.unsettled)
+
+    def _checked(self) -> str:
+        if isinstance(self.plan, Plan) or self.cluster is None:
+            return ""
+        return checked_text([name_of(check) for check in self.plan.invariants], *answers(self.cluster))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Storm, (self.plan, self.harm, self.events, self.smallest, self.isolated, self.unsettled, self.stopped)
@@ -100,7 +115,7 @@ class Storm:
 
     def __str__(self) -> str:
         if self:
-            return f"{self.plan}: {self.plan.held}"
+            return "\n".join(filter(None, [f"{self.plan}: {self.plan.held}", self._checked(), self.note]))
         last = "\n".join(f"  {line}" for line in self.events)
         code = f"as a cell:\n{self.cell}" if in_notebook() else f"as a script:\n{self.script}"
         return f"{self.plan}\nFAILED: {self.harm}\nagain: {self.replay_line}\nthe last events:\n{last}\n{code}"
@@ -130,7 +145,8 @@ def storm(
 
     **A protocol of your own**: ``node`` and ``peers`` (default: 3) as for ``Cluster``. ``requests(random)`` makes a
     client's next value. It fails if an invariant is violated, if a handler raises an exception, or if
-    ``settled(nodes)`` does not become true within 60 virtual seconds after the last fault.
+    ``settled(nodes)`` does not become true within 60 virtual seconds after the last fault. Without ``seconds``, a
+    storm that held is followed by a short one, with faults during the first few messages.
 
     **A state machine of your own** on groupkit's Raft: ``machine``, and ``commands(random)`` makes the next command.
     All peers must end with equal machines, every acknowledged command must be there once, and ``apply`` must not raise
@@ -164,15 +180,21 @@ def storm(
     )
     plan: Plan | NodePlan
     if of_nodes:
-        # what nodes print is in the timeline
-        with open(os.devnull, "w", encoding="utf-8", errors="replace") as nowhere, redirect_stdout(nowhere):
+        with _silent():
             plan = draw_node_plan(seed, peers, node, seconds, kinds, checks, requests, settled)
-            return _result(replace(plan, options=options), shrink)
+            return _result(_run_nodes(replace(plan, options=options), kinds, seconds is None), shrink)
     if peers is not None and not 1 <= whole(peers, "peers") <= MOST_PEERS:
         raise ValueError(f"peers is a count from 1 to {MOST_PEERS}, not {peers!r}")
     quorum = choice(Quorum, quorum).value
     plan = draw_plan(seed, peers=peers, seconds=seconds, quorum=quorum, rules=rules, commands=commands, allowed=kinds)
-    return _result(replace(plan, machine=machine or KeyValue, invariants=checks, options=options), shrink)
+    return _result(_run(replace(plan, machine=machine or KeyValue, invariants=checks, options=options)), shrink)
+
+
+@contextmanager
+def _silent() -> Iterator[None]:
+    """What nodes print is in the timeline."""
+    with open(os.devnull, "w", encoding="utf-8", errors="replace") as nowhere, redirect_stdout(nowhere):
+        yield
 
 
 def _options(**given: Any) -> str:
@@ -213,11 +235,30 @@ def _checked_kinds(faults: Any, of_nodes: bool) -> list[str]:
     return [kind for kind in ALL_KINDS if kind in given]
 
 
-def _result(plan: Plan | NodePlan, shrink: bool) -> Storm:
-    found = _run(plan)
+def _run_nodes(plan: NodePlan, kinds: list[str], with_short: bool) -> Storm:
+    """The usual storm, or the short one if only that fails."""
+    if not with_short:
+        return _run(plan)
+    outside = Outside([*plan.invariants, plan.settled], variables=True)
+    usual = _run(plan)
+    if not usual:
+        return usual
+    if name := outside.changed():  # a second run would be judged by what the first has left there
+        why = f"the run has changed {name}: keep what an invariant remembers in an object with __call__"
+        return replace(usual, note=f"the short storm was left out, since {why}")
+    short = short_plan(plan, kinds)
+    found = _run(short)
+    later = plan.requests[len(short.requests) :]
+    if found.unsettled and later:  # a sound protocol may need the other requests, too
+        actions = sorted([*with_repairs(short), *later], key=lambda action: action[0])
+        found = _run(replace(short, actions=tuple(actions), length=plan.length))
+    return usual if found else found
+
+
+def _result(found: Storm, shrink: bool) -> Storm:
     if found or not shrink:
         return found
-    smallest = _shrink(plan, found)
+    smallest = _shrink(found.plan, found)
     shrunk = _run(smallest)  # it may fail later than the whole storm
     return replace(found, smallest=smallest, isolated=shrunk.isolated, stopped=shrunk.stopped)
 
@@ -386,4 +427,4 @@ def _settles(plan: NodePlan) -> bool:
 
 
 def _without_faults(plan: NodePlan) -> NodePlan:
-    return replace(plan, actions=tuple(action for action in plan.actions if action[1] == "request"))
+    return replace(plan, actions=plan.requests)

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check import KeyValueModel, linearizable
 from groupkit.cluster.errors import CommandError, QueryError
 from groupkit.cluster.network import protocol_of
-from groupkit.experiments.storm_faults import KEYS, MEMBERS
+from groupkit.experiments.storm_faults import KEYS, MEMBERS, OF_CLIENTS
 from groupkit.machines import KeyValue
 from groupkit.plain import Names, short_repr
 from groupkit.raft.safety import fingerprint, same
@@ -23,6 +24,17 @@ if TYPE_CHECKING:
 def first_violation(cluster: Cluster) -> str:
     """The first violation, in words; "" if there is none."""
     return str(cluster.violations[0]) if cluster.violations else ""
+
+
+def answers(cluster: Cluster) -> tuple[int, int]:
+    """How many requests were answered, and how many were made."""
+    made = sum(call[2] in OF_CLIENTS for call in cluster.recorder.inputs)
+    return protocol_of(cluster).answers(), max(made, len(cluster.history()))  # nodes may be clients, too
+
+
+def checked_text(invariants: Sequence[str], answered: int, asked: int) -> str:
+    """What storms have checked."""
+    return f"Invariants checked: {', '.join(invariants) or 'none'}. Requests answered: {answered:,} of {asked:,}."
 
 
 async def check_recovery(cluster: Cluster, plan: Plan) -> str:

@@ -15,8 +15,11 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 from xml.etree import ElementTree
 
+from groupkit.cluster.invariants import checked_invariants, name_of
+from groupkit.experiments.explore.invariants import can_fail
 from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.storm import storm
+from groupkit.experiments.storm_checks import answers, checked_text
 from groupkit.experiments.sweep_runs import error_text
 from groupkit.experiments.workers import own_processes
 from groupkit.nodes.node import Node
@@ -42,10 +45,24 @@ class Result(NamedTuple):
     seed: int
     harm: str
     seconds: float
+    answered: int
+    asked: int
+    note: str
+
+
+class Checked(NamedTuple):
+    """What all storms have checked. With ``errors`` they do not count as held."""
+
+    invariants: list[str]
+    answered: int
+    asked: int
+    errors: list[str]
+    warnings: list[str]
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run the command. Returns the exit status: 0 if every storm held, 1 if one failed, 2 for a wrong call."""
+    """Run the command. Returns the exit status: 0 if every storm held, 1 if one failed, 2 for a wrong call
+    or if nothing was checked."""
     parser = _parser()
     given = parser.parse_args(arguments)
     path, _, subject = given.file.rpartition(".py:")
@@ -62,17 +79,21 @@ def main(arguments: Sequence[str]) -> int:
     try:
         task = task._replace(subject=_subject(task).__name__)
         results = list(_run_all(task, given.seeds))
+        checked = _checked(task, results)
         first = next((one.seed for one in results if one.harm), None)
         script = "" if first is None else _storm(task, first, shrink=True).script
     except Exception as error:  # of an argument, or of the user's functions
         print(f"python -m groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
-    print(_table(task, results, script, time.monotonic() - begun))
+    print(_table(task, results, checked, script, time.monotonic() - begun), flush=True)
+    for kind, texts in (("warning", checked.warnings), ("error", checked.errors)):
+        for text in texts:
+            print(f"{kind}: {text}", file=sys.stderr)
     if given.json:
-        Path(given.json).write_text(_as_json(task, results, script), encoding="utf-8")
+        Path(given.json).write_text(_as_json(task, results, checked, script), encoding="utf-8")
     if given.junit:
-        Path(given.junit).write_bytes(_as_junit(task, results, script))
-    return 0 if first is None else FAILED
+        Path(given.junit).write_bytes(_as_junit(task, results, checked, script))
+    return FAILED if first is not None else WRONG_USE if checked.errors else 0
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -81,7 +102,7 @@ def _parser() -> argparse.ArgumentParser:
         description="Run a protocol or a state machine with random faults, once for each seed, on all cores.",
         epilog="requests, settled, commands and invariants are those of groupkit.storm. What is not named is taken "
         "from the file, if it defines that name. Exit status: 0 if every storm held, 1 if one failed, 2 for a wrong "
-        "call.",
+        "call or if nothing was checked.",
     )
     parser.add_argument("file", metavar="FILE[:CLASS]", help="such as locks.py:Locks; default: the last class in it")
     parser.add_argument("--seeds", type=_seeds, default=range(100), help="a count, or such as 100-299 (default: 100)")
@@ -115,10 +136,14 @@ def _run_all(task: Task, seeds: range) -> Iterator[Result]:
 def _run_one(task: Task, seed: int) -> Result:
     begun = time.monotonic()
     found = _storm(task, seed, shrink=False)
-    return Result(seed, found.harm, time.monotonic() - begun)
+    return Result(seed, found.harm, time.monotonic() - begun, *answers(found.cluster), found.note)
 
 
 def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
+    return storm(seed, shrink=shrink, **_arguments(task))
+
+
+def _arguments(task: Task) -> dict[str, Any]:
     module, subject = load_file(task.path), _subject(task)
     of_nodes = issubclass(subject, Node)
     given: dict[str, Any] = {"node" if of_nodes else "machine": subject, **task.options}
@@ -128,8 +153,8 @@ def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
         found = [_named(module, one) for one in wanted.split(",")]
         given[name] = found if name == "invariants" else found[0]
     checks = given.pop("invariants", None) or getattr(module, "invariants", ())
-    invariants = [check() if isinstance(check, type) else check for check in checks]
-    return storm(seed, invariants=invariants, shrink=shrink, **given)
+    checks = [checks] if callable(checks) else checks
+    return {**given, "invariants": [check() if isinstance(check, type) else check for check in checks]}
 
 
 def _subject(task: Task) -> type:
@@ -154,19 +179,44 @@ def _named(module: ModuleType, name: str) -> Any:
 # -- The results ---------------------------------------------------------------------------------------------------
 
 
-def _table(task: Task, results: Sequence[Result], script: str, seconds: float) -> str:
+def _checked(task: Task, results: Sequence[Result]) -> Checked:
+    given, defined = _arguments(task), vars(load_file(task.path))
+    checks, of_nodes = given["invariants"], "node" in given
+    answered, asked = sum(one.answered for one in results), sum(one.asked for one in results)
+    errors, warnings = [], sorted({one.note for one in results if one.note})
+    for wanted in [name for name in FUNCTIONS if name in given and not given[name] and name not in defined]:
+        for name, value in defined.items():
+            usable = (callable(value) and not isinstance(value, type)) or wanted == "invariants"
+            if usable and name.lower().strip("_") in (wanted, wanted[:-1]):
+                errors.append(f"{name} is not used: rename it to {wanted}")
+    warnings += [f"{name_of(one)} cannot fail: it must return False or raise" for one in checks if not can_fail(one)]
+    if not any(map(can_fail, checks)):
+        meant = not of_nodes or given["settled"] or (not checks and "invariants" in defined)
+        text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
+        (warnings if meant else errors).append(text)
+    needed = any("history" in wanted for _, wanted in checked_invariants(checks))
+    if of_nodes and not answered and (needed or hasattr(given["node"], "on_client_request")):
+        way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
+        (errors if needed else warnings).append(f"no request was answered: {way_out}")
+    return Checked([name_of(check) for check in checks], answered, asked, errors, warnings)
+
+
+def _table(task: Task, results: Sequence[Result], checked: Checked, script: str, seconds: float) -> str:
     what = f"{task.subject} ({os.path.basename(task.path)})"
     failed = [one for one in results if one.harm]
+    counts = checked_text(checked.invariants, checked.answered, checked.asked)
+    if not failed and checked.errors:
+        return f"{len(results)} storms over {what} ran, but checked too little to pass.\n{counts}"
     if not failed:
-        return f"All {len(results)} storms over {what} held, in {seconds:.1f} s."
+        return f"All {len(results)} storms over {what} held, in {seconds:.1f} s.\n{counts}"
     lines = [" seed  what broke", *[f"{one.seed:5}  {one.harm.splitlines()[0]}" for one in failed[:SHOWN]]]
     if len(failed) > SHOWN:
         lines.append(f"       and {len(failed) - SHOWN} more; --json FILE has all of them")
-    lines.append(f"\n{len(failed)} of {len(results)} storms over {what} failed, in {seconds:.1f} s.")
+    lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {what} failed, in {seconds:.1f} s.")
     return "\n".join([*lines, f"The failure of seed {failed[0].seed}, as short as was found:\n", script])
 
 
-def _as_json(task: Task, results: Sequence[Result], script: str) -> str:
+def _as_json(task: Task, results: Sequence[Result], checked: Checked, script: str) -> str:
     storms = [
         {"seed": one.seed, "held": not one.harm, "harm": one.harm, "seconds": round(one.seconds, 3)} for one in results
     ]
@@ -175,16 +225,18 @@ def _as_json(task: Task, results: Sequence[Result], script: str) -> str:
         "file": short_path(task.path),
         "class": task.subject,
         "failed": failed,
+        **checked._asdict(),
         "storms": storms,
         "script": script,
     }
     return json.dumps(data, indent=1, ensure_ascii=False) + "\n"
 
 
-def _as_junit(task: Task, results: Sequence[Result], script: str) -> bytes:
+def _as_junit(task: Task, results: Sequence[Result], checked: Checked, script: str) -> bytes:
     failed = [one for one in results if one.harm]
     spent = f"{sum(one.seconds for one in results):.3f}"
-    counts = {"tests": str(len(results)), "failures": str(len(failed)), "errors": "0", "time": spent}
+    errors = len(checked.errors)
+    counts = {"tests": str(len(results) + errors), "failures": str(len(failed)), "errors": str(errors), "time": spent}
     suite = ElementTree.Element("testsuite", {"name": f"storms over {task.subject}", **counts})
     for one in results:
         facts = {"classname": task.subject, "name": f"seed {one.seed}", "time": f"{one.seconds:.3f}"}
@@ -192,6 +244,9 @@ def _as_junit(task: Task, results: Sequence[Result], script: str) -> bytes:
         if one.harm:
             failure = ElementTree.SubElement(case, "failure", {"message": _for_xml(one.harm)})
             failure.text = _for_xml(script if one is failed[0] else one.harm)
+    for text in checked.errors:
+        case = ElementTree.SubElement(suite, "testcase", {"classname": task.subject, "name": text.partition(":")[0]})
+        ElementTree.SubElement(case, "error", {"message": text})
     return bytes(ElementTree.tostring(suite, encoding="utf-8", xml_declaration=True))
 
 

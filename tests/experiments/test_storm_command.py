@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import subprocess
+import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -79,3 +82,70 @@ def test_the_command_line_says_what_it_can_do(capsys: pytest.CaptureFixture[str]
     assert main([]) == 0 and main(["strom"]) == 2
     printed, errors = capsys.readouterr()
     assert "\n  storm " in printed and "there is no command 'strom'" in errors
+
+
+STORE = """
+from groupkit import Node, check
+
+class Silent(Node):
+    def on_client_request(self, request, value):
+        print("✓ \\ud800")
+
+def requests(random):
+    return "get", "x"
+
+def few(nodes):
+    return len(nodes) <= 3
+
+def forgets(nodes):
+    len(nodes) <= 3
+"""
+
+
+@pytest.mark.parametrize(
+    ("line", "status", "text"),
+    [
+        ("INVARIANTS = [few]", 2, "error: INVARIANTS is not used: rename it to invariants"),
+        ("", 2, "error: no invariant was checked"),
+        ("invariants = [forgets]", 2, "forgets cannot fail"),
+        ("invariants = [check.Linearizable(check.KeyValueModel)]", 2, "error: no request was answered"),
+        ("invariants = [few]", 0, "warning: no request was answered"),
+        ("invariants = []", 0, "warning: no invariant was checked"),
+    ],
+)
+def test_storms_that_check_nothing_do_not_pass(
+    line: str, status: int, text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file, report = tmp_path / "silent_store.py", tmp_path / "r.xml"
+    file.write_text(STORE + line, encoding="utf-8")
+    assert main(["storm", str(file), "--seeds", "1", "--junit", str(report)]) == status
+    printed, errors = capsys.readouterr()
+    assert text in errors and re.search(r"Invariants checked: \w+\. Requests answered: 0 of [1-9]", printed)
+    assert ("held" in printed) == (ElementTree.parse(report).find(".//error") is None) == (status == 0)
+
+
+def test_the_file_may_be_on_another_drive(file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def relpath(*paths: str) -> str:
+        raise ValueError("path is on mount 'D:', start on mount 'C:'")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os.path, "relpath", relpath)
+        main(["storm", file, "--seeds", "1", "--json", str(tmp_path / "r.json")])
+    assert json.loads((tmp_path / "r.json").read_bytes())["file"] == file
+
+
+@pytest.mark.parametrize(
+    ("name", "line"),
+    [("kv/store.py", "from . import sizes"), ("my-kv/inner/store.py", "from .. import sizes"), ("kv/token.py", "")],
+)
+def test_a_file_of_any_package_runs_and_so_does_its_script(name: str, line: str, tmp_path: Path) -> None:
+    file = tmp_path / name
+    file.parent.mkdir(parents=True)
+    file.write_text(f"{line}{SOURCE}\nrequests = lambda random: 70\ninvariants = [Low]", encoding="utf-8")
+    (tmp_path / name.partition("/")[0] / "sizes.py").touch()
+    command = [sys.executable, "-m", "groupkit", "storm", name, "--seeds", "1", "--json", "r.json"]
+    ran = subprocess.run(command, cwd=tmp_path, capture_output=True)
+    assert ran.returncode == 1, ran.stderr
+    script = json.loads((tmp_path / "r.json").read_bytes())["script"]
+    ran = subprocess.run([sys.executable, "-c", script], cwd=tmp_path.parent, capture_output=True)
+    assert b"Low violated" in ran.stdout, ran.stderr
