@@ -20,6 +20,7 @@ from groupkit.exercises.runs import Mistake, Trial
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.runtime.loop import run
+from groupkit.runtime.unnoticed import pending_errors
 from groupkit.textbook import Raft
 
 SEEDS: Final = (1000, 1001)  # of each run. They are the same for everybody, so that equal code gets equal marks
@@ -72,7 +73,7 @@ class Exercise:
         self._check_arguments(solution, seed)
         # What nodes print is in the timeline.
         with open(os.devnull, "w", encoding="utf-8", errors="replace") as nowhere, redirect_stdout(nowhere):
-            parts = run(self._check, solution, seed)
+            parts = run(self._check, solution, seed, seed=0)
         written = self._methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
         return Grade(self.name, parts, taken(solution[0], written))
 
@@ -91,10 +92,11 @@ class Exercise:
         whole(seed, "seed")
 
     async def _check(self, solution: tuple[Any, ...], seed: int) -> tuple[Part, ...]:
-        unusable = self._unusable(solution)
-        if unusable:
-            return self.failed(unusable).parts
-        return tuple([await self._part(part, solution, seed) for part in self._parts])
+        with pending_errors():  # what goes wrong is in the grade
+            unusable = self._unusable(solution)
+            if unusable:
+                return self.failed(unusable).parts
+            return tuple([await self._part(part, solution, seed) for part in self._parts])
 
     def unwritten(self, solution: type[Node]) -> str:
         """Why this class is no solution: it lacks what the task asks for. "" if it has everything."""

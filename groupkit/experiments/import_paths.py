@@ -27,7 +27,8 @@ def load_file(path: str) -> ModuleType:
     """Import the file with this absolute path. It may import from its folder, its package and the current folder."""
     file = Path(path)
     root = _package_root(file)
-    sys.path.insert(0, str(root))
+    hides = any(other.stem in sys.stdlib_module_names for other in root.glob("*.py"))  # such as token.py or queue.py
+    sys.path.insert(len(sys.path) if hides else 0, str(root))
     sys.path.extend(folder for folder in (str(file.parent), os.getcwd()) if folder not in sys.path)
     name = file.stem
     if root != file.parent:
@@ -37,7 +38,7 @@ def load_file(path: str) -> ModuleType:
             return importlib.import_module(".".join(parts).removesuffix(".__init__"))
         if _levels(file):
             raise ImportError(f"Python has another module {parts[0]!r} already: rename the folder {root / parts[0]}")
-    name = name if name not in sys.modules else f"{name}_"
+    name = f"{name}_" if name in sys.modules or name in sys.stdlib_module_names else name
     spec = importlib.util.spec_from_file_location(name, path)
     if spec is None or spec.loader is None:
         raise ImportError(f"{file.name} is no Python file: put the class into a file whose name ends with .py")

@@ -15,7 +15,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from groupkit.runtime import browser, interrupts
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
-from groupkit.runtime.unnoticed import pending_errors
+from groupkit.runtime.unnoticed import pending_errors, raise_first
 
 T = TypeVar("T")
 inside_run: ContextVar[int | None] = ContextVar("groupkit_run_seed", default=None)  # the seed given to run(), else None
@@ -58,10 +58,11 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
             hint = ": in a cell, write await in front of that; elsewhere run_sync(...) waits for it"
         raise TypeError(f"run takes a function made by 'async def', not {main!r}{hint}")
     main = partial(main, *arguments)
-    with _less_garbage_collection(), pending_errors():
+    with _less_garbage_collection(), pending_errors() as errors:
         context = copy_context()
         context.run(inside_run.set, (inside_run.get() or 0) if seed is None else seed)
         result = _run_on_thread(main, context) if needs_thread() else run_here(main, context)
+    raise_first(errors)
     return result
 
 

@@ -73,7 +73,7 @@ def pytest_in(folder: Path, *arguments: str) -> str:
 
 
 def test_a_test_runs_with_each_seed_up_to_the_first_that_fails(tmp_path: Path) -> None:
-    (tmp_path / "test_own.py").write_text(TESTS)
+    (tmp_path / "test_own.py").write_text(TESTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert "F..F.x" in printed and "2 failed, 3 passed, 1 xfailed" in printed
     summary = printed.partition("short test summary info")[2]
@@ -83,18 +83,18 @@ def test_a_test_runs_with_each_seed_up_to_the_first_that_fails(tmp_path: Path) -
     assert "from test_own import Setter, low" in section and ".request(2)" in section
     assert "again: pytest test_own.py::test_storm --groupkit-seed 2\n" in section
     page = re.search(r"watch: (\S+)", section)
-    assert page is not None and 'data-at="' in (tmp_path / page[1]).read_text()
+    assert page is not None and 'data-at="' in (tmp_path / page[1]).read_text(encoding="utf-8")
     assert "3 passed" in pytest_in(tmp_path, "--groupkit-seed", "0-1", "-k", "storm or numbers")
 
 
 def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> None:
-    (tmp_path / "conftest.py").write_text(CONFTEST)
+    (tmp_path / "conftest.py").write_text(CONFTEST, encoding="utf-8")
     for name, mark, arguments in (
         ("hidden", "seeds(3)", "seed"), ("count", "seeds", ""), ("free", "seeds(3)", ""),
         ("shared", "seeds(3)", "cluster"),
     ):  # fmt: skip
         text = f"import pytest\n@pytest.mark.{mark}\ndef test_it({arguments}): pass\n"
-        (tmp_path / f"test_{name}.py").write_text(text)
+        (tmp_path / f"test_{name}.py").write_text(text, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert re.search(r"ERROR test_hidden.py - Failed: rename the fixture seed in \S+conftest.py", printed)
     assert "ERROR test_count.py - Failed: say how many seeds to try" in printed

@@ -38,7 +38,7 @@ def small(random):
 @pytest.fixture
 def file(tmp_path: Path) -> str:
     path = tmp_path / "setter_to_storm.py"
-    path.write_text(SOURCE)
+    path.write_text(SOURCE, encoding="utf-8")
     return str(path)
 
 
@@ -51,7 +51,7 @@ def test_many_storms_have_a_table_an_exit_status_and_files(
     rows = re.findall(r"^ +(\d+)  Low violated at \S+ s: Low does not hold: too high", printed, re.MULTILINE)
     assert 0 < len(rows) < 20 and f"{len(rows)} of 20 storms over Setter (setter_to_storm.py) failed" in printed
     assert "from setter_to_storm import Setter, Low" in printed and ".request(70)" in printed
-    data = json.loads((tmp_path / "r.json").read_text())
+    data = json.loads((tmp_path / "r.json").read_text(encoding="utf-8"))
     assert [str(one["seed"]) for one in data["storms"] if not one["held"]] == rows and len(data["storms"]) == 20
     suite = ElementTree.parse(tmp_path / "r.xml").getroot()
     assert (suite.get("tests"), suite.get("failures")) == ("20", str(len(rows)))

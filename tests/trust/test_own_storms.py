@@ -151,7 +151,7 @@ def test_entries_of_old_terms_must_not_be_committed_by_counting() -> None:
 def documented() -> dict[str, Any]:
     """The classes of docs/protocols.md."""
     found: dict[str, Any] = {"__name__": "__main__"}
-    for block in re.findall(r"```python\n(.*?)```", (DOCS / "protocols.md").read_text(), re.DOTALL):
+    for block in re.findall(r"```python\n(.*?)```", (DOCS / "protocols.md").read_text(encoding="utf-8"), re.DOTALL):
         if "class " in block and "explore" not in block:
             exec(re.sub(r"^assert .*|^first, .*", "", block, flags=re.MULTILINE), found)
     return found
@@ -196,7 +196,7 @@ def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documente
 
 
 def test_the_examples_of_the_documentation_run() -> None:
-    for block in re.findall(r"```python\n(.*?)```", (DOCS / "storms.md").read_text(), re.DOTALL):
+    for block in re.findall(r"```python\n(.*?)```", (DOCS / "storms.md").read_text(encoding="utf-8"), re.DOTALL):
         exec(block, {"__name__": "__main__"})
 
 

@@ -99,12 +99,12 @@ print(groupkit.storm(1, node=Setter, requests=ask, invariants=checks, faults=["c
 
 def test_a_script_defines_what_the_users_script_defined(tmp_path: Path) -> None:
     """It runs alone, and the storm is not in it."""
-    (tmp_path / "own.py").write_text(SCRIPT)
+    (tmp_path / "own.py").write_text(SCRIPT, encoding="utf-8")
     printed = [SCRIPT]
     for name in ("own.py", "printed.py"):
         found = subprocess.run([sys.executable, tmp_path / name], capture_output=True, text=True, check=True)
         printed.append(found.stdout)
-        (tmp_path / "printed.py").write_text(found.stdout)
+        (tmp_path / "printed.py").write_text(found.stdout, encoding="utf-8")
     assert (
         "invariants=[AtMost(limit=4), lambda nodes: len(nodes) <= LIMIT]" in printed[1] and "storm(" not in printed[1]
     )
