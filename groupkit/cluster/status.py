@@ -119,7 +119,7 @@ def of_cluster(changes: ClusterChanges) -> ClusterStatus:
 def peer_mark(host: RaftHost | NodeHost) -> object:
     """Differs whenever the status of the peer differs, and is quick enough to be asked after each event."""
     if isinstance(host, NodeHost):
-        return (host._moment, host._count), host.running, host.process.alive
+        return host.handled, host.running, host.process.alive
     log = host.node.log
     return host.state, host.running, host.online, host.replica.applied, log.last, log.last_term, len(host.bonds)
 

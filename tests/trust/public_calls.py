@@ -143,6 +143,9 @@ WELCOME: dict[str, Callable[[Bench], Any]] = {
 ALSO = {"explore": ("seconds",), "storm": ("seconds", "shrink"), "sweep": ("progress",), "rerun": ("scenario",)}
 SPECIAL: dict[str, Callable[[Bench], Any]] = {
     "Timeline.diff.other": lambda b: b.cluster.timeline,
+    "check.read_history.path": lambda b: pd.DataFrame(
+        {"client": [1], "call": "read", "start": 0, "end": 1, "result": 1}
+    ),
     "Group.add_voter.peer": lambda b: "d",
     "Cluster.add_peer.name": lambda b: "new",
     "plot.cdf.value": lambda b: "z",
