@@ -45,6 +45,7 @@ ENTRIES = ("append", "snapshot", "fetched", "forward")
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
 MOST_ARROWS = 700
 MOST_HEADS = 400
+MOST_STEPS = 30  # numbers on the axis
 ARRIVED = ("delivered", "duplicate")
 
 
@@ -100,6 +101,19 @@ def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | N
         fontsize=9, fontweight="bold", zorder=8,
         bbox={"facecolor": ax.get_facecolor(), "edgecolor": "none", "alpha": 0.85, "pad": 1.5},
     )  # fmt: skip
+    return ax
+
+
+def number_steps(ax: Axes, step: float, count: int) -> Axes:
+    """Label the time axis with the numbers of ``count`` steps, of which one happens every ``step`` seconds."""
+    start, end = ax.get_xlim()
+    numbers = [number for number in range(1, count + 1) if start <= number * step <= end]
+    numbers = numbers[:: len(numbers) // MOST_STEPS + 1]
+    ax.set_xticks([number * step for number in numbers], [str(number) for number in numbers])
+    ax.set_xlabel("step")
+    title = ax.get_title("left").replace(f" from {start:.4g} to {end:.4g} s", "")
+    ax.set_title(title, loc="left", fontsize=10, verticalalignment="top")
+    ax.grid(axis="x", color=theme_of(ax).faint, alpha=0.3, linewidth=0.6)
     return ax
 
 

@@ -66,10 +66,13 @@ class Exploration:
         return self.cluster.timeline.until(STEP * len(self._actions))  # type: ignore[no-any-return]
 
     def plot(self, **options: Any) -> Any:
-        """Draw the steps as a space-time diagram, see ``groupkit.plot.spacetime``."""
+        """Draw the steps as a space-time diagram, see ``groupkit.plot.spacetime``. Its axis has their numbers."""
         from groupkit import plot
+        from groupkit.plot.spacetime_diagram import number_steps
 
-        return plot.spacetime(self.timeline, **options)
+        if not options.keys() & {"start", "end", "around", "messages"}:
+            options |= {"start": 0.0, "end": STEP * (len(self.steps) + 0.5)}
+        return number_steps(plot.spacetime(self.timeline, **options), STEP, len(self.steps))
 
     def _lines(self) -> tuple[str, list[str]]:
         """A headline, and what else there is to know."""
