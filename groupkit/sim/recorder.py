@@ -148,6 +148,10 @@ class Recorder:
         messages = self.messages
         return self.dropped_messages + len(messages), messages[max(0, mark - self.dropped_messages) :]
 
+    def opened(self, sent: Iterable[Sent]) -> list[Sent]:
+        """Some of ``sent`` as ``messages`` has them. The recorder keeps their compact form."""
+        return [(*one[:5], self.unpack(one[5])) if type(one[5]) is tuple else one for one in sent]
+
     def trim(self) -> None:
         """Delete the older half of a list that is longer than its bound."""
         if len(self.rows) > self.keep_rows:

@@ -10,6 +10,7 @@ from itertools import islice, zip_longest
 from typing import Any
 
 from groupkit.plain import PLAIN, stable_repr
+from groupkit.sim.entries import SharedEntries
 from groupkit.sim.recorder import Recorder, Row, delays
 from groupkit.timeline.sentences import sentence
 
@@ -74,7 +75,9 @@ class Texts:
         """As ``join``. The rows of all peers share the entries of their logs: the text of each is made once."""
         if row[1] != "log":
             return self.join(row)
-        return ", ".join([self.join(row[:4]), self._once(row[4], self._entries), self.join(row[5:])])
+        whole_log = type(row[4]) is SharedEntries  # of one row only, and too long to keep its text
+        entries = self._entries(row[4]) if whole_log else self._once(row[4], self._entries)
+        return ", ".join([self.join(row[:4]), entries, self.join(row[5:])])
 
     def _entries(self, entries: Iterable[Any]) -> str:
         return f"({', '.join([self._once(entry, self.show) for entry in entries])})"

@@ -132,13 +132,13 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
 def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
     """What a picture needs before its first row: the peers and links in ``state``, and what was found that has not
     ended before ``start`` (virtual seconds)."""
-    has, protocol, found = attributes_of(recorder), recorded(recorder), history_of(recorder).found
+    has, protocol, found = attributes_of(recorder), recorded(recorder), history_of(recorder).since(start)
     bonded = set(state.peers) if "bond" in protocol.rows else set()
     peers = {
         name: _peer_as_json(peer, has, shown_role(name, peer.role or protocol.first_role, peer.leader), bonded - {name})
         for name, peer in state.peers.items()
     }
-    lasting = [one.as_json(number) for number, one in enumerate(found) if one.end is None or one.end >= start]
+    lasting = [one.as_json(number) for number, one in found.items()]
     return {"base": peers, "wires": state.links.as_lists(), "found": lasting}
 
 
@@ -152,6 +152,8 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
         "lost": sorted(others - peer.bonds),
         "values": values_as_json(peer.values),
     }
+    if peer.rate != 1.0:
+        found["rate"] = peer.rate
     if peer.voters is not None:
         found["voters"], found["before"] = peer.voters
     if "committed" in has:
@@ -188,6 +190,8 @@ def row_as_json(row: Row) -> list[Any]:
     if kind == "state":
         role, term, leader = details
         return [round(time, 6), kind, peer, shown_role(peer, role, leader), term, leader]
+    if kind == "fault" and details[0] == "drift":
+        return [round(time, 6), kind, peer, "drift", details[1][0]]
     if kind == "values":
         return [round(time, 6), kind, peer, values_as_json(details[0])]
     if kind == "log":

@@ -5,11 +5,12 @@ Frames, plots, pages and live widgets all show what ``History`` finds.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
-from weakref import WeakKeyDictionary
 
 from groupkit.sim.places import Latencies
+from groupkit.timeline.reading import Reading
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.state import UNKNOWN, Links, shown_role
 
@@ -94,8 +95,8 @@ class Candidacy:
     def __init__(self, peer: str, start: float, term: int, pre: bool, why: Reason | str, stood: float) -> None:
         self.peer, self.start, self.term, self.pre, self.why = peer, start, term, pre, why
         self.stood = stood  # when its pre-vote began, if it had won one
-        self.granted: set[str] = {peer}
-        self.refused: set[str] = set()
+        self.granted: tuple[str, ...] = (peer,)  # a long run has many candidacies, and sets are large
+        self.refused: tuple[str, ...] = ()
         self.outcome = "open"
         self.end: float | None = None
 
@@ -120,6 +121,9 @@ class History:
         self.found: list[Finding] = []
         self.changes: list[int] = []
         self.candidacies: list[Candidacy] = []
+        self.leaders: set[str] = set()  # all that have led
+        self.terms: set[int] = set()  # all that had a leader
+        self._changed_at = [start]  # the time of each of ``changes``
         self._links = Links(peers, built)
         self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the finding
         self._leaders = 0  # how many peers lead now
@@ -137,6 +141,7 @@ class History:
         take = _TAKE.get(row[1])
         if take is not None:
             take(self, *row)
+            self._changed_at += [row[0]] * (len(self.changes) - len(self._changed_at))
 
     # -- leaders, and peers that are down
 
@@ -153,6 +158,9 @@ class History:
             self._candidate_changed(candidacy, time, role, term or 0)
         if leads and led is None:
             self._leaders += 1
+            self.leaders.add(peer)
+            if term:
+                self.terms.add(term)
             self._end(NOBODY, None, time)
             self._begin(LEADER, peer, time, term)
         elif not self._leaders:
@@ -187,7 +195,10 @@ class History:
     def _vote(self, _: float, __: str, voter: str, candidate: str, term: int, pre: bool, *answer: Any) -> None:
         candidacy, (granted, why) = self._asked.get((candidate, term, pre)), answer
         if candidacy is not None and why != ABSTAINS:
-            (candidacy.granted if granted else candidacy.refused).add(voter)
+            if granted:
+                candidacy.granted += (voter,)
+            else:
+                candidacy.refused += (voter,)
 
     def _defeated(self, time: float, _: str, peer: str, *__: Any) -> None:
         if peer in self._newest:
@@ -263,11 +274,17 @@ class History:
             self.found[number].end = time
             self.changes.append(number)
 
+    def since(self, start: float) -> dict[int, Finding]:
+        """The findings that had not ended before ``start``, by their number. Older ones are not looked at."""
+        numbers = {*self.changes[bisect_left(self._changed_at, start) :], *self._lasting.values()}
+        found = ((number, self.found[number]) for number in sorted(numbers))
+        return {number: one for number, one in found if one.end is None or one.end >= start}
+
     def bands(self, kind: str, end: float, start: float = 0.0) -> list[Band]:
         """The findings of one kind from ``start`` to ``end``, the time up to which rows were read. The label is the
         peer."""
         found = []
-        for one in self.found:
+        for one in self.since(start).values():
             first, last = max(start, one.start), end if one.end is None else min(end, one.end)
             if one.kind == kind and (first < last or (first == last and kind == DOWN)):
                 found.append(Band(str(one.peer or ""), first, last))
@@ -280,10 +297,10 @@ class History:
             (one.start, one.details[0], one.details[1], str(one.peer)) for one in self.found if one.kind == REVERTED
         ]
 
-    def leaderships(self, end: float) -> list[Leadership]:
-        """Every leadership, in order of its start."""
+    def leaderships(self, end: float, start: float = 0.0) -> list[Leadership]:
+        """Every leadership that had not ended before ``start``, in order of its start."""
         found = []
-        for one in self.found:
+        for one in self.since(start).values():
             if one.kind == LEADER:
                 leader, term = str(one.peer), one.details[0] or 0
                 last = end if one.end is None else one.end
@@ -295,28 +312,23 @@ class History:
         """Every candidacy and every pre-vote, in order."""
         found = []
         for one in self.candidacies:
-            votes = len(one.granted), len(one.refused - one.granted)
+            votes = len(set(one.granted)), len(set(one.refused).difference(one.granted))
             last = end if one.end is None else one.end
             found.append(Election(one.peer, one.term, one.pre, one.start, last, *votes, one.outcome, one.why))
         return found
 
 
+def _new_history(recorder: Recorder) -> History:
+    peers = [str(peer) for peer in recorder.meta.get("peers", ())]
+    return History(peers, Recording(recorder).start, Latencies.of_run(recorder.meta))
+
+
 def history_of(recorder: Recorder) -> History:
     """What is found in a recorder's rows up to now. It goes on from where it ended the last time."""
-    peers = [str(peer) for peer in recorder.meta.get("peers", ())]
-    place = recorder.dropped_rows, peers
-    history: History | None
-    history, before, mark = _KNOWN.get(recorder, (None, None, 0))
-    if history is None or place != before or mark > recorder.count:  # the recorder has written new rows in their place
-        history, mark = History(peers, Recording(recorder).start, Latencies.of_run(recorder.meta)), 0
-    mark, rows = recorder.since(mark)
-    for row in rows:
-        history.take(row)
-    _KNOWN[recorder] = history, place, mark
-    return history
+    return _HISTORIES.of(recorder)
 
 
-_KNOWN: Final[WeakKeyDictionary[Recorder, Any]] = WeakKeyDictionary()
+_HISTORIES: Final = Reading(_new_history)
 _TAKE: Final[dict[str, Callable[..., None]]] = {
     "state": History._state,
     "election": History._election,

@@ -7,6 +7,7 @@ from typing import Any
 
 from groupkit.sim.recorder import Recorder, SavedMessage
 from groupkit.timeline import schema
+from groupkit.timeline.reading import seen_in
 from groupkit.timeline.sentences import reason_code, reason_text
 
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
@@ -77,7 +78,7 @@ def attributes_of(recorder: Recorder) -> frozenset[str]:
     """Which of ``ATTRIBUTES`` the protocol of a run has, and pictures can show. groupkit's Raft has all of them."""
     rows, known = recorder.rows, recorder.meta.get("attributes")
     if known is not None:
-        leads = "role" in known and any(row[1] == "state" and row[3] == "leader" for row in rows)
+        leads = "role" in known and "leader" in seen_in(recorder).roles
         return frozenset([*known, *["leader"] * leads])
     if recorded(recorder).certain or not any(row[1] == "state" for row in rows):
         return frozenset(ATTRIBUTES)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from groupkit.sim.recorder import Recorder
+from groupkit.timeline.reading import seen_in
 
 
 class Dropped(NamedTuple):
@@ -34,7 +35,7 @@ class Recording:
     def peers(self) -> tuple[str, ...]:
         """The peers in id order."""
         named = [str(peer) for peer in self.meta.get("peers", ())]
-        seen = {row[2] for row in self._recorder.rows}
+        seen = seen_in(self._recorder).peers
         return (*named, *sorted(str(peer) for peer in seen.difference(named) if peer is not None))
 
     @property

@@ -10,6 +10,7 @@ from itertools import combinations, permutations
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from groupkit.sim.entries import first_of
 from groupkit.sim.places import Latencies
 
 if TYPE_CHECKING:
@@ -22,17 +23,16 @@ UNKNOWN = Latencies((0.0, 0.0))  # where only changes matter
 class RunState:
     """What holds at one time of a run. ``take`` its rows in order; ``rows`` gives the same state as a few rows.
 
-    ``peers``: name -> ``PeerState``; ``links``; ``faults``: every fault verb so far. Rows of kinds that are not known
-    here, and of peers that were not named, change nothing.
+    ``peers``: name -> ``PeerState``; ``links``. Rows of kinds that are not known here, and of peers that were not
+    named, change nothing.
     """
 
-    __slots__ = ("_lasting", "faults", "links", "peers")
+    __slots__ = ("_lasting", "links", "peers")
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self.peers = {name: PeerState() for name in peers}
         self.links = Links(self.peers, built)
-        self.faults: list[Fault] = []
-        self._lasting: list[Fault] = []  # those of them that are not undone
+        self._lasting: list[Fault] = []  # the faults that are not undone
 
     @classmethod
     def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
@@ -48,9 +48,10 @@ class RunState:
         if peer is not None:
             peer.take(row)
         if row[1] == "fault":
-            self._take_fault(*row)
+            self.take_fault(*row)
 
-    def _take_fault(self, time: float, _: str, peer: str | None, verb: str, args: tuple[Any, ...]) -> None:
+    def take_fault(self, time: float, _: str, peer: str | None, verb: str, args: tuple[Any, ...]) -> Fault:
+        """Apply a row about a fault to the links. Returns the fault, which a later row may finish."""
         fault = Fault(verb, peer, args, time, time, verb in ENDED_BY or verb in CUTTING)
         for other in self._lasting:
             if verb in ENDED_BY.get(other.verb, ()) and fault.subject == other.subject:
@@ -64,11 +65,11 @@ class RunState:
                     if not other.pairs or verb == other.verb == "partition":  # a partition replaces the one before
                         other.finish(time)
         self._lasting = [other for other in self._lasting if other.open]
-        self.faults.append(fault)
         if fault.open:
             if verb in CUTTING:
                 fault.pairs = pairs_cut(verb, peer, args, list(self.peers))
             self._lasting.append(fault)
+        return fault
 
     def rows(self, time: float) -> list[Row]:
         """The state as rows of the moment ``time`` (virtual seconds). Of a log only its end is in them."""
@@ -160,7 +161,7 @@ class PeerLog:
         if self._pieces:
             start, kept = self._pieces[-1]
             if start + len(kept) > first:
-                self._pieces[-1] = (start, kept[: first - start])
+                self._pieces[-1] = (start, first_of(kept, first - start))
         if entries:
             self._pieces.append((first, entries))
         self.term, self.last = term, last
@@ -322,15 +323,16 @@ class Fault:
 def faults(rows: Iterable[Row], peers: Sequence[str], end: float) -> list[Fault]:
     """Every fault verb and every stall, in order; ``end``: when the rows end (virtual seconds)."""
     state = RunState(peers)
+    found = []
     for row in rows:
         if row[1] == "fault":
-            state.take(row)
+            found.append(state.take_fault(*row))
         elif row[1] == "stall":
-            state.faults.append(Fault("stall", None, row[3:], row[0], row[0], False))
-    for fault in state.faults:
+            found.append(Fault("stall", None, row[3:], row[0], row[0], False))
+    for fault in found:
         if fault.open:
             fault.end = end
-    return state.faults
+    return found
 
 
 def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:

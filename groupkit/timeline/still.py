@@ -9,23 +9,23 @@ from itertools import combinations
 
 from groupkit.timeline import spans
 from groupkit.timeline.colours import DARK, LIGHT, Theme
-from groupkit.timeline.history import CUT, DOWN, FAILED, Band, history_of
+from groupkit.timeline.history import CUT, DOWN, FAILED, REVERTED, Band, history_of
+from groupkit.timeline.present import present_of
 from groupkit.timeline.protocols import attributes_of, recorded
+from groupkit.timeline.reading import seen_in
 from groupkit.timeline.recording import Recording, rules_note
 from groupkit.timeline.sentences import QUIET_ROLES, counted, value_text
-from groupkit.timeline.state import PeerState, RunState, Steps, committed_steps, shown_role
+from groupkit.timeline.state import PeerState, RunState, Steps
 
 
 def headline(timeline: Recording) -> str:
     """The run in one line: ``5 peers, 0 to 12.5 s, 3 terms led by 2 peers, 40 committed, …, seed 7``. What its protocol
     does not have is left out."""
-    rows, meta, certain = timeline.recorder.rows, timeline.meta, recorded(timeline.recorder).certain
-    led = history_of(timeline.recorder).leaderships(timeline.end)
-    committed = max((row[3] for row in rows if row[1] == "committed"), default=0)
+    meta, certain = timeline.meta, recorded(timeline.recorder).certain
+    history, committed = history_of(timeline.recorder), seen_in(timeline.recorder).committed
     parts = [counted(len(timeline.peers), "peer"), f"{timeline.start:.4g} to {timeline.end:.4g} s"]
-    if led:
-        terms = len({one.term for one in led if one.term})
-        leaders = counted(len({one.leader for one in led}), "peer")
+    if history.leaders:
+        terms, leaders = len(history.terms), counted(len(history.leaders), "peer")
         parts.append(f"{counted(terms, 'term', ',')} led by {leaders}" if terms else f"led by {leaders}")
     elif "leader" in certain:
         parts.append("no leader")
@@ -113,17 +113,15 @@ class _Plot:
     """One plot: the stretches of the run that it shows, and its scales."""
 
     def __init__(self, timeline: Recording, left: int, since: float) -> None:
-        rows, peers = timeline.recorder.rows, timeline.peers
-        self.peers, self.recorder = peers, timeline.recorder
+        self.peers, self.recorder = timeline.peers, timeline.recorder
         self.start, self.end = max(timeline.start, min(since, timeline.end)), timeline.end
         self.left, self.right = left + 46, WIDTH - 96
         history = history_of(timeline.recorder)
-        self.led = [one for one in history.leaderships(self.end) if one.end >= self.start]
-        self.reverted = [fall for fall in history.reverted if fall[0] >= self.start]
-        self.downs, self.cuts, self.failed = (history.bands(kind, self.end) for kind in (DOWN, CUT, FAILED))
+        self.led = history.leaderships(self.end, self.start)
+        self.reverted = [one for one in history.since(self.start).values() if one.kind == REVERTED]
+        self.downs, self.cuts, self.failed = (history.bands(kind, self.end, self.start) for kind in (DOWN, CUT, FAILED))
         commits = "committed" in attributes_of(timeline.recorder)
-        lines = committed_steps(rows, peers, timeline.start) if commits else {}
-        self.lines = {peer: _from(line, self.start) for peer, line in lines.items()}
+        self.lines = present_of(timeline.recorder).committed(self.start) if commits else {}
         self.high = max([1, *(max(line.values) for line in self.lines.values())])
 
     def x(self, time: float) -> float:
@@ -207,8 +205,9 @@ class _Plot:
     def _reverted(self) -> list[str]:
         """Committed indexes that went back, which only a bonded quorum allows."""
         places: dict[tuple[int, int, int], list[str]] = {}
-        for time, before, after, peer in self.reverted:
-            places.setdefault((round(self.x(time)), before, after), []).append(peer)
+        for fall in self.reverted:
+            before, after = fall.details
+            places.setdefault((round(self.x(fall.start)), before, after), []).append(str(fall.peer))
         found = []
         for (at, before, after), names in places.items():
             found.append(f'<path class="red" stroke-width="2.5" d="M{at} {self.y(before):.1f}V{self.y(after):.1f}"/>')
@@ -280,12 +279,6 @@ def _round_times(start: float, end: float) -> list[float]:
     return [place * step for place in range(math.ceil(start / step), math.floor(end / step) + 1)]
 
 
-def _from(line: Steps, start: float) -> Steps:
-    """The part of the line from ``start`` on."""
-    later = [(time, value) for time, value in zip(line.times, line.values) if time > start]
-    return Steps([start, *(time for time, _ in later)], [line.at(start), *(value for _, value in later)])
-
-
 def _names(names: Sequence[str]) -> str:
     """A few names; of many, how many there are."""
     text = " ".join(names)
@@ -300,17 +293,10 @@ def _short(name: str) -> str:
 # The ring of peers
 
 
-def last_state(timeline: Recording) -> RunState:
-    """The state at the end of the run, with the roles that pictures show."""
-    state = RunState.after(timeline.recorder.rows, timeline.peers)
-    for name, peer in state.peers.items():
-        peer.role = shown_role(name, peer.role, peer.leader)
-    return state
-
-
 def _ring(timeline: Recording) -> list[str]:
     """The peers at the end of the run: colour is term, a crown marks leaders, squares are observers."""
-    state = last_state(timeline)
+    present = present_of(timeline.recorder)
+    state = present.state
     far = 84.0 if len(state.peers) > 1 else 0.0
     radius = max(2.5, min(17.0, far * math.sin(math.pi / max(2, len(state.peers))) * 0.6))
     spots = {}
@@ -318,7 +304,7 @@ def _ring(timeline: Recording) -> list[str]:
         turn = 2 * math.pi * place / len(state.peers) - math.pi / 2
         spots[name] = (RING / 2 + far * math.cos(turn), HEIGHT / 2 + far * math.sin(turn), turn)
     found = _links(state, spots) if len(state.peers) <= MOST_LINKS else []
-    for name, peer in state.peers.items():
+    for name, peer in present.peers().items():
         found += _peer(peer, spots[name], radius)
         found += _label(name, peer, spots[name], radius)
     return found

@@ -24,14 +24,14 @@ class WideFrame(pd.DataFrame):
     ``merge_asof`` needs equal dtypes. Categorical column labels are not enough: ``reset_index`` turns them into text.
     """
 
-    _metadata = ["_peers"]
+    _metadata = ["_peers"]  # pandas hands these attributes on to derived frames
     _peers: tuple[str, ...] = ()
 
     @property
     def _constructor(self) -> type[WideFrame]:
         return WideFrame
 
-    def melt(self, *args: Any, **options: Any) -> pd.DataFrame:
+    def melt(self, *args: Any, **options: Any) -> Any:
         """As ``pandas.DataFrame.melt``."""
         long = super().melt(*args, **options)
         labels = long.shape[1] - 2  # the values are in the last column

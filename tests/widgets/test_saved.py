@@ -9,7 +9,7 @@ import pytest
 from IPython.core.events import EventManager, available_events
 
 from groupkit import Cluster, Counter
-from groupkit_widgets import Dashboard, Replay, saved
+from groupkit_widgets import Dashboard, Logs, Replay, following, saved
 
 
 @pytest.fixture
@@ -51,6 +51,60 @@ def test_the_picture_follows_the_cluster_after_each_cell_until_the_widget_is_clo
         end_cell(shell)
         assert len(shell.outputs) == 4 and not shell.events.callbacks["post_run_cell"]
         await cluster.close()
+
+    asyncio.run(main())
+
+
+def shown(shell, widget):
+    widget._ipython_display_()
+    end_cell(shell)
+    return widget
+
+
+def saved_text(shell, widget):
+    return [data for data, options in shell.outputs if options.get("transient") == widget._transient][-1]["text/plain"]
+
+
+def click(widget, **asked):
+    widget._receive({"do": "open"})
+    widget._receive({"do": "show"})
+    widget._receive(asked)
+    widget._tick()
+
+
+def test_an_earlier_dashboard_shows_the_moment_of_its_cell(shell):
+    async def main():
+        async with Cluster(3) as cluster, Cluster(3) as other:
+            first, logs = shown(shell, Dashboard(cluster)), shown(shell, Logs(cluster))
+            await cluster.when().leader_elected()
+            click(first, do="pause")
+            second = shown(shell, Dashboard(cluster))
+            shown(shell, Dashboard(other))
+            cluster.kill("a")
+            end_cell(shell)
+        first._tick()
+        assert saved_text(shell, first).startswith("3 peers at 0.00 s: no leader\n")
+        assert "a: down" in saved_text(shell, second) and "a: down" in saved_text(shell, logs)
+
+    asyncio.run(main())
+
+
+def test_a_click_and_what_comes_of_it_are_saved_without_another_cell(shell, monkeypatch):
+    monkeypatch.setattr(following, "REDRAW", 0)
+
+    async def main():
+        async with Cluster(3) as cluster:
+            leader = await cluster.when().leader_elected()
+            first, second = shown(shell, Dashboard(cluster)), shown(shell, Dashboard(cluster))
+            click(first, do="verb", verb="kill", args=[leader])
+            assert all(f"{leader}: down" in saved_text(shell, one) for one in (first, second))
+            new = await cluster.when().leader_changed()
+            first._tick()
+            assert f"{new} leads" in saved_text(shell, first)
+            cluster.restart(leader)
+            first._tick()
+            end_cell(shell)
+            assert "down" in saved_text(shell, first) and "down" not in saved_text(shell, second)
 
     asyncio.run(main())
 

@@ -6,6 +6,7 @@ import math
 import sys
 from itertools import count
 from typing import Any
+from weakref import WeakSet
 
 from groupkit import Cluster, Counter, KeyValue, Network, NoOp, Register
 from groupkit.cluster.actions import do
@@ -35,6 +36,7 @@ class Actions:
     def __init__(self) -> None:
         self.lines: list[str] = []
         self._name = "cluster"
+        self._writes: WeakSet[Any] = WeakSet()  # futures; the cluster keeps those that are pending
         self._numbers = count(1)
         self._last = 0.0  # virtual time of the last line
         self._paused = False  # whether the clock is paused after the lines so far
@@ -100,7 +102,13 @@ class Actions:
     def _write(self, network: Network, asked: dict[str, Any]) -> str:
         name = asked["peer"] or _writer(network)
         command = example_command(network.recorder.meta["machine"], next(self._numbers))
-        return self._done(network, "submit", name, "execute", (command,))
+        action: tuple[Any, ...] = ("submit", name, "execute", (command,))
+        self._writes.add(do(network, *action))
+        return as_python(*action, cluster=self._name)
+
+    def writing(self) -> bool:
+        """Whether a write has no outcome yet."""
+        return not all(write.done() for write in self._writes)
 
     def _members(self, network: Network, asked: dict[str, Any]) -> str:
         """Change the voters or the leader; what comes of it is a sentence in the feed."""

@@ -37,7 +37,6 @@ class ControlsPanel {
   }
 
   submit() {
-    this.committed = highestCommitted(this.store.latest);
     this.store.sendAction({ do: "write", peer: null });
   }
 
@@ -52,9 +51,8 @@ class ControlsPanel {
     const { store } = this;
     this.refused &&= store.viewTime !== null;
     if (this.refused) return "This is the past. Press Live first.";
-    if (this.committed === undefined || store.ended) return "";
+    if (!store.writing || store.ended) return "";
     const reason = whyWritesWait(store.latest, store.meta);
-    if (!reason || highestCommitted(store.latest) > this.committed) this.committed = undefined;
     return reason && `${reason}: the write waits`;
   }
 

@@ -21,8 +21,8 @@ from groupkit import Network
 from groupkit.timeline import html
 from groupkit_widgets import actions, answers, old_kernels, past, still
 from groupkit_widgets.actions import Actions
+from groupkit_widgets.following import FollowingWidget
 from groupkit_widgets.holds import MenuPauses, pauses_of
-from groupkit_widgets.saved import SavedWidget
 from groupkit_widgets.updates import FrameWriter
 
 if TYPE_CHECKING:
@@ -35,6 +35,7 @@ STYLES = ("controls.css", "side_panel.css")
 FRAME = 0.05  # seconds of wall time between two messages with news: 20 a second
 IDLE = 0.1  # seconds between two messages that only tell the time
 SHARE = 12  # a message that took 1 ms to make is followed by a break of 12 ms, so that large groups stay usable
+LONGEST_BREAK = 0.75  # seconds: one slow message, such as the first after a night, must not freeze the picture
 BREATH = 0.01  # seconds between two pieces of the past
 cpu_time = getattr(time, "thread_time", time.perf_counter)  # a browser has no clock for threads
 UNREAD = 240  # messages that a page may leave unread before it counts as closed
@@ -67,10 +68,8 @@ class Page:
         self.saves = False  # it writes the picture for the saved notebook
 
 
-class Live(SavedWidget):
+class Live(FollowingWidget):
     """A widget that follows a cluster until the cluster ends. Subclasses name their ``parts``."""
-
-    parts: ClassVar[tuple[str, ...]] = ()
 
     _esm = "\n".join([html.source(*html.PICTURES), *((HERE / name).read_text("utf-8") for name in SCRIPTS)])
     _css = "\n".join([html.source("pictures.css"), *((HERE / name).read_text("utf-8") for name in STYLES)])
@@ -88,14 +87,15 @@ class Live(SavedWidget):
         if not isinstance(cluster, Network):
             raise TypeError(f"{type(self).__name__} takes a Cluster (or a Network with one group), not {cluster!r}")
         self._network = cluster  # keeps the cluster alive while a page shows this widget
-        self._network_ref = weakref.ref(cluster)
-        self._writer = FrameWriter(cluster, says="feed" in self.parts, messages="topology" in self.parts)
         self._actions = Actions()
+        self._writer = FrameWriter(
+            cluster, says="feed" in self.parts, messages="topology" in self.parts, writing=self._actions.writing
+        )
         self._pages: dict[str, Page] = {}
         self._sequence = 0
         self._sent_at = -math.inf
         self._last: Frame | None = None  # the last state of a cluster that has ended
-        super().__init__(_parts=list(self.parts), _channel=old_kernels.needs_channel())
+        super().__init__(cluster, _parts=list(self.parts), _channel=old_kernels.needs_channel())
         self.on_msg(_receive)
         old_kernels.connect(self, self._uid, _receive)
 
@@ -124,6 +124,7 @@ class Live(SavedWidget):
                 PAUSES[name](pauses_of(network), (self._uid, str(back["page"])))
             else:
                 line = self._actions.do(network, asked)
+                self._clicked(network, acted=name not in ("pause", "resume", "step", "pace"))
         except Exception as error:
             self.send({"k": "error", "text": f"{type(error).__name__}: {error}", **back})
         else:
@@ -226,7 +227,10 @@ class Live(SavedWidget):
         """Send what is new, and plan the next tick."""
         self._handle = None
         network = self._network_ref()
-        if network is None or self._writer is None or self.comm is None or not self._watched:
+        if network is None or self._writer is None or self.comm is None:
+            return
+        if not self._watched:
+            self._refresh_stills(network, now=True)
             return
         began = cpu_time()
         frame = self._writer.delta(network)
@@ -235,11 +239,12 @@ class Live(SavedWidget):
         if network.view(wires=False)["ended"]:  # keep the last state, but not the cluster
             self._last = self._writer.full(network)
             self._last["meta"].update(writes=False, note="")
-            self._update_still()
+            self._refresh_stills(network, now=True)
             self._network = self._writer = None
             return
         took = cpu_time() - began
-        self._tick_later(max(FRAME - took, took * SHARE))
+        self._refresh_stills(network)
+        self._tick_later(max(FRAME - took, min(took * SHARE, LONGEST_BREAK)))
 
     def close(self) -> None:
         """Remove the widget from all pages."""

@@ -1,4 +1,4 @@
-"""The last picture of a widget, which a saved notebook shows when it is opened without its kernel.
+"""The still picture of a widget, which a saved notebook shows when it is opened without its kernel.
 
 JupyterLab shows the widget view of an output whatever else the output has, and without a kernel that is an error text.
 So the picture is an output of its own, below the widget. CSS hides the error, and the page hides the picture while the
@@ -23,8 +23,8 @@ from groupkit.runtime.interrupts import jupyter_shell
 
 # While a page loads the widget, its output is a bare text. The picture appears late, so that it does not flash.
 PICTURE = """<div data-gk-still="{uid}">
-<p class="gk-run">This is the last picture. Run this cell to continue.</p>
-<p class="gk-wait" hidden>This is the last picture. The page waits for the kernel.</p>
+<p class="gk-run">This is a saved picture. Run this cell to continue.</p>
+<p class="gk-wait" hidden>This is a saved picture. The page waits for the kernel.</p>
 <img alt="{alt}" src="data:image/svg+xml;base64,{svg}">
 <style>
 .gk-wait, .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-run {{ display: none; }}
@@ -92,6 +92,9 @@ class SavedWidget(anywidget.AnyWidget):
         page = PICTURE.format(uid=self._uid, alt=html.escape(text.split("\n")[0]), svg=picture)
         return {"text/plain": text, "text/html": page}
 
+    def _cell_ended(self) -> None:
+        self._update_still()
+
     def _update_still(self) -> None:
         """Replace the picture in the notebook by that of now."""
         if self._drawn is not None:
@@ -117,7 +120,7 @@ def _follow(ref: weakref.ref[SavedWidget], events: Any) -> Any:
         if widget is None or widget.comm is None:
             events.unregister("post_run_cell", update)
         else:
-            widget._update_still()
+            widget._cell_ended()
 
     return update
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from groupkit.timeline import still
+from groupkit.timeline.present import present_of
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.recording import rules_note
 from groupkit.timeline.sentences import counted, value_text
@@ -28,7 +29,7 @@ def text(network: Network) -> str:
     """A few lines for where no picture can be shown. What the protocol does not have is left out."""
     timeline, ended = network.timeline, network.view(wires=False)["ended"]
     certain, off = recorded(timeline.recorder).certain, rules_note(timeline.meta)
-    peers = still.last_state(timeline).peers
+    peers = present_of(timeline.recorder).peers()
     leaders = [f"{name} leads{_term(peer)}" for name, peer in peers.items() if peer.role == "leader"]
     facts = [f"{counted(len(peers), 'peer')} at {timeline.end:.2f} s"]
     facts += [", ".join(leaders) or "no leader"] if leaders or "leader" in certain else []

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.places import Latencies
@@ -21,6 +21,7 @@ from groupkit.timeline.data import (
 )
 from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.history import History, history_of
+from groupkit.timeline.reading import Reading
 from groupkit.timeline.state import Links, RunState
 from groupkit.timeline.timers import newest_timers_from, with_timers
 
@@ -33,7 +34,11 @@ ROWS_AT_START = 4000  # in a full frame
 TIMERS_AT_START = 4000  # likewise
 MESSAGES_AT_ONCE = 200
 SENTENCES_AT_START = 150
+FLAGS = ("pace", "paused", "ended", "faults", "writing")  # a change of one of them is news
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
+
+# The state before the rows of a full frame. All widgets of a cluster share it.
+_BASES = Reading(lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)))
 
 
 class FrameWriter:
@@ -42,45 +47,46 @@ class FrameWriter:
     It refers neither to the network nor to its recorder, so that a widget keeps no cluster alive.
     """
 
-    def __init__(self, network: Network, *, says: bool, messages: bool) -> None:
+    def __init__(self, network: Network, *, says: bool, messages: bool, writing: Callable[[], bool] = bool) -> None:
         network.recorder  # noqa: B018 - refuses a network without exactly one group, or without a record
         self._says = says
+        self._writing = writing  # whether a write that was clicked has no outcome yet
         self._messages = messages
         self._mark = self._message_mark = self._input_mark = self._found_mark = 0
         self._history = History()  # what was found in the run when the last frame was made
-        self._base = RunState(())  # the state before the rows of the last full frame
-        self._base_mark = self._base_dropped = 0
+        self._peers: set[str] = set()  # of the last full frame
         self._links = Links(())  # now
         self._flying: dict[int, float] = {}  # number -> arrival, of messages on their way
         self._copies: set[int] = set()  # those of them that were sent as extra copies
         self._live: dict[str, tuple[Any, ...]] = {}
         self._feed = FeedWriter({})
-        self._sent: tuple[Any, ...] = ()  # time, pace, paused, ended, random faults of the last frame that was sent
+        self._sent: tuple[Any, ...] = ()  # time and ``FLAGS`` of the last frame that was sent
 
     def full(self, network: Network) -> Frame:
         """Everything a new page needs."""
         view, recorder = network.view(), network.recorder
         first = _first_shown(recorder, ROWS_AT_START)
-        self._advance_base(recorder, first, sorted(view["peers"]))
-        kept = recorder.rows[first - recorder.dropped_rows :]
+        base, kept = _BASES.of(recorder, first), recorder.rows[first:]
+        self._peers, self._links = set(view["peers"]), base.links.copy()
         self._mark = recorder.count
-        self._message_mark = recorder.dropped_messages + len(recorder.messages)
+        self._message_mark = recorder.dropped_messages + len(recorder.sent)
+        self._found_mark = len(history_of(recorder).changes)
         self._live, self._flying, self._copies = {}, {}, set()
-        self._feed = FeedWriter({name: dict(peer.values) for name, peer in self._base.peers.items() if peer.values})
+        self._feed = FeedWriter({name: dict(peer.values) for name, peer in base.peers.items() if peer.values})
         since = kept[0][0] if kept else view["now"]
         self._input_mark = bisect_left(recorder.inputs, since, key=lambda entry: entry[1])
         timed = newest_timers_from(recorder, view["now"], TIMERS_AT_START)
-        timers = with_timers(kept, recorder, since, view["now"], self._base)
+        timers = with_timers(kept, recorder, since, view["now"], base)
         rows = [row for row in timers if row[1] != "timer" or row[0] >= timed]
         frame = self._frame(recorder, view, rows, self._newest(network), SENTENCES_AT_START)
-        start = since if kept and first else 0.0
-        newest = recorder.messages[-MESSAGES_AT_ONCE:]
+        start = since if kept and (first or recorder.dropped_rows) else 0.0
+        newest = recorder.sent[-MESSAGES_AT_ONCE:]
         return {
             **frame,
             "k": "full",
             "news": True,
             "meta": run_facts(recorder, sorted(view["peers"])),
-            **beginning(self._base, recorder, start),
+            **beginning(base, recorder, start),
             "since": start,
             "oldest": network.timeline.start,
             "mail": round(newest[0][1], 6) if len(newest) == MESSAGES_AT_ONCE else 0.0,
@@ -91,14 +97,17 @@ class FrameWriter:
         it is a full frame."""
         view, recorder = network.view(wires=False), network.recorder
         self._mark, rows = recorder.since(self._mark)
-        again = view["peers"].keys() != self._base.peers.keys() or history_of(recorder) is not self._history
+        again = view["peers"].keys() != self._peers or history_of(recorder) is not self._history
         if len(rows) > ROWS_AT_ONCE or again:
             return self.full(network)
-        self._message_mark, sent = recorder.messages_since(self._message_mark)
+        if self._mark % ROWS_AT_START < len(rows):  # now and then, so that the next full frame has little to read
+            _BASES.of(recorder, _first_shown(recorder, ROWS_AT_START))
+        sent = recorder.sent[max(0, self._message_mark - recorder.dropped_messages) :]
+        self._message_mark = recorder.dropped_messages + len(recorder.sent)
         frame = self._frame(recorder, view, rows, sent[-MESSAGES_AT_ONCE:])
         if len(sent) > MESSAGES_AT_ONCE:
             frame["mail"] = round(sent[-MESSAGES_AT_ONCE][1], 6)  # only from here on are the messages complete
-        flags = (frame["pace"], frame["paused"], frame["ended"], frame["faults"])
+        flags = tuple(frame[name] for name in FLAGS)
         frame["news"] = flags != self._sent[1:] or any(
             frame[part] for part in ("rows", "found", "msgs", "fates", "says")
         )
@@ -106,28 +115,15 @@ class FrameWriter:
 
     def sent(self, frame: Frame) -> None:
         """``frame`` was sent."""
-        self._sent = (frame["t"], frame["pace"], frame["paused"], frame["ended"], frame["faults"])
+        self._sent = (frame["t"], *(frame[name] for name in FLAGS))
 
     def _newest(self, network: Network) -> list[Any]:
         """The last messages, and the earlier ones that are still on their way: one may have been delayed for long."""
-        sent = network.recorder.messages if self._messages else []
+        sent = network.recorder.sent if self._messages else []
         first = max(0, len(sent) - MESSAGES_AT_ONCE)
         flying = {one.number for one in network.in_flight()} if first else set()
         oldest = bisect_left(sent, min(flying), hi=first, key=lambda one: one[0]) if flying else first
         return [*(one for one in sent[oldest:first] if one[0] in flying), *sent[first:]]
-
-    def _advance_base(self, recorder: Recorder, until: int, names: list[str]) -> None:
-        """Apply the rows up to the place ``until`` (dropped ones counted) to the base."""
-        dropped = recorder.dropped_rows
-        if (
-            dropped != self._base_dropped or list(self._base.peers) != names
-        ):  # the recorder wrote new rows in their place
-            self._base = RunState(names, Latencies.of_run(recorder.meta))
-            self._base_mark, self._base_dropped = 0, dropped
-        for row in recorder.rows[max(0, self._base_mark - dropped) : max(0, until - dropped)]:
-            self._base.take(row)
-        self._base_mark = max(self._base_mark, until)
-        self._links = self._base.links.copy()
 
     def _frame(
         self, recorder: Recorder, view: Frame, rows: list[Row], sent: Iterable[Any], sentences: int | None = None
@@ -145,6 +141,7 @@ class FrameWriter:
             "paused": view["paused"],
             "ended": view["ended"],
             "faults": view["random_faults"],
+            "writing": self._writing(),
             "rows": [*rows_as_json(rows, self._links), *self._live_rows(view)],
             "found": [history.found[number].as_json(number) for number in found],
             "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._messages else [],
@@ -171,7 +168,7 @@ class FrameWriter:
 
     def _new_messages(self, recorder: Recorder, sent: Iterable[Any], now: float, pace: float) -> list[Any]:
         found = []
-        for one in sent:
+        for one in recorder.opened(sent):
             number, time, arrival = one[:3]
             fate = recorder.fates.get(number)
             found.append(message_as_json(one, recorder, arrival is None or (arrival - time) / pace > SLOW))
@@ -208,4 +205,4 @@ def _first_shown(recorder: Recorder, left: int) -> int:
     while place and left:
         place -= 1
         left -= rows[place][1] in SENT
-    return place + recorder.dropped_rows
+    return place

@@ -125,7 +125,7 @@ function peerItems(panel, name) {
   const { store } = panel;
   const peer = store.latest.peers.get(name);
   const call = (text, ...args) => [text, () => store.call(...args)];
-  const [rate = 1] = store.rows.findLast(([, kind, peer, verb]) => kind === "fault" && peer === name && verb === "drift")?.[4] ?? [];
+  const { rate = 1 } = peer;
   const pick = [store.picked.has(name) ? "Unpick" : "Pick, to split off", () => panel.togglePicked(name)];
   if (peer.role === "down") {
     return [call("Restart", "restart", name), call("Restart with an empty disk", "restart", name, true), null, pick];

@@ -35,6 +35,7 @@ class Store {
     this.script = []; // the user's actions as lines of Python
     this.menuPause = null;
     this.randomFaults = null; // their seed, while they are on
+    this.writing = false; // whether a write that was clicked has no outcome yet
     this.error = null; // {text, time}
     this.number = 0;
     this.acknowledged = 0;
@@ -89,6 +90,7 @@ class Store {
   begin(base, since, links) {
     this.latest = new ClusterState(this.meta.peers, this.meta);
     for (const [name, facts] of Object.entries(base)) {
+      if (!this.latest.peers.has(name)) continue; // that peer has left the group
       Object.assign(this.latest.peers.get(name), facts, { lost: new Set(facts.lost) });
     }
     this.latest.apply([since, "wires", null, links]);
@@ -113,6 +115,7 @@ class Store {
     this.paused = message.paused;
     this.ended = message.ended;
     this.randomFaults = message.faults ?? null;
+    this.writing = message.writing;
     this.heardAt = performance.now();
     this.menuPause?.update(message);
     this.trim();
@@ -508,8 +511,9 @@ const APPLY_ROW = {
     if (up) peer.lost.delete(other);
     else peer.lost.add(other);
   },
-  fault(cluster, peer, [, , , verb]) {
+  fault(cluster, peer, [, , , verb, rate]) {
     if (!peer) return; // of the whole network
+    if (verb === "drift") peer.rate = rate;
     if (verb === "freeze") peer.frozen = true;
     if (verb === "thaw" || verb === "kill") peer.frozen = false;
   },

@@ -1,0 +1,80 @@
+"""Log entries that recorded rows share.
+
+A peer that restarts records its whole log. A copy for each restart would grow with the square of the run's length.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain, compress, count, islice
+from operator import is_not
+from typing import Any, Final
+
+from groupkit.plain import stable_repr
+
+FEW: Final = 256  # fewer entries are copied
+
+
+class SharedEntries(Sequence[Any]):
+    """The first ``kept`` entries of ``earlier``, then ``added``. It compares and pickles as a tuple."""
+
+    __slots__ = ("_added", "_earlier", "_kept")
+
+    def __init__(self, earlier: Sequence[Any], kept: int, added: tuple[Any, ...]) -> None:
+        while isinstance(earlier, SharedEntries) and kept <= earlier._kept:
+            earlier = earlier._earlier
+        self._earlier: Sequence[Any] = earlier
+        self._kept: int = kept
+        self._added: tuple[Any, ...] = added
+
+    def __len__(self) -> int:
+        return self._kept + len(self._added)
+
+    def _between(self, start: int, stop: int) -> Iterator[Any]:
+        parts = []
+        entries: Sequence[Any] = self
+        while start < stop and type(entries) is SharedEntries:
+            kept = entries._kept
+            if stop > kept:
+                parts.append(entries._added[max(0, start - kept) : stop - kept])
+                stop = kept
+            entries = entries._earlier
+        return chain(entries[start:stop] if start < stop else (), *reversed(parts))
+
+    def __iter__(self) -> Iterator[Any]:
+        return self._between(0, len(self))
+
+    def __getitem__(self, key: Any) -> Any:
+        places: int | range = range(len(self))[key]
+        if isinstance(places, int):
+            return next(self._between(places, places + 1))
+        return tuple(self._between(places.start, places.stop)) if places.step == 1 else tuple(self)[key]
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, tuple | SharedEntries) and tuple(self) == tuple(other)
+
+    def __hash__(self) -> int:
+        return hash(tuple(self))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return tuple, (tuple(self),)
+
+    def __repr__(self) -> str:
+        return repr(tuple(self))
+
+
+def first_of(entries: Sequence[Any], kept: int) -> Sequence[Any]:
+    """``entries[:kept]``, without a copy if they are many."""
+    return entries[:kept] if kept < FEW else SharedEntries(entries, kept, ())
+
+
+def shared_copy(entries: Sequence[Any], earlier: Sequence[Any]) -> Sequence[Any]:
+    """A copy of ``entries`` that never changes. It refers to the ``earlier`` copy as far as both are equal."""
+    kept = min(len(entries), len(earlier))
+    if kept >= FEW:
+        before = tuple(earlier)
+        for place in compress(count(), map(is_not, entries, before)):  # a disk in a file gives new objects
+            if entries[place][0] != before[place][0] or stable_repr(entries[place]) != stable_repr(before[place]):
+                kept = place
+                break
+    return tuple(entries) if kept < FEW else SharedEntries(earlier, kept, tuple(islice(entries, kept, None)))

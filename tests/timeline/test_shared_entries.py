@@ -1,0 +1,54 @@
+"""The rows of restarts share their log entries, and nothing that reads them can notice it."""
+
+import pickle
+import random
+import tracemalloc
+
+import groupkit
+from groupkit import Cluster, Counter, Timeline
+from groupkit.sim.entries import SharedEntries, first_of, shared_copy
+
+
+def test_shared_entries_behave_as_tuples():
+    chance, log, shared, copies = random.Random(1), [], (), []
+    for term in range(80):
+        del log[max(0, len(log) - chance.choice([0, 0, 3, 200])) :]
+        log += [(term, number, None) for number in range(chance.randrange(200))]
+        shared = shared_copy(log if term % 9 else pickle.loads(pickle.dumps(log)), shared)
+        copies.append((shared, tuple(log)))
+    for shared, plain in copies:
+        low, high = sorted(chance.randrange(-len(plain), len(plain)) for _ in range(2))
+        assert shared == plain == pickle.loads(pickle.dumps(shared)) and len(shared) == len(plain)
+        assert (shared[low], shared[low:high], shared[::-2]) == (plain[low], plain[low:high], plain[::-2])
+        assert first_of(shared, abs(low)) == plain[: abs(low)]
+
+
+def test_another_copy_needs_no_memory_for_the_same_entries():
+    log = [(1, number, None) for number in range(10_000)]
+    copies = [shared_copy(log, ())]
+    tracemalloc.start()
+    for term in range(20):
+        log[-1:] = [(term, "x", None), (term, "y", None)]
+        copies.append(shared_copy(log, copies[-1]))
+    used, _ = tracemalloc.get_traced_memory()
+    tracemalloc.stop()
+    assert used < 8 * len(log)
+
+
+def test_digests_and_files_are_those_of_plain_rows(tmp_path):
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            for _ in range(4):
+                leader = await cluster.when().leader_elected()
+                await cluster[leader].group.execute_many([Counter.Increment(1)] * 300)
+                await cluster.when().converged()
+                cluster.kill("a")
+                cluster.restart("a")
+            return cluster.timeline
+
+    timeline = groupkit.run(main, seed=1)
+    assert sum(row[1] == "log" and type(row[4]) is SharedEntries for row in timeline.recorder.rows) == 3
+    timeline.save(tmp_path / "run")
+    timeline.to_html(tmp_path / "run.html")
+    for plain in (Timeline.load(tmp_path / "run"), pickle.loads(pickle.dumps(timeline))):
+        assert plain.digest() == timeline.digest() and not plain.diff(timeline)

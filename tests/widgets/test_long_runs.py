@@ -1,0 +1,75 @@
+"""The cost of a picture does not grow with the run."""
+
+import asyncio
+import gc
+from itertools import count
+
+import groupkit
+from groupkit import Cluster, Counter
+from groupkit.timeline.history import history_of
+from groupkit.timeline.still import still
+from groupkit_widgets import Controls, Dashboard, live
+
+
+class CountedRows(list):
+    read = 0
+
+    def __iter__(self):
+        self.read += len(self)
+        return super().__iter__()
+
+    def __getitem__(self, key):
+        found = super().__getitem__(key)
+        self.read += len(found) if isinstance(key, slice) else 1
+        return found
+
+
+def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
+    async def main():
+        async with Cluster(5, machine=Counter) as cluster:
+            cluster.recorder.keep_rows = 1000
+            dashboard = Dashboard(cluster)
+            cluster.random_faults(seed=1)
+            for turn in range(12):
+                await cluster.clock.advance(30)
+                if turn == 3:
+                    cluster.add_peer()
+                cluster.recorder.trim()
+                now, history = cluster.clock.now, history_of(cluster.recorder)
+                assert dashboard._still()[1] == still(cluster.timeline.until(now), ring=True, since=now - 60)
+                recent = [one for one in history.found if one.end is None or one.end >= now - 20]
+                assert list(history.since(now - 20).values()) == recent
+            assert cluster.recorder.dropped_rows
+            rows = cluster.recorder.rows = CountedRows(cluster.recorder.rows)
+            Dashboard(cluster)._still()
+            assert rows.read < 20 < len(rows)
+
+    groupkit.run(main, seed=1)
+
+
+def test_one_slow_message_does_not_freeze_the_picture(monkeypatch):
+    monkeypatch.setattr(live, "cpu_time", count(0, 10).__next__)
+
+    async def main():
+        async with Cluster(3) as cluster:
+            dashboard = Dashboard(cluster)
+            dashboard._receive({"do": "show"})
+            dashboard._tick()
+            assert dashboard._handle.when() - asyncio.get_running_loop().time() < 1
+
+    groupkit.run(main)
+
+
+def test_a_write_waits_only_until_it_is_given_up():
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            cluster.kill("b")
+            cluster.kill("c")
+            controls = Controls(cluster)
+            controls._receive({"do": "write", "peer": "a"})
+            gc.collect()
+            assert controls._writer.full(cluster)["writing"]
+            await cluster.clock.advance(60)
+            assert not controls._writer.full(cluster)["writing"]
+
+    groupkit.run(main)
