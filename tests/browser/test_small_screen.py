@@ -15,7 +15,7 @@ IN_VIEW = """css => {
 }"""
 CELLS = [
     BUILD.replace('"feed"', '"logs"'),
-    "Dashboard(cluster, show='commits')",
+    "import ipywidgets\ndisplay(Dashboard(cluster, show='commits'), ipywidgets.Label('mine'))",
     "await cluster.clock.advance(60)",
     "from groupkit_widgets import Replay\nawait cluster.close()\nReplay(cluster.timeline)",
     "pass\n" * 12,
@@ -31,12 +31,13 @@ def test_a_lesson_on_a_laptop(notebook):
     nb.locator("[data-peer=d]").click(button="right")
     nb.click("Slow its clock")
     nb.run_cell(1)
+    nb.page.locator(".widget-label", has_text="mine").wait_for()
     nb.page.wait_for_function(IN_VIEW, arg=".gk-side .gk-commits")
     nb.locator("[data-peer=d]").click(button="right")
     nb.click("Let its clock run at normal speed")
 
     nb.click("Pause")
-    for peer in "abc":
+    for peer in "bcd":  # d leads: a write in its log would never be given up
         nb.click_on(f"[data-peer={peer}]")
         wait_attribute(nb, f"[data-peer={peer}]", "data-role", "down")
     nb.click("Write")

@@ -29,7 +29,7 @@ PICTURE = """<div data-gk-still="{uid}">
 <style>
 .gk-wait, .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-run {{ display: none; }}
 .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-wait {{ display: block; }}
-.jp-OutputArea:has([data-gk-still]) .jupyter-widgets:not(:has(*)),
+.jp-OutputArea:has([data-gk-still]) .jupyter-widgets:not(:has(*), [class*="widget-"]),
 .jupyter-widgets-disconnected:has(> .gk[hidden]) {{ display: none; }}
 [data-gk-still] {{ max-height: 0; overflow: hidden; animation: gk-still 0s 1.5s forwards; }}
 [data-gk-still] img {{ max-width: 100%; }}
