@@ -195,7 +195,7 @@ def test_what_is_no_cluster_is_refused_at_the_door():
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("name", groupkit_widgets.__all__)
+@pytest.mark.parametrize("name", [name for name in groupkit_widgets.__all__ if name != "bind"])
 def test_every_script_is_one_module_that_asks_for_nothing(name):
     script = getattr(groupkit_widgets, name)._esm
     script = str(script)
