@@ -54,11 +54,11 @@ if TYPE_CHECKING:
     from groupkit.cluster.when import When as When
     from groupkit.experiments.explore import Exploration as Exploration
     from groupkit.experiments.explore import explore as explore
-    from groupkit.experiments.rerun import rerun as rerun
     from groupkit.experiments.storm import Storm as Storm
     from groupkit.experiments.storm import storm as storm
     from groupkit.experiments.sweep import SweepWarning as SweepWarning
     from groupkit.experiments.sweep import sweep as sweep
+    from groupkit.experiments.sweep.rerun import rerun as rerun
     from groupkit.machines import Counter as Counter
     from groupkit.machines import KeyValue as KeyValue
     from groupkit.machines import Register as Register
@@ -106,7 +106,7 @@ _HOMES = {
     "groupkit.cluster.replay": ("ReplayDiverged", "replay"),
     "groupkit.cluster.when": ("CursorWatcher", "When"),
     "groupkit.experiments.explore": ("Exploration", "explore"),
-    "groupkit.experiments.rerun": ("rerun",),
+    "groupkit.experiments.sweep.rerun": ("rerun",),
     "groupkit.experiments.storm": ("Storm", "storm"),
     "groupkit.experiments.sweep": ("SweepWarning", "sweep"),
     "groupkit.machines": ("Counter", "KeyValue", "Register"),

@@ -11,7 +11,7 @@ from groupkit.console import print_any_text
 
 COMMANDS = {
     "lessons": ("groupkit.lessons", "copy the lessons into a folder"),
-    "storm": ("groupkit.experiments.storm_command", "run your protocol or state machine with random faults"),
+    "storm": ("groupkit.experiments.storm.command", "run your protocol or state machine with random faults"),
     "check": ("groupkit.check.__main__", "check whether a recorded history is linearizable"),
     "exercises": ("groupkit.exercises.__main__", "grade a solution of an exercise, or write a notebook with its task"),
     "demo": ("groupkit.demo", "a cluster in the terminal that loses its leader"),

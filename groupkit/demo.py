@@ -22,7 +22,7 @@ from rich.text import Text
 
 from groupkit import Cluster, CommandLost, Counter, Group, IndexRange, PeerId, Timeline, run
 from groupkit.timeline.colours import term_colour
-from groupkit.timeline.history import history_of
+from groupkit.timeline.periods import history_of
 
 if TYPE_CHECKING:
     import pandas as pd

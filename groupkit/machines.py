@@ -7,10 +7,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from groupkit.checks import is_number, is_whole
+from groupkit.arguments import is_number, is_whole
 from groupkit.plain import short_repr
+from groupkit.raft.fingerprints import same
 from groupkit.raft.machine import Context, StateMachine
-from groupkit.raft.safety import same
 
 
 class Counter(StateMachine):

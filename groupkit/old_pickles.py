@@ -23,12 +23,26 @@ MODULES: Final = frozenset(  # of earlier versions, with classes that pickles ma
         "groupkit.timeline.state", "groupkit.timeline.timeline", "groupkit.timeline.violation", "groupkit.values",
     }
 )  # fmt: skip
-RENAMED: Final = {"groupkit.check.histories": "groupkit.check.formats"}  # old path -> new path
-HOMES: Final = (  # where the classes and functions are now that pickles may name
+RENAMED: Final = {  # old path -> new path. A module that stays goes on exporting the classes that have left it.
+    "groupkit.check.histories": "groupkit.check.formats",
+    "groupkit.checks": "groupkit.arguments",
+    "groupkit.cluster.history": "groupkit.cluster.operations",
+    "groupkit.experiments.old_storms": "groupkit.experiments.storm.old_versions",
+    "groupkit.experiments.rerun": "groupkit.experiments.sweep.rerun",
+    "groupkit.experiments.storm_checks": "groupkit.experiments.storm.recovery",
+    "groupkit.experiments.storm_command": "groupkit.experiments.storm.command",
+    "groupkit.experiments.storm_faults": "groupkit.experiments.storm.faults",
+    "groupkit.experiments.storm_plan": "groupkit.experiments.storm.plan",
+    "groupkit.experiments.storm_script": "groupkit.experiments.storm.script",
+    "groupkit.experiments.sweep_runs": "groupkit.experiments.sweep.runs",
+    "groupkit.experiments.workers": "groupkit.experiments.sweep.executors",
+    "groupkit.timeline.history": "groupkit.timeline.periods",
+}
+HOMES: Final = (  # where the classes and functions of ``PACKAGES`` and ``MODULES`` are now
     "groupkit", "groupkit.plain", "groupkit.check.models", "groupkit.check.result", "groupkit.raft.bonds",
     "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.sim.links", "groupkit.sim.recorder",
-    "groupkit.nodes.host", "groupkit.timeline.state", "groupkit.timeline.timeline", "groupkit.experiments.storm_plan",
-    "groupkit.schedules", "groupkit.papers", "groupkit.checks",
+    "groupkit.nodes.host", "groupkit.timeline.state", "groupkit.timeline.timeline", "groupkit.experiments.storm.plan",
+    "groupkit.schedules", "groupkit.papers", "groupkit.arguments",
 )  # fmt: skip
 
 
@@ -67,7 +81,7 @@ def moved(module: str, name: str) -> Any:
 
         return OldRecorder
     if module == "groupkit.trials.weather" and name == "Plan":
-        from groupkit.experiments.storm_plan import OldPlan
+        from groupkit.experiments.storm.plan import OldPlan
 
         return OldPlan
     for home in HOMES:

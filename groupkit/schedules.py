@@ -17,8 +17,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from groupkit.arguments import check_switch
 from groupkit.check import CounterModel, linearizable
-from groupkit.checks import check_switch
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import OutcomeUnknown, QueryError
 from groupkit.machines import Counter

@@ -10,7 +10,7 @@ from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from groupkit.checks import check_function
+from groupkit.arguments import check_function
 from groupkit.plain import Names, short_repr
 from groupkit.raft.host import RaftHost
 from groupkit.raft.protocol import LEADER

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, isgeneratorfunction, isroutine, signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from groupkit.checks import check_function
+from groupkit.arguments import check_function
 from groupkit.nodes.node import Node, NodeDown, Nodes
 from groupkit.plain import opened, short_repr
 from groupkit.sim import links

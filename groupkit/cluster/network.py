@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self
 
-from groupkit.checks import check_function, check_switch, latency_range, seconds
+from groupkit.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.cluster import summary
 from groupkit.cluster.group import Group
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
@@ -408,7 +408,7 @@ class Network(HelpfulHandle):
         """All commands and queries with their results, for ``groupkit.check.linearizable``.
 
         ``weak=False`` leaves out weak queries, which need not be linearizable. The commands of groupkit's own machines
-        become the inputs of the ready-made models, see ``groupkit.cluster.history.operations``."""
+        become the inputs of the ready-made models, see ``groupkit.cluster.operations.operations``."""
         check_switch(weak, "weak")
         return self._protocol.history(weak=weak)
 

@@ -7,13 +7,14 @@ from html import escape
 from inspect import signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from groupkit.checks import seconds
+from groupkit.arguments import seconds
 from groupkit.cluster import obstacles, summary
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
 from groupkit.cluster.peer import checked_peers
 from groupkit.cluster.when import LED
-from groupkit.nodes.host import NodeHost, Shared, check_key, kept_copy
+from groupkit.nodes.host import NodeHost, Shared, kept_copy
 from groupkit.nodes.node import Names, Node, Nodes
+from groupkit.nodes.requests import check_key
 from groupkit.plain import checked, plain_copy, short_repr
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.interrupts import stop_button_for
@@ -226,7 +227,7 @@ class NodeProtocol:
     def table(self, leader: str | None) -> tuple[str, Sequence[str], list[str]]:
         """What is said above a table of the peers, its columns (also those that a class ``shows``) and its rows."""
         hosts = [host for _, host in sorted(self.hosts.items())]
-        names = list(dict.fromkeys(name for host in hosts for name in host.shows))
+        names = list(dict.fromkeys(name for host in hosts for name in host.recording.shows))
         rows = []
         for host in hosts:
             online = "no" if not host.process.alive else "frozen" if host.process.frozen else "yes"
@@ -282,7 +283,7 @@ def _known(host: NodeHost) -> set[str]:
     index that the class ``shows`` is a plain value."""
     shapes = {"role": (str,), "term": (int,), "leader": (str, type(None)), "log": (list,), "committed": (int,)}
     found = {name for name, kinds in shapes.items() if type(getattr(host.node, name, shapes)) in kinds}
-    found -= {"log", "committed"}.intersection(host.shows)
+    found -= {"log", "committed"}.intersection(host.recording.shows)
     return found if "term" in found else found - {"log"}
 
 

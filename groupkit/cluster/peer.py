@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.checks import is_whole
+from groupkit.arguments import is_whole
 from groupkit.cluster.group import Group
 from groupkit.cluster.invariants import ReadOnly
 from groupkit.plain import PeerId
 from groupkit.runtime.handles import HelpfulHandle
 
 if TYPE_CHECKING:
-    from groupkit.cluster.raft import GroupBuilder
+    from groupkit.cluster.group_builder import GroupBuilder
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 

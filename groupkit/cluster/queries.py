@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from groupkit.checks import choice, seconds
+from groupkit.arguments import choice, seconds
 from groupkit.cluster.errors import QueryError, QueryTimeout
 from groupkit.cluster.obstacles import NO_ANSWER, lost_majority
 from groupkit.plain import Reason, checked, copied, opened, short_repr

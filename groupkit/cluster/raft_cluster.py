@@ -10,11 +10,12 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from groupkit import machines
-from groupkit.checks import check_function, choice
+from groupkit.arguments import check_function, choice
 from groupkit.cluster import obstacles, summary
+from groupkit.cluster.group_builder import group_id
 from groupkit.cluster.invariants import RaftNode
 from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
-from groupkit.cluster.raft import RaftProtocol, group_id
+from groupkit.cluster.raft import RaftProtocol
 from groupkit.nodes.node import Nodes
 from groupkit.plain import Names, PeerId, Voters, short_repr
 from groupkit.raft import bonds

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.checks import seconds
+from groupkit.arguments import seconds
 from groupkit.cluster import nodes, raft_cluster
 from groupkit.cluster.actions import do
 from groupkit.cluster.cluster import Cluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from groupkit.checks import seconds
+from groupkit.arguments import seconds
 from groupkit.cluster.errors import ChangeFailed, admin_error, admin_text, as_timeout
 from groupkit.plain import Names, PeerId, Reason, short_repr
 from groupkit.raft.membership import refusal

@@ -11,7 +11,7 @@ from html import escape
 from inspect import cleandoc
 from typing import Any, Final, NamedTuple
 
-from groupkit.checks import whole
+from groupkit.arguments import whole
 from groupkit.cluster.errors import NodeFailed, SafetyViolated
 from groupkit.cluster.network import protocol_of
 from groupkit.exercises.empty_or_copied import is_empty, taken

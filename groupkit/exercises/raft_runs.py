@@ -8,7 +8,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Final
 
-from groupkit.checks import is_number
+from groupkit.arguments import is_number
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
 from groupkit.exercises.raft_properties import (

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from groupkit.exercises.archives import IGNORED, unpack, with_long_paths
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.file_grading import LIMIT, Result, grade_file
-from groupkit.experiments.workers import cores
+from groupkit.experiments.processes import cores
 
 COLUMNS: Final = ("student", "points", "first mistake", "taken from the textbook", "file")
 DEEPEST: Final = 3  # archives in archives

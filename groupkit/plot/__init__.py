@@ -8,7 +8,7 @@ Colours stand for terms in all plots. The plots adapt to a dark style (``plt.sty
     >>> axes = plot.spacetime(cluster.timeline, start=0.0, end=3.0)
 """
 
-from groupkit.checks import require
+from groupkit.arguments import require
 
 require("matplotlib", "pandas")
 

@@ -17,10 +17,10 @@ from matplotlib.patches import Patch
 from matplotlib.text import Text
 from matplotlib.transforms import ScaledTranslation
 
-from groupkit.checks import is_number
+from groupkit.arguments import is_number
 from groupkit.sim.places import Latencies
 from groupkit.timeline.colours import Theme, theme
-from groupkit.timeline.history import DOWN, Band, Leadership, history_of
+from groupkit.timeline.periods import DOWN, Band, Leadership, history_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note
 from groupkit.timeline.spans import RoleSpan, role_spans
@@ -122,7 +122,7 @@ class Scene(NamedTuple):
         return role_spans(shown, self.timeline.end)
 
     def bands(self, kind: str) -> list[Band]:
-        """What ``history.py`` has found of one kind, as far as it is visible. The bands are not clipped."""
+        """What ``periods.py`` has found of one kind, as far as it is visible. The bands are not clipped."""
         found = history_of(self.timeline.recorder).bands(kind, self.timeline.end, self.timeline.start)
         return [band for band in found if self.inside(band.start, band.end)]
 

@@ -43,7 +43,7 @@ from groupkit.plot.axes import (
 )
 from groupkit.timeline import spans
 from groupkit.timeline.colours import ink_on_term, term_colour
-from groupkit.timeline.history import DOWN, FAILED, NOBODY, Election, Leadership, history_of
+from groupkit.timeline.periods import DOWN, FAILED, NOBODY, Election, Leadership, history_of
 from groupkit.timeline.sentences import command_text
 from groupkit.timeline.state import Steps, committed_steps, entries_at
 

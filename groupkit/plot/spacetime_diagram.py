@@ -11,7 +11,7 @@ from matplotlib.collections import LineCollection
 from matplotlib.lines import Line2D
 from matplotlib.patches import FancyArrowPatch
 
-from groupkit.checks import is_whole
+from groupkit.arguments import is_whole
 from groupkit.plot.axes import (
     Entry,
     Look,
@@ -31,7 +31,7 @@ from groupkit.plot.axes import (
 )
 from groupkit.timeline.colours import term_colour
 from groupkit.timeline.feed import only_changes
-from groupkit.timeline.history import DOWN
+from groupkit.timeline.periods import DOWN
 from groupkit.timeline.protocols import carried, kind_of, recorded
 from groupkit.timeline.sentences import value_text
 from groupkit.timeline.state import faults

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields, replace
 from functools import cached_property
 from typing import Any, Final
 
-from groupkit.checks import SHORTEST, check_switch, choice, is_whole, seconds
+from groupkit.arguments import SHORTEST, check_switch, choice, is_whole, seconds
 from groupkit.plain import PeerId
 from groupkit.raft.types import Quorum
 

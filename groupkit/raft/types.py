@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache, total_ordering
 from typing import Any, Self
 
-from groupkit.checks import LARGEST, is_whole, whole
+from groupkit.arguments import LARGEST, is_whole, whole
 
 
 class GroupId(str):

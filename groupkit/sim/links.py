@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from heapq import heapify, heappush
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.checks import is_whole
-from groupkit.checks import seconds as check_seconds
+from groupkit.arguments import is_whole
+from groupkit.arguments import seconds as check_seconds
 from groupkit.plain import PeerId
 
 if TYPE_CHECKING:

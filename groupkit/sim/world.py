@@ -9,7 +9,7 @@ from heapq import heappop, heappush
 from random import Random
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from groupkit.checks import is_whole
+from groupkit.arguments import is_whole
 from groupkit.plain import short_repr
 from groupkit.sim.links import USUAL, DropRule, Link, Parcel, Receive, send_with_faults
 from groupkit.sim.places import Latencies

@@ -8,7 +8,7 @@ get frames with what is new. Times are virtual seconds.
 | ``meta`` | facts about the run, see ``run_facts`` |
 | ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json``; one of kind ``wires`` has all links that were changed |
-| ``found`` | who led, who was down, and more: see ``Finding`` in ``history.py`` |
+| ``found`` | who led, who was down, and more: see ``Finding`` in ``periods.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
@@ -26,7 +26,7 @@ from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.timeline import still
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.feed import FeedWriter
-from groupkit.timeline.history import history_of
+from groupkit.timeline.periods import history_of
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.sentences import entry_of, value_text

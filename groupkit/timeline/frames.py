@@ -13,11 +13,11 @@ import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
-from groupkit.checks import seconds
+from groupkit.arguments import seconds
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, spans, state, wide
-from groupkit.timeline.history import ELECTION_OUTCOMES, Election, Leadership, history_of
+from groupkit.timeline.periods import ELECTION_OUTCOMES, Election, Leadership, history_of
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.sentences import SAY, reason_code, reason_text, sentence, split
 from groupkit.timeline.state import Steps, committed_steps, log_steps

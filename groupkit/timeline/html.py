@@ -11,7 +11,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from groupkit.checks import seconds
+from groupkit.arguments import seconds
 from groupkit.timeline import still
 from groupkit.timeline.data import whole_run
 from groupkit.timeline.recording import Recording, rules_note

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.timeline.history import Band, Leadership
+from groupkit.timeline.periods import Band, Leadership
 from groupkit.timeline.sentences import some
 
 if TYPE_CHECKING:

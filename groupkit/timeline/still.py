@@ -9,7 +9,7 @@ from itertools import combinations
 
 from groupkit.timeline import spans
 from groupkit.timeline.colours import DARK, LIGHT, Theme
-from groupkit.timeline.history import CUT, DOWN, FAILED, REVERTED, Band, history_of
+from groupkit.timeline.periods import CUT, DOWN, FAILED, REVERTED, Band, history_of
 from groupkit.timeline.present import present_of
 from groupkit.timeline.protocols import attributes_of, recorded
 from groupkit.timeline.reading import seen_in

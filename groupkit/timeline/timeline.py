@@ -8,7 +8,7 @@ from bisect import bisect_right
 from html import escape
 from typing import TYPE_CHECKING, Self
 
-from groupkit.checks import require, seconds
+from groupkit.arguments import require, seconds
 from groupkit.sim.recorder import Recorder, Waits
 from groupkit.timeline import files, still
 from groupkit.timeline.compare import Difference, difference, digest, planned_arrivals

@@ -7,7 +7,7 @@ import cloudpickle
 import pytest
 
 from groupkit import SweepWarning, sweep
-from groupkit.experiments import workers
+from groupkit.experiments.sweep import executors
 from tests.experiments.scenarios import drawn
 
 quiet = functools.partial(sweep, progress=False)
@@ -87,7 +87,7 @@ class Waiting(Executor):
 
 
 def test_missing_workers_are_reported(monkeypatch):
-    monkeypatch.setattr(workers, "QUIET", 0.01)
+    monkeypatch.setattr(executors, "QUIET", 0.01)
     with pytest.warns(
         SweepWarning, match="Dask has no workers at the moment, and the sweep waits for some"
     ) as reported:

@@ -19,7 +19,7 @@ import pytest
 
 import groupkit
 from groupkit import SweepWarning, sweep
-from groupkit.experiments.workers import own_processes
+from groupkit.experiments.processes import own_processes
 from tests.experiments.scenarios import deadly, deadly_once, downtime, drawn, leader_of_three
 
 pytestmark = pytest.mark.slow

@@ -12,7 +12,7 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, Index, PeerId, SqliteLog, StateMachine
 from groupkit.plain import Packed
-from groupkit.raft.safety import fingerprint, same
+from groupkit.raft.fingerprints import fingerprint, same
 from tests.helpers import virtual
 
 NAN = float("nan")

@@ -7,7 +7,7 @@ import sys
 from tests.repository import tree
 
 # ruff and import-linter check this too; here it is checked when only the tests run.
-PURE = ("groupkit/plain.py", "groupkit/checks.py", "groupkit/sim", "groupkit/raft")
+PURE = ("groupkit/plain", "groupkit/arguments.py", "groupkit/sim", "groupkit/raft")
 NEVER = {"asyncio", "time", "random", "logging", "threading", "pandas", "numpy"}
 DRAWS = "groupkit/sim/world.py"
 ALONE = "groupkit.check"
@@ -36,7 +36,7 @@ def test_simulation_and_protocol_know_no_event_loop_no_wall_time_and_no_frames()
 
 def test_the_simulated_world_knows_no_protocol():
     inside = {name.split(".")[1] for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")}
-    assert inside <= {"sim", "plain", "checks"}
+    assert inside <= {"sim", "plain", "arguments"}
 
 
 def test_check_stands_alone_on_the_standard_library():

@@ -59,3 +59,21 @@ def test_a_stored_storm_has_its_cell(release: str) -> None:
     assert type(storm.plan) is Plan
     assert compile(storm.cell, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
     assert pickle.loads(pickle.dumps(storm)) == storm
+
+
+@pytest.mark.parametrize(
+    ("old", "name", "new"),
+    [
+        ("experiments.storm_plan", "Plan", "experiments.storm.plan"),
+        ("experiments.storm_plan", "NodePlan", "experiments.storm.plan"),
+        ("experiments.storm_faults", "Flood", "experiments.storm.faults"),
+        ("experiments.sweep_runs", "Plan", "experiments.sweep.runs"),
+        ("nodes.host", "Operation", "nodes.requests"),
+        ("nodes.host", "Request", "nodes.requests"),
+        ("plain", "Packed", "plain.pickles"),
+        ("timeline.history", "Finding", "timeline.periods"),
+    ],
+)
+def test_a_class_that_has_moved_is_not_taken_for_another_of_its_name(old: str, name: str, new: str) -> None:
+    found = pickle.loads(f"cgroupkit.{old}\n{name}\n.".encode())
+    assert (found.__module__, found.__name__) == (f"groupkit.{new}", name)

@@ -8,7 +8,7 @@ import pytest
 
 from groupkit import Cluster, Timeline, run, storm
 from groupkit.timeline.data import whole_run
-from groupkit.timeline.history import DOWN, FAILED, history_of
+from groupkit.timeline.periods import DOWN, FAILED, history_of
 from groupkit_widgets.updates import FrameWriter
 from tests.page import Page
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.history import DOWN, NOBODY, Band, Leadership, history_of
+from groupkit.timeline.periods import DOWN, NOBODY, Band, Leadership, history_of
 from groupkit.timeline.spans import (
     BondSpan,
     RoleSpan,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.history import history_of
+from groupkit.timeline.periods import history_of
 from groupkit.timeline.state import Steps, committed_steps, entries_at, log_steps
 
 Make = Callable[..., Any]

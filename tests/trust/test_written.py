@@ -15,7 +15,7 @@ import pytest
 from groupkit import KeyValue
 from groupkit.check import KeyValueModel
 from groupkit.cluster.as_python import written
-from groupkit.experiments.storm_faults import Flood
+from groupkit.experiments.storm.faults import Flood
 
 
 class Colour(Enum):

@@ -6,7 +6,7 @@ from itertools import count
 
 import groupkit
 from groupkit import Cluster, Counter
-from groupkit.timeline.history import history_of
+from groupkit.timeline.periods import history_of
 from groupkit.timeline.still import still
 from groupkit_widgets import Controls, Dashboard, live
 

@@ -10,7 +10,7 @@ from contextvars import copy_context
 from typing import Any, ClassVar
 
 from groupkit import Cluster, Group
-from groupkit.checks import check_function
+from groupkit.arguments import check_function
 from groupkit.runtime.interrupts import jupyter_shell
 
 PAUSE = 0.05  # seconds of wall time between two updates, at least

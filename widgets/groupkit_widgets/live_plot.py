@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import traitlets
 
-from groupkit.checks import require
+from groupkit.arguments import require
 from groupkit_widgets.follower import Follower, check_plain_function, latest_of
 from groupkit_widgets.saved import PICTURE, SavedWidget
 

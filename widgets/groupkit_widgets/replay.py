@@ -6,7 +6,7 @@ import traitlets
 
 from groupkit import Timeline
 from groupkit.timeline import html, still
-from groupkit.timeline.history import history_of
+from groupkit.timeline.periods import history_of
 from groupkit_widgets.saved import SavedWidget
 
 LEADERSHIPS = 12  # in the text alternative

@@ -20,7 +20,7 @@ from groupkit.timeline.data import (
     run_facts,
 )
 from groupkit.timeline.feed import FeedWriter
-from groupkit.timeline.history import History, history_of
+from groupkit.timeline.periods import History, history_of
 from groupkit.timeline.reading import Reading
 from groupkit.timeline.state import Links, RunState
 from groupkit.timeline.timers import newest_timers_from, with_timers

@@ -10,7 +10,7 @@ from enum import Enum
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
-from groupkit.nodes.host import Request
+from groupkit.nodes.requests import Request
 from groupkit.plain import short_repr, stable_repr
 from groupkit.sim.world import PeerRandom
 

@@ -615,7 +615,7 @@ function splitByPlace(cluster, names) {
 
 // -- The run over time, for the plots ------------------------------------------------------------------------------
 
-// What Python has found in the run (groupkit/timeline/history.py), and what changed when.
+// What Python has found in the run (groupkit/timeline/periods.py), and what changed when.
 class History {
   constructor(found = new Map()) {
     this.start = 0; // complete from here on

@@ -18,10 +18,10 @@ from xml.etree import ElementTree
 from groupkit.cluster.invariants import checked_invariants, name_of
 from groupkit.experiments.explore.invariants import can_fail
 from groupkit.experiments.import_paths import load_file, short_path
+from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
-from groupkit.experiments.storm_checks import answers, checked_text
-from groupkit.experiments.sweep_runs import error_text
-from groupkit.experiments.workers import own_processes
+from groupkit.experiments.storm.recovery import answers, checked_text
+from groupkit.experiments.sweep.runs import error_text
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
 

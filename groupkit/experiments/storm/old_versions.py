@@ -10,7 +10,7 @@ from groupkit.cluster.actions import EVERYBODY, LEADER
 from groupkit.machines import KeyValue
 
 if TYPE_CHECKING:
-    from groupkit.experiments.storm_faults import Action
+    from groupkit.experiments.storm.faults import Action
 
 
 def without_verbs(acts: Iterable[tuple[Any, ...]], latency: tuple[float, float]) -> tuple[Action, ...]:

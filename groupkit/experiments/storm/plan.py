@@ -12,8 +12,7 @@ from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.peer import MOST_PEERS, peer_names
 from groupkit.cluster.when import LED
-from groupkit.experiments.old_storms import without_lines, without_verbs
-from groupkit.experiments.storm_faults import (
+from groupkit.experiments.storm.faults import (
     FEWEST_PEERS,
     FULL_DISK,
     KEYS,
@@ -32,6 +31,7 @@ from groupkit.experiments.storm_faults import (
     full_disks,
     possible,
 )  # fmt: skip
+from groupkit.experiments.storm.old_versions import without_lines, without_verbs
 from groupkit.machines import KeyValue
 from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
 from groupkit.runtime.loop import run

@@ -9,8 +9,8 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.as_python import as_python, definitions_in, written
 from groupkit.experiments.find_source import definitions
 from groupkit.experiments.import_paths import import_line, path_lines
-from groupkit.experiments.storm_faults import KEYS, MEMBERS, Action
-from groupkit.experiments.storm_plan import NodePlan, Plan, as_dicts, with_repairs
+from groupkit.experiments.storm.faults import KEYS, MEMBERS, Action
+from groupkit.experiments.storm.plan import NodePlan, Plan, as_dicts, with_repairs
 from groupkit.machines import KeyValue
 
 SETTLING: Final = 60  # virtual seconds that the nodes of users' protocols have after the last fault
@@ -113,7 +113,7 @@ def raft_code(plan: Plan, isolate: bool = False, stopped: str = "") -> Code:
 
 
 def _isolated_peers(plan: Plan) -> list[str]:
-    """The lines that isolate a follower, and then the leader. Before that they do what ``storm_checks.py`` does."""
+    """The lines that isolate a follower, and then the leader. Before that they do what ``recovery.py`` does."""
     pause = f"await c.clock.advance({plan.isolation:g})"
     reads = f"for key in {KEYS}: await c[c.leader()].group.query(KeyValue.Get(key), timeout=5)"
     return [

@@ -12,17 +12,19 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.checks import check_switch, choice, whole
-from groupkit.checks import seconds as checked_seconds
+from groupkit.arguments import check_switch, choice, whole
+from groupkit.arguments import seconds as checked_seconds
 from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import written
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import ChangeFailed, NodeFailed, SafetyViolated, apply_failed
 from groupkit.cluster.invariants import checked_invariants, copied_invariants, name_of
 from groupkit.cluster.network import run_of
-from groupkit.cluster.peer import MOST_PEERS, peer_names
+from groupkit.cluster.peer import MOST_PEERS
 from groupkit.experiments.explore.outside import Outside
-from groupkit.experiments.storm_checks import (
+from groupkit.experiments.storm.faults import ALL_KINDS, RAFT_KINDS, Action
+from groupkit.experiments.storm.plan import NodePlan, Plan, draw_node_plan, draw_plan, short_plan, with_repairs
+from groupkit.experiments.storm.recovery import (
     answers,
     check_isolation,
     check_recovery,
@@ -30,10 +32,9 @@ from groupkit.experiments.storm_checks import (
     first_violation,
     voters,
 )
-from groupkit.experiments.storm_faults import ALL_KINDS, RAFT_KINDS, Action, ends_of, named_peers, possible
-from groupkit.experiments.storm_plan import NodePlan, Plan, draw_node_plan, draw_plan, short_plan, with_repairs
-from groupkit.experiments.storm_script import SETTLING, Code, node_code, raft_code
-from groupkit.experiments.sweep_runs import error_text
+from groupkit.experiments.storm.script import SETTLING, Code, node_code, raft_code
+from groupkit.experiments.storm.shrink import smallest_plan
+from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.plain import short_repr
 from groupkit.raft.host import RaftHost
@@ -258,7 +259,7 @@ def _run_nodes(plan: NodePlan, kinds: list[str], with_short: bool) -> Storm:
 def _result(found: Storm, shrink: bool) -> Storm:
     if found or not shrink:
         return found
-    smallest = _shrink(found.plan, found)
+    smallest = smallest_plan(found, _run)
     shrunk = _run(smallest)  # it may fail later than the whole storm
     return replace(found, smallest=smallest, isolated=shrunk.isolated, stopped=shrunk.stopped)
 
@@ -357,74 +358,3 @@ def _last_events(cluster: Cluster, harm: str) -> tuple[str, ...]:
     rows = cluster.recorder.rows if harm else []
     end = next((place for place, row in enumerate(rows, 1) if row[1] == "fault" and "machine_raised" in str(row)), None)
     return tuple(f"{row[0]:10.4f} s  {sentence(row).splitlines()[0]}" for row in rows[:end][-LAST_EVENTS:])
-
-
-# -- Shrinking -----------------------------------------------------------------------------------------------------
-
-MOST_TRIES: Final = 400
-
-
-def _shrink(plan: Any, first: Storm) -> Any:
-    """A smaller plan that fails too: with fewer actions, shorter, with fewer peers."""
-    tries = MOST_TRIES
-
-    def fails(smaller: Any) -> bool:
-        nonlocal tries
-        tries -= 1
-        if tries < 0:
-            return False
-        found = _run(smaller)
-        # without its requests a protocol may never settle, which proves nothing
-        alike = found.unsettled == first.unsettled and bool(found.stopped) == bool(first.stopped)
-        return not found and alike and (not found.unsettled or _settles(smaller))
-
-    if first.unsettled and not _settles(plan):
-        # With no request at all, the nodes of a sound protocol may not settle either.
-        return _with_fewer_actions(_without_faults(plan), lambda smaller: smaller.actions and not _run(smaller))
-    plan = _with_fewer_actions(plan, fails)
-    for action in plan.actions:  # a fault together with its end
-        ends = ends_of(action, plan.latency)
-        pair = [action, *[other for other in plan.actions if other[0] >= action[0] and other[1:] in ends][:1]]
-        smaller = _with_actions(plan, tuple(other for other in plan.actions if other not in pair))
-        if tries > 0 and len(pair) == 2 and fails(smaller):
-            plan = smaller
-    shorter = replace(plan, length=round(plan.actions[-1][0] + 0.001, 3)) if plan.actions else plan
-    if shorter.length < plan.length and fails(shorter):
-        plan = shorter
-    while isinstance(plan.peers, int) and plan.peers > 1 and tries > 0:
-        last = peer_names(plan.peers)[-1]
-        actions = tuple(action for action in plan.actions if last not in named_peers(action))
-        fewer = replace(plan, peers=plan.peers - 1, actions=actions)
-        if not fails(fewer):
-            break
-        plan = fewer
-    return plan
-
-
-def _with_fewer_actions(plan: Any, fails: Callable[[Any], Any]) -> Any:
-    """Leaves out actions, first many at once, then one by one until each that is left is needed."""
-    step = max(1, len(plan.actions) // 2)
-    while step:
-        before, start = len(plan.actions), 0
-        while start < len(plan.actions):
-            smaller = _with_actions(plan, plan.actions[:start] + plan.actions[start + step :])
-            if fails(smaller):
-                plan = smaller
-            else:
-                start += step
-        if step > 1 or len(plan.actions) == before:
-            step //= 2
-    return plan
-
-
-def _with_actions(plan: Any, actions: tuple[Action, ...]) -> Any:
-    return replace(plan, actions=possible(actions) if isinstance(plan, Plan) else actions)
-
-
-def _settles(plan: NodePlan) -> bool:
-    """Whether the nodes settle if there are no faults."""
-    return bool(_run(_without_faults(plan)))
-
-
-def _without_faults(plan: NodePlan) -> NodePlan:
-    return replace(plan, actions=plan.requests)

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Any
 from groupkit.check import KeyValueModel, linearizable
 from groupkit.cluster.errors import CommandError, QueryError
 from groupkit.cluster.network import protocol_of
-from groupkit.experiments.storm_faults import KEYS, MEMBERS, OF_CLIENTS
+from groupkit.experiments.storm.faults import KEYS, MEMBERS, OF_CLIENTS
 from groupkit.machines import KeyValue
 from groupkit.plain import Names, short_repr
-from groupkit.raft.safety import fingerprint, same
+from groupkit.raft.fingerprints import fingerprint, same
 from groupkit.raft.types import Quorum
 from groupkit.timeline.state import entries_at
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.cluster.peer import Peer
-    from groupkit.experiments.storm_plan import Plan
+    from groupkit.experiments.storm.plan import Plan
 
 
 def first_violation(cluster: Cluster) -> str:

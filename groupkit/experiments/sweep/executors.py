@@ -1,4 +1,4 @@
-"""Sweeps in other processes: a chunk of runs in a worker, a pool of our own, all runs on an executor.
+"""Sweeps in other processes: a chunk of runs in a worker, and all runs on an executor.
 
 Worker processes import this module, so it loads neither pandas nor a progress bar.
 """
@@ -6,25 +6,19 @@ Worker processes import this module, so it loads neither pandas nor a progress b
 from __future__ import annotations
 
 import itertools
-import multiprocessing
 import os
-import signal
 import sys
-import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, wait
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from functools import lru_cache
-from multiprocessing.context import SpawnContext, SpawnProcess
 from queue import Empty, SimpleQueue
-from types import FrameType, ModuleType
 from typing import Any
 from uuid import uuid4
 
 import cloudpickle
 
-from groupkit.experiments.sweep_runs import Outcome, Plan, Scenario, error_text, name_of, run_jobs, short_text
-from groupkit.runtime import browser
+from groupkit.experiments.sweep.runs import Outcome, Plan, Scenario, error_text, name_of, run_jobs, short_text
 from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
 # -- A chunk of runs in a worker process ---------------------------------------------------------------------------
@@ -78,7 +72,6 @@ PROCESS = uuid4().hex  # of this process, and of those that are forked from it
 
 def _installed() -> str:
     """The version of groupkit on this machine, and a digest of its files: two states can have one version number."""
-    import sys
     from hashlib import sha1
     from pathlib import Path
 
@@ -92,12 +85,11 @@ def _installed() -> str:
 def _open(data: bytes, process: str, expected: str) -> Any:
     """Called in a worker when it unpickles a scenario."""
     import platform
-    import sys
 
     import cloudpickle
 
     found = expected
-    if getattr(sys.modules.get("groupkit.experiments.workers"), "PROCESS", None) != process:
+    if getattr(sys.modules.get("groupkit.experiments.sweep.executors"), "PROCESS", None) != process:
         found = _installed()
     if found != expected:
         raise ImportError(
@@ -145,91 +137,6 @@ def _check_points(points: Sequence[dict[str, Any]]) -> None:
 def _ready() -> bool:
     """The first task of a new pool: shows that its workers start."""
     return True
-
-
-# -- Processes of our own ------------------------------------------------------------------------------------------
-
-
-def cores() -> int:
-    """How many cores this process may use."""
-    if browser.IN_BROWSER:
-        return 1
-    allowed = getattr(os, "sched_getaffinity", None)  # not on every system
-    return len(allowed(0)) if allowed is not None else os.cpu_count() or 1
-
-
-class _Worker(SpawnProcess):
-    """A worker process that does not import the user's script again, so that needs no ``if __name__ == "__main__"``.
-    cloudpickle sends what the scenario uses of it."""
-
-    def start(self) -> None:
-        main = sys.modules["__main__"]
-        sys.modules["__main__"] = ModuleType("__main__")  # multiprocessing looks there for the path of the script
-        _hold_interrupts(True)  # the worker inherits this: Ctrl-C during its imports would print a traceback
-        try:
-            super().start()
-        finally:
-            sys.modules["__main__"] = main
-            _hold_interrupts(False)
-
-
-def _hold_interrupts(hold: bool) -> None:
-    if hasattr(signal, "pthread_sigmask"):  # not on Windows
-        signal.pthread_sigmask(signal.SIG_BLOCK if hold else signal.SIG_UNBLOCK, {signal.SIGINT})
-
-
-class _Workers(SpawnContext):
-    """Makes the worker processes of a pool, and can end them. A kernel has threads, so they are not forked."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._started: list[_Worker] = []
-
-    def Process(self, *arguments: Any, **options: Any) -> _Worker:  # type: ignore[override]
-        """Called by the pool."""
-        self._started.append(_Worker(*arguments, **options))
-        return self._started[-1]
-
-    def terminate(self) -> None:
-        """End them at once."""
-        for worker in self._started:
-            if worker.is_alive():
-                worker.terminate()
-
-
-@contextmanager
-def own_processes(runs: int) -> Iterator[Executor]:
-    """A pool with a process for each core, for so many runs. No process is left when it ends, even by an interrupt."""
-    workers = _Workers()
-    pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker)
-    try:
-        yield pool
-    finally:
-        workers.terminate()  # after an interrupt some still compute, and the others have nothing to do
-        pool.shutdown(cancel_futures=True)
-
-
-def _prepare_worker() -> None:
-    """Called in each new worker process. Ctrl-C reaches all processes of a terminal or a notebook."""
-    signal.signal(signal.SIGINT, _end_chunk)
-    _hold_interrupts(False)
-    threading.Thread(target=_end_with_parent, daemon=True).start()
-
-
-def _end_chunk(number: int, frame: FrameType | None) -> None:
-    """The signal handler of a worker: ends a chunk of runs; a worker that waits for one ignores it."""
-    while frame is not None:
-        if frame.f_code is run_chunk.__code__:
-            raise KeyboardInterrupt
-        frame = frame.f_back
-
-
-def _end_with_parent() -> None:
-    """A notebook's kernel may be killed in the middle of a sweep."""
-    parent = multiprocessing.parent_process()
-    if parent is not None:
-        parent.join()
-        os._exit(1)
 
 
 # -- All runs on an executor ---------------------------------------------------------------------------------------

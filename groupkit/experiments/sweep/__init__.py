@@ -12,9 +12,10 @@ from contextlib import nullcontext
 from hashlib import sha1
 from typing import TYPE_CHECKING, Any, Literal
 
-from groupkit.checks import check_switch, is_whole, require
-from groupkit.experiments.sweep_runs import RESERVED, Outcome, Plan, Scenario, name_of, run_plan, short_text
-from groupkit.experiments.workers import ExecutorRuns, cores, own_processes
+from groupkit.arguments import check_switch, is_whole, require
+from groupkit.experiments.processes import cores, own_processes
+from groupkit.experiments.sweep.executors import ExecutorRuns, run_chunk
+from groupkit.experiments.sweep.runs import RESERVED, Outcome, Plan, Scenario, name_of, run_plan, short_text
 from groupkit.runtime.browser import progress_bar
 
 if TYPE_CHECKING:
@@ -75,7 +76,7 @@ def sweep(
         if executor is None:
             finished = run_plan(plan, report)
         else:
-            with own_processes(plan.runs) if executor == "processes" else nullcontext(executor) as pool:
+            with own_processes(plan.runs, run_chunk) if executor == "processes" else nullcontext(executor) as pool:
                 # Level 7 is the line that calls sweep, seen from where ExecutorRuns warns.
                 runs = ExecutorRuns(plan, pool, report, lambda text: warnings.warn(text, SweepWarning, stacklevel=7))
                 finished = runs.run()

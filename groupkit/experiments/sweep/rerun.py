@@ -7,9 +7,9 @@ import math
 import warnings
 from typing import TYPE_CHECKING, Any
 
-from groupkit.checks import is_number, is_whole
+from groupkit.arguments import is_number, is_whole
 from groupkit.experiments.sweep import SweepWarning, checked_scenario, plans, python_number
-from groupkit.experiments.sweep_runs import Outcome, Plan, Scenario, name_of, run_plan, short_text
+from groupkit.experiments.sweep.runs import Outcome, Plan, Scenario, name_of, run_plan, short_text
 from groupkit.runtime.loop import reopening
 
 if TYPE_CHECKING:

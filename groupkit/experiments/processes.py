@@ -1,0 +1,102 @@
+"""The pool of worker processes that sweeps and storms share."""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import signal
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, ProcessPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from multiprocessing.context import SpawnContext, SpawnProcess
+from types import FrameType, ModuleType
+from typing import Any
+
+from groupkit.runtime import browser
+
+
+def cores() -> int:
+    """How many cores this process may use."""
+    if browser.IN_BROWSER:
+        return 1
+    allowed = getattr(os, "sched_getaffinity", None)  # not on every system
+    return len(allowed(0)) if allowed is not None else os.cpu_count() or 1
+
+
+class _Worker(SpawnProcess):
+    """A worker process that does not import the user's script again, so that needs no ``if __name__ == "__main__"``.
+    cloudpickle sends what the scenario uses of it."""
+
+    def start(self) -> None:
+        main = sys.modules["__main__"]
+        sys.modules["__main__"] = ModuleType("__main__")  # multiprocessing looks there for the path of the script
+        _hold_interrupts(True)  # the worker inherits this: Ctrl-C during its imports would print a traceback
+        try:
+            super().start()
+        finally:
+            sys.modules["__main__"] = main
+            _hold_interrupts(False)
+
+
+def _hold_interrupts(hold: bool) -> None:
+    if hasattr(signal, "pthread_sigmask"):  # not on Windows
+        signal.pthread_sigmask(signal.SIG_BLOCK if hold else signal.SIG_UNBLOCK, {signal.SIGINT})
+
+
+class _Workers(SpawnContext):
+    """Makes the worker processes of a pool, and can end them. A kernel has threads, so they are not forked."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._started: list[_Worker] = []
+
+    def Process(self, *arguments: Any, **options: Any) -> _Worker:  # type: ignore[override]
+        """Called by the pool."""
+        self._started.append(_Worker(*arguments, **options))
+        return self._started[-1]
+
+    def terminate(self) -> None:
+        """End them at once."""
+        for worker in self._started:
+            if worker.is_alive():
+                worker.terminate()
+
+
+@contextmanager
+def own_processes(runs: int, interruptible: Callable[..., Any] | None = None) -> Iterator[Executor]:
+    """A pool with a process for each core, for so many runs. No process is left when it ends, even by an interrupt.
+
+    Ctrl-C raises ``KeyboardInterrupt`` in a worker only while that runs the function ``interruptible``."""
+    workers = _Workers()
+    pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker, (interruptible,))
+    try:
+        yield pool
+    finally:
+        workers.terminate()  # after an interrupt some still compute, and the others have nothing to do
+        pool.shutdown(cancel_futures=True)
+
+
+def _prepare_worker(interruptible: Callable[..., Any] | None) -> None:
+    """Called in each new worker process. Ctrl-C reaches all processes of a terminal or a notebook."""
+    signal.signal(signal.SIGINT, partial(_interrupt, interruptible))
+    _hold_interrupts(False)
+    threading.Thread(target=_end_with_parent, daemon=True).start()
+
+
+def _interrupt(function: Callable[..., Any] | None, number: int, frame: FrameType | None) -> None:
+    """The signal handler of a worker: ends ``function``; a worker that waits for a task ignores it."""
+    while function is not None and frame is not None:
+        if frame.f_code is function.__code__:
+            raise KeyboardInterrupt
+        frame = frame.f_back
+
+
+def _end_with_parent() -> None:
+    """A notebook's kernel may be killed in the middle of a sweep."""
+    parent = multiprocessing.parent_process()
+    if parent is not None:
+        parent.join()
+        os._exit(1)

@@ -1,0 +1,122 @@
+"""Checks and copies of plain data: peers must never share a mutable object."""
+
+from __future__ import annotations
+
+import copy
+import datetime
+import decimal
+import enum
+import operator
+import uuid
+from collections.abc import Callable
+from dataclasses import fields, is_dataclass
+from fractions import Fraction
+from numbers import Real
+from typing import Any, Final
+
+from groupkit.plain.pickles import Packed
+from groupkit.plain.text import short_repr
+
+FIXED: Final = frozenset(
+    {
+        int, str, float, bytes, bool, type(None), complex, range, decimal.Decimal, Fraction, uuid.UUID,
+        datetime.date, datetime.time, datetime.datetime, datetime.timedelta, datetime.timezone, type(Ellipsis),
+    }
+)  # fmt: skip
+_fields: dict[type, tuple[str, ...]] = {}  # names of fields, by frozen dataclass
+
+
+def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any:
+    """``value`` if it is immutable plain data, or a ``Packed`` copy if it contains lists, dicts or sets.
+
+    Other values (functions, files, your own objects) raise a ``TypeError`` with the path to them, which begins with
+    ``where()``.
+    """
+    if type(value) in FIXED:
+        return value
+    try:
+        return value if _scan(value, where) else Packed(value)
+    except RecursionError:
+        raise TypeError(
+            f"{where()} is a {type(value).__name__} that contains itself, or is nested too deeply: use flatter data"
+        ) from None
+
+
+def opened(command: Any) -> Any:
+    """The command that was given to ``checked``, as a new copy."""
+    return command.open() if isinstance(command, Packed) else command
+
+
+def copied(result: Any) -> Any:
+    """``result`` if it is immutable plain data, else a deep copy."""
+    try:
+        if type(result) in FIXED or _scan(result, lambda: "the result"):
+            return result
+    except TypeError:
+        pass
+    return copy.deepcopy(result)
+
+
+def _scan(value: Any, where: Callable[[], str]) -> bool:
+    """Whether ``value`` is immutable. Raises if it is not plain data."""
+    kind = type(value)
+    if kind in FIXED:
+        return True
+    names = _fields.get(kind)
+    if names is None and is_dataclass(kind):
+        if not kind.__dataclass_params__.frozen:  # type: ignore[attr-defined]
+            raise TypeError(
+                f"{where()} is a dataclass that is not frozen, {kind.__name__}: write @dataclass(frozen=True), "
+                "so that no peer can change what others were given"
+            )
+        names = _fields[kind] = tuple(field.name for field in fields(kind))
+    if names is not None:
+        fixed = True
+        for name in names:
+            part = getattr(value, name)
+            if type(part) not in FIXED:
+                fixed &= _scan(part, lambda name=name: f"{where()}.{name}")  # type: ignore[misc]
+        return fixed
+    if isinstance(value, tuple | frozenset | list | set):
+        parts = [_scan(part, lambda n=n: f"{where()}[{n}]") for n, part in enumerate(value)]  # type: ignore[misc]
+        return all(parts) and isinstance(value, tuple | frozenset)
+    if isinstance(value, dict):
+        for key, part in value.items():
+            _scan(key, lambda: f"a key of {where()}")
+            _scan(part, lambda key=key: f"{where()}[{short_repr(key)}]")  # type: ignore[misc]
+        return False
+    if isinstance(value, bytearray):
+        return False
+    if isinstance(value, Real | str | bytes | enum.Enum | datetime.tzinfo):  # numpy's numbers are Real
+        return True
+    if kind is type:
+        raise TypeError(
+            f"{where()} is not plain data but type, the class {value.__qualname__}: make one of it, "
+            f"{value.__qualname__}(...)"
+        )
+    raise TypeError(
+        f"{where()} is not plain data but {kind.__name__}, {short_repr(value)}: use frozen dataclasses, tuples, lists, "
+        "dicts, text, bytes and numbers"
+    )
+
+
+def plain_copy(value: Any, where: str = "the value") -> Any:
+    """A copy of plain data that shares nothing that can change; ``TypeError`` for anything else, see ``checked``.
+
+    Types stay: a tuple is copied to a tuple. What cannot change is returned as it is."""
+    kind = type(value)
+    if kind in FIXED:
+        return value
+    if kind is list:
+        return [part if type(part) in FIXED else plain_copy(part, where) for part in value]
+    if kind is tuple:
+        for part in value:
+            if type(part) not in FIXED:
+                parts = tuple([plain_copy(part, where) for part in value])
+                return value if all(map(operator.is_, parts, value)) else parts  # the same object is compared at once
+        return value
+    if kind is dict:
+        return {plain_copy(name, where): plain_copy(part, where) for name, part in value.items()}
+    if kind is set:
+        return {plain_copy(part, where) for part in value}
+    return opened(checked(value, lambda: where))

@@ -1,0 +1,160 @@
+"""Values as JSON.
+
+| value | JSON |
+|---|---|
+| ``None``, bool, int, str, finite float | itself |
+| tuple | array |
+| list, set, frozenset | ``{"list": […]}``, ``{"set": […]}``, ``{"frozenset": […]}`` |
+| dict | ``{"dict": [[key, value], …]}`` |
+| bytes | ``{"bytes": "hex digits"}`` |
+| range | ``{"range": [start, stop]}``, where its step is not 1 ``{"range": [start, stop, step]}`` |
+| the term of an entry under bonded quorum | ``{"term": [3, "a"]}`` |
+| inf, -inf, nan | ``{"float": "inf"}`` |
+| an integer of more than 600 digits | ``{"int": "0x…"}``: Python refuses to read and write it in decimal |
+| anything else | ``{"shown": its text, "type": "module:name", "fields": {…}}``, the last for dataclasses |
+
+"Anything else", such as a user's command, comes back as ``Shown``: reading a file never runs code.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+from groupkit.plain.names import Names, Stamp
+from groupkit.plain.pickles import Packed
+from groupkit.plain.text import plain_type, stable_repr
+
+DEEPEST = 100  # levels of a value in a file: functions call themselves for each
+LONG = 2000  # bits; Python's limit for decimal digits can be as low as 640
+
+
+class Shown:
+    """A value from a file of which only the text is known. ``form``: its JSON form, for programs with its class."""
+
+    __slots__ = ("form", "text")
+
+    def __init__(self, text: str, form: dict[str, Any] | None = None) -> None:
+        self.text = text
+        self.form = form
+
+    def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
+        self.text, self.form = state[1]["text"], state[1]["form"]
+        if self.form is not None:
+            self.form.setdefault("shown", self.text)  # version 0.1.0 left it out
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Shown) and self.text == other.text
+
+    def __hash__(self) -> int:
+        return hash(self.text)
+
+    def __repr__(self) -> str:
+        return self.text
+
+
+def encode(value: Any) -> Any:
+    """``value`` as JSON data, in the form of the table above."""
+    kind = type(value)
+    if kind is str or kind is bool or value is None:
+        return value
+    if kind is int:
+        return value if value.bit_length() < LONG else {"int": hex(value)}
+    if kind is tuple or kind is Names:
+        return [encode(v) for v in value]
+    if kind is float:
+        return value if math.isfinite(value) else {"float": repr(value)}
+    if kind is bytes:
+        return {"bytes": value.hex()}
+    if kind is range:
+        return {"range": [value.start, value.stop, value.step][: 2 + (value.step != 1)]}
+    if kind is list:
+        return {"list": [encode(v) for v in value]}
+    if kind is set or kind is frozenset:
+        return {kind.__name__: [encode(v) for v in sorted(value, key=stable_repr)]}
+    if kind is dict:
+        return {"dict": [[encode(k), encode(v)] for k, v in value.items()]}
+    if kind is Shown:
+        return value.form or {"shown": value.text}
+    if kind is Stamp:
+        return {"term": [int(value), value.leader]}
+    if isinstance(value, Packed):
+        return encode(value.open())
+    base = plain_type(value)
+    return _encode_object(value) if base is None else encode(base(value))
+
+
+def _encode_object(value: Any) -> dict[str, Any]:
+    kind = type(value)
+    form: dict[str, Any] = {"shown": stable_repr(value), "type": f"{_home(kind)}:{kind.__qualname__}"}
+    if is_dataclass(kind):
+        form["fields"] = {f.name: encode(getattr(value, f.name)) for f in fields(kind)}
+    return form
+
+
+def _home(kind: type) -> str:
+    return "groupkit" if kind.__module__.startswith("groupkit.") else kind.__module__
+
+
+def decode(data: Any, levels: int = DEEPEST) -> Any:
+    """The value of which ``encode`` made ``data``. Raises ``ValueError`` for other data, and for more than so many
+    ``levels``."""
+    kind = type(data)
+    if kind is not list and kind is not dict:
+        return data
+    if not levels:
+        raise ValueError(f"a value is nested more than {DEEPEST} levels deep")
+    if kind is list:
+        return tuple([decode(v, levels - 1) for v in data])
+    if "shown" in data:
+        return _decode_shown(data, levels - 1)
+    if len(data) == 1:
+        (name, inside), *_ = data.items()
+        if name == "dict":
+            return {decode(k, levels - 1): decode(v, levels - 1) for k, v in inside}
+        if name == "bytes":
+            return bytes.fromhex(inside)
+        if name == "float":
+            return float(inside)
+        if name == "int":
+            return int(inside, 16)
+        if name == "range":
+            return range(*map(int, inside))
+        if name == "term":
+            return Stamp(int(inside[0]), str(inside[1]))
+        if name in ("list", "set", "frozenset"):
+            return {"list": list, "set": set, "frozenset": frozenset}[name](decode(v, levels - 1) for v in inside)
+    raise ValueError(f"no value is written as {{{', '.join(map(repr, data))}}}")
+
+
+_PARTS_OF_SHOWN = frozenset({"shown", "type", "fields"})
+
+
+def _decode_shown(data: dict[str, Any], levels: int) -> Shown:
+    """The fields are checked, but stay in their JSON form."""
+    text, parts = data["shown"], data.get("fields", {})
+    known = data.keys() <= _PARTS_OF_SHOWN
+    if not known or type(text) is not str or type(data.get("type", "")) is not str or type(parts) is not dict:
+        raise ValueError("a value that is known by its text has a text, a type and fields")
+    for part in parts.values():
+        decode(part, levels)
+    return Shown(text, data)
+
+
+def packed(command: Any) -> Any:
+    """A decoded command as it was recorded: ``Packed`` if it is mutable."""
+    return Packed(command) if _could_change(command) else command
+
+
+def _could_change(value: Any) -> bool:
+    kind = type(value)
+    if kind is tuple or kind is frozenset:
+        return any(map(_could_change, value))
+    if kind is Shown:
+        form = value.form or {}
+        for part in form.get("fields", {}).values():
+            if type(part) in (list, dict) and _could_change(decode(part)):
+                return True
+        return form.get("type") == "builtins:bytearray"
+    return kind is list or kind is dict or kind is set

@@ -1,0 +1,100 @@
+"""Values as text that is equal in every process."""
+
+from __future__ import annotations
+
+import enum
+import re
+from collections.abc import Callable
+from dataclasses import fields, is_dataclass
+from fractions import Fraction
+from numbers import Integral, Real
+from typing import Any, Final
+
+from groupkit.plain.names import Stamp
+from groupkit.plain.pickles import Packed
+
+MOST: Final = 200  # characters of a value in a sentence
+_ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")  # differs from run to run
+PLAIN = frozenset({type(None), bool, int, str, float, bytes, range})  # types whose ``repr`` is stable
+
+
+def short_repr(value: Any, most: int = MOST) -> str:
+    """``stable_repr`` for errors, events and pictures: at most ``most`` characters, and never an exception."""
+    try:
+        text = stable_repr(value)
+    except Exception:  # a field that is missing, too many levels
+        text = full_repr(value)
+    return cut(without_address(text), most)
+
+
+def without_address(text: str) -> str:
+    """``text`` without the addresses of objects, which differ from run to run."""
+    return _ADDRESS.sub("", text) if " at 0x" in text else text
+
+
+def short_str(error: BaseException) -> str:
+    """The text of an exception, cut to ``MOST`` characters, or its type if it has no text."""
+    try:
+        text = str(error)
+    except Exception:
+        text = ""
+    return cut(text or type(error).__name__, MOST)
+
+
+def cut(text: str, most: int) -> str:
+    """``text`` of at most ``most`` characters; "…" stands for the rest."""
+    return text if len(text) <= most else f"{text[: most - 1]}…"
+
+
+def stable_repr(value: Any) -> str:
+    """``repr(value)``, equal in every process, as sets are sorted. Subclasses of numbers and text look like these."""
+    kind = type(value)
+    if kind in PLAIN:
+        return full_repr(value)
+    if kind in (tuple, list, dict, set, frozenset):
+        return container_text(value, stable_repr)
+    if kind is Packed:
+        return stable_repr(value.open())
+    if is_dataclass(kind) and kind.__dataclass_params__.repr and "__repr__" in kind.__dict__:  # type: ignore[attr-defined]
+        inside = ", ".join(f"{f.name}={stable_repr(getattr(value, f.name))}" for f in fields(value) if f.repr)
+        return f"{kind.__qualname__}({inside})"
+    base = plain_type(value)
+    return full_repr(value) if base is None else full_repr(base(value))
+
+
+def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
+    """A tuple, list, dict or set as Python, with ``text_of`` each part. Sets are sorted."""
+    kind = type(value)
+    if kind is dict:
+        return f"{{{', '.join([f'{text_of(key)}: {text_of(part)}' for key, part in value.items()])}}}"
+    parts = list(map(text_of, value))
+    if kind is tuple:
+        return f"({', '.join(parts)}{',' if len(parts) == 1 else ''})"
+    if kind is list:
+        return f"[{', '.join(parts)}]"
+    inside = f"{{{', '.join(sorted(parts))}}}" if parts else ""
+    return inside if inside and kind is set else f"{kind.__name__}({inside})"
+
+
+def class_name(kind: Any) -> str:
+    """The name of a class or a function, without the functions in which it was defined."""
+    return str(kind.__qualname__).rpartition("<locals>.")[2]
+
+
+def full_repr(value: Any) -> str:
+    """``repr(value)``, and never an exception: integers that are too long for Python are hexadecimal."""
+    try:
+        return repr(value)
+    except Exception as error:
+        if type(value) is int:
+            return hex(value)
+        return f"<{type(value).__name__}, whose repr raises {type(error).__name__}>"
+
+
+def plain_type(value: Any) -> type | None:
+    """The plain type of a ``PeerId``, ``Index`` or ``Term``, or of a number of numpy."""
+    if not isinstance(value, enum.Enum | Stamp):
+        for kind, base in ((str, str), (int, int), (float, float), (Integral, int), (Real, float)):
+            if isinstance(value, kind) and not isinstance(value, Fraction):
+                return base
+    return None

@@ -1,0 +1,147 @@
+"""Compares the states of machines, and commands.
+
+Two states are equal if they hold the same values in the same places. What a snapshot or a restart changes does not
+count: which equal values are one object, and in which order a set or a dict was filled.
+"""
+
+from __future__ import annotations
+
+import copyreg
+from collections import OrderedDict
+from collections.abc import Callable, Iterable
+from types import BuiltinFunctionType, FunctionType
+from typing import Any, Final
+
+LEVELS: Final = 6  # so deep may plain data be nested to be compared as text
+ROUNDS: Final = 32  # so many levels deep the places of equal values are told apart; the values themselves always are
+Part = str | int  # the text of a plain value, or the place of an object in a list of all objects
+_PLAIN: Final = frozenset({int, float, str, bool, type(None), bytes})
+_BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
+    (int, int.__repr__),
+    (str, str.__repr__),
+    (float, float.__repr__),
+    (bytes, bytes.__repr__),
+)
+_BY_NAME: Final = (type, FunctionType, BuiltinFunctionType)
+
+
+def same(one: Any, other: Any) -> bool:
+    """Whether two values are equal: by ``==``, or because they hold the same (a NaN, objects without an ``==``)."""
+    try:
+        if one is other or one == other:
+            return True
+    except Exception:  # an == of the user's own
+        pass
+    return fingerprint(one)[0] == fingerprint(other)[0]
+
+
+def fingerprint(value: Any) -> tuple[int, int]:
+    """A number that is equal for equal values within this process, and what it cost, in characters of text."""
+    try:
+        text = _text(value, LEVELS)
+    except ValueError:
+        return _of_objects(value)
+    return hash(text), len(text)
+
+
+def _text(value: Any, levels: int) -> str:
+    """Plain data as text; ``ValueError`` if something else is in it, or if it is nested deeper than ``levels``."""
+    kind = type(value)
+    if kind in _PLAIN:
+        return repr(value)
+    if not levels:
+        raise ValueError
+    levels -= 1
+    if kind is dict:
+        for key, held in value.items():
+            if type(held) not in _PLAIN or type(key) not in _PLAIN:
+                break
+        else:  # the same text as below, made faster
+            return "{" + ",".join(sorted(map(repr, value.items()))) + "}"
+        return f"{{{','.join(sorted([f'({_text(k, levels)}, {_text(v, levels)})' for k, v in value.items()]))}}}"
+    if kind is list or kind is tuple:
+        return f"[{','.join([_text(part, levels) for part in value])}]"
+    if kind is set or kind is frozenset:
+        return f"<{','.join(sorted([_text(part, levels) for part in value]))}>"
+    text = _simple(value)
+    if text is None:
+        raise ValueError
+    return text
+
+
+def _simple(value: Any) -> str | None:
+    """The text of a number, of text, and of what is derived from them: an Index is a number, a PeerId is text."""
+    if value is None:
+        return "None"
+    for base, text_of in _BASES:
+        if isinstance(value, base):
+            try:
+                return text_of(value)
+            except ValueError:  # an integer of too many digits
+                return hex(value)  # type: ignore[arg-type]
+    return None
+
+
+def _of_objects(value: Any) -> tuple[int, int]:
+    """As ``fingerprint``, for any objects, cyclic ones included.
+
+    Each object gets a number from its type and its plain values, then again and again from the numbers of the objects
+    that it holds, until that tells no more objects apart.
+    """
+    objects: list[Any] = []  # also keeps them alive, so that no other object gets the id of one of them
+    places: dict[int, int] = {}  # id -> place in ``objects``
+    size = 0
+
+    def part(value: Any) -> Part:
+        nonlocal size
+        text = _simple(value)
+        size += 16 + len(text or "")  # an object takes about as long as 16 characters
+        if text is not None:
+            return text
+        if id(value) not in places:
+            places[id(value)] = len(objects)
+            objects.append(value)
+        return places[id(value)]
+
+    part(value)
+    contents = [_content(each, part) for each in objects]  # ``objects`` grows meanwhile
+    numbers = [0] * len(objects)
+    distinct: set[int] = set()
+    for _ in range(ROUNDS):
+        numbers = [
+            hash((own, *sorted([hash(tuple([p if type(p) is str else numbers[p] for p in row])) for row in rows])))  # type: ignore[index]
+            for own, rows in zip(numbers, contents)
+        ]
+        known, distinct = len(distinct), set(numbers)
+        if len(distinct) == known:
+            break
+    return hash((*numbers[:1], *sorted(distinct))), size
+
+
+def _content(value: Any, part: Callable[[Any], Part]) -> list[tuple[Part, ...]]:
+    """What ``value`` holds, as rows in any order. Where the order counts, there is one row."""
+    kind = type(value)
+    if kind is dict:
+        return [("dict",), *[(part(key), part(held)) for key, held in value.items()]]
+    if kind is list or kind is tuple:
+        return [("list", *[part(held) for held in value])]
+    if isinstance(value, set | frozenset):
+        return [("set",), *[(part(held),) for held in value]]
+    if isinstance(value, _BY_NAME):
+        return [(f"{value.__module__}.{value.__qualname__}",)]
+    return [tuple(map(part, _taken_apart(value)))]
+
+
+def _taken_apart(value: Any) -> Iterable[Any]:
+    """An object as pickle takes it apart: how it is made, its attributes, and what it holds."""
+    kind = type(value)
+    try:
+        reduce = copyreg.dispatch_table.get(kind)
+        found = reduce(value) if reduce is not None else value.__reduce_ex__(4)
+        if isinstance(found, str):
+            return (kind, found)
+        make, arguments, state, items, pairs = (*found, None, None, None)[:5]
+        held = None if pairs is None else list(pairs) if isinstance(value, OrderedDict) else dict(pairs)
+        return (make, arguments, state, None if items is None else list(items), held)
+    except Exception:  # it cannot be taken apart, so only its type can be compared
+        return (kind,)
