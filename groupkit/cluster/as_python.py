@@ -14,6 +14,7 @@ from inspect import Parameter, signature
 from types import MethodType
 from typing import Any
 
+from groupkit.bytecode import same_instructions
 from groupkit.cluster.actions import EVERYBODY, LEADER, Someone, call_of_peer
 from groupkit.plain import class_name, container_text
 
@@ -79,7 +80,7 @@ def _source(function: Any) -> str:
             if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno and not code.co_freevars:
                 text = ast.unparse(node)
                 same = compile(text, "", "eval").co_consts[0]
-                if (same.co_code, same.co_names) == (code.co_code, code.co_names):  # there may be several in this line
+                if same_instructions(same, code):  # there may be several in this line
                     return text
     return ""
 
