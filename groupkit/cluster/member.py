@@ -84,9 +84,9 @@ class Member:
     def withdraw(self, number: int, outcome: str = "", why: Reason = ()) -> None:
         """The client has given up commands, or a change of voters or leader. ``outcome``: what is known of commands."""
         self.run.journal("withdraw", self.host.id, number, outcome, why)
-        self.host.desk.withdraw_number(number)
+        self.host.requests.withdraw_number(number)
         if outcome:
-            self.host.tell("command", number, outcome, why)
+            self.host.record("command", number, outcome, why)
 
     def describe(self) -> str:
         """The state of this peer in words."""

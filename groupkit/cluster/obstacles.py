@@ -120,8 +120,15 @@ def settled(hosts: Sequence[RaftHost]) -> str:
 
 def _follows(host: RaftHost, leader: RaftHost) -> bool:
     """Whether ``host`` will follow ``leader`` for ever, with the same log."""
-    desk, node, log = host.desk, host.node, leader.node.log
-    if desk.pending or desk.waiting or desk.astray or desk.reads or desk.admin or host.replica.applied != log.last:
+    requests, node, log = host.requests, host.node, leader.node.log
+    if (
+        requests.pending
+        or requests.waiting
+        or requests.astray
+        or requests.reads
+        or requests.admin
+        or host.replica.applied != log.last
+    ):
         return False
     if host is leader:
         return not (node.asked or node.before or node.transfer)

@@ -52,7 +52,7 @@ def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
         world.busy = busy
     term = host.node.log.term_at(replica.applied)
     if host.recorder is not None:
-        host.tell("answer", number, copied(result))
+        host.record("answer", number, copied(result))
     return QueryResult(result, Cursor(max(term, 0), replica.applied))
 
 
@@ -69,7 +69,7 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
         return wait
     number = run.next_number()
     run.journal("query", host.id, query, level.value)
-    host.tell("query", number, level.value, query)
+    host.record("query", number, level.value, query)
 
     def answer() -> None:
         try:

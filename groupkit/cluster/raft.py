@@ -55,7 +55,7 @@ class RaftProtocol:
             last.callback(host.spec.disk.close)
             if isinstance(host.listener, PeerChanges):
                 host.listener.fail(error)
-            host.desk.close(("closed",))
+            host.requests.close(("closed",))
             host.close()
         for watchdog in self._watchdogs.values():
             watchdog.close()
@@ -92,7 +92,7 @@ class RaftProtocol:
         host = RaftHost(run.world, process, spec, recorder, self.watchdog_of(spec))
         run.pump.stop_button = run.pump.stop_button or stop_button_for(machine, run.clock.pause)
         self.hosts[name, spec.group] = process.hosts[spec.group] = host
-        host.tell("join", spec.group.short())
+        host.record("join", spec.group.short())
         if recorder is not None and name not in recorder.meta["peers"]:
             recorder.meta["peers"] = sorted([*recorder.meta["peers"], name])
         return host

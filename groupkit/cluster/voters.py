@@ -88,7 +88,7 @@ def bonded(call: str) -> ValueError:
 def _settled_voters(member: Member) -> Names | None:
     """The voters, if all peers believe in the same ones and no change is asked for."""
     hosts = member.group()
-    if any(host.desk.admin or host.node.asked or host.node.before for host in hosts):
+    if any(host.requests.admin or host.node.asked or host.node.before for host in hosts):
         return None
     sets = {host.node.voters for host in hosts}
     return sets.pop() if len(sets) == 1 else None

@@ -220,7 +220,7 @@ class Pair:
             return True
         if not self.refused:
             self.refused = ("not_authorized", host.id, other.id)
-            host.tell("bond", other.id, False, self.refused)
+            host.record("bond", other.id, False, self.refused)
         return False
 
     # -- up and down ---------------------------------------------------------------------------------------------------
@@ -232,14 +232,14 @@ class Pair:
                 return
             self._drop(host, other, ("came_back", other.id))
         host.bonds[other.id] = End(other, host.world.link(host.id, other.id), serial, host.world.now)
-        host.tell("bond", other.id, True, why)
+        host.record("bond", other.id, True, why)
         host.node.connected(other.id, other.node.passive)
         host.bonds_changed()
 
     def _drop(self, host: RaftHost, other: RaftHost, why: Reason) -> None:
         if host.bonds.pop(other.id, None) is None:
             return
-        host.tell("bond", other.id, False, why)
+        host.record("bond", other.id, False, why)
         if not host.left:  # otherwise it has nothing more to decide
             host.node.disconnected(other.id)
             host.bonds_changed()
@@ -363,8 +363,8 @@ def meet(host: RaftHost) -> None:
         elif process.hosts and not any(group in host.process.hosts for group in process.hosts):
             for stranger in process.hosts.values():
                 code, *values = _difference(host, stranger)
-                host.tell("bond", stranger.id, False, (code, stranger.id, *values))
-                stranger.tell("bond", host.id, False, (code, host.id, *values))
+                host.record("bond", stranger.id, False, (code, stranger.id, *values))
+                stranger.record("bond", host.id, False, (code, host.id, *values))
     if host.spec.authorize is not None:
         world.at(world.now + host.spec.config.heartbeat_interval, _audit, host)
 

@@ -33,7 +33,7 @@ class Watched(Protocol):
     replica: Replica
     world: World
 
-    def tell(self, kind: str, *details: Any) -> None: ...
+    def record(self, kind: str, *details: Any) -> None: ...
 
 
 class Watchdog:
@@ -198,7 +198,7 @@ class Watchdog:
         self, host: Watched, property: str, peers: tuple[str, ...], index: int, code: str, *values: object
     ) -> None:
         broken = BrokenProperty(property, peers, index, host.node.term, host.world.now, (code, host.id, *values))
-        host.tell("violation", property, broken.reason, peers, index, int(broken.term))
+        host.record("violation", property, broken.reason, peers, index, int(broken.term))
         self.report(broken)
 
 

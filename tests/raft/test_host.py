@@ -1,4 +1,4 @@
-"""Hosts: one peer's protocol, disk, desk and bonds together."""
+"""Hosts: one peer's protocol, disk, requests and bonds together."""
 
 from __future__ import annotations
 
@@ -38,10 +38,10 @@ async def test_a_peer_that_does_not_prove_the_key_gets_no_bond() -> None:
 async def test_commands_are_sent_again_when_the_same_leader_has_a_new_term() -> None:
     cluster, leader = await led(3)
     host = cluster[others(cluster, leader)[0]].group._host
-    host.desk.busy = True  # a forward is on its way, valid in the present term only
+    host.requests.busy = True  # a forward is on its way, valid in the present term only
     host.node.receive(leader, Append(host.node.term + 1, 0, 0, (), 0, 1))
     host.settle()
-    assert (host.node.leader, host.desk.busy) == (leader, False)
+    assert (host.node.leader, host.requests.busy) == (leader, False)
 
 
 @virtual

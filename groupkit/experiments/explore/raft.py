@@ -218,7 +218,7 @@ class RaftModel(Model):
             for name, bond in bonds.items():  # nobody noticed
                 host.bonds[name] = bond
                 host.node.connected(name)
-                host.tell("bond", name, True, ("cluster",))
+                host.record("bond", name, True, ("cluster",))
         else:
             self._happen(host.node, action)
             host.settle()

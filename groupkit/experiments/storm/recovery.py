@@ -113,8 +113,8 @@ def _compare_voters(cluster: Cluster) -> str:
     if cluster.leader() not in voters:
         return f"{cluster.leader()} leads and is no voter; the voters are {', '.join(voters)}"
     for peer in cluster:
-        desk = protocol_of(cluster).host(peer.id).desk
-        if desk.admin or desk.pending or desk.waiting or desk.reads:
+        requests = protocol_of(cluster).host(peer.id).requests
+        if requests.admin or requests.pending or requests.waiting or requests.reads:
             return f"a request of {peer.id} has no outcome"
     return ""
 
