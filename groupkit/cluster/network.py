@@ -20,7 +20,7 @@ from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
 from groupkit.runtime.interrupts import close_former
 from groupkit.runtime.loop import default_pace, inside_run, reopening
-from groupkit.runtime.unnoticed import WatchedViolations, unread_violations
+from groupkit.runtime.unnoticed import unread_violations
 from groupkit.sim import faults, links
 from groupkit.sim.links import USUAL
 from groupkit.sim.places import Latencies
@@ -176,8 +176,6 @@ class Network(HelpfulHandle):
         self._pump = self._run.pump
         self._protocol = protocol
         self._peers: weakref.WeakValueDictionary[str, Peer] = weakref.WeakValueDictionary()
-        if not strict:
-            self._run.violations = WatchedViolations()
         protocol.start(self._run)
         if reopened is not None:
             reopened.append(self)

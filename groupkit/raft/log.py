@@ -48,6 +48,11 @@ class Log:
         """The entry at ``index``, which must be there."""
         return self.entries[index - self.base - 1]
 
+    def slice(self, first: int) -> tuple[Entry, ...]:
+        """The entries from index ``first`` on, as many as fit into one message."""
+        start = first - self.base - 1
+        return tuple(self.entries[start : start + SLICE])
+
     def extend(self, entries: Sequence[Entry]) -> None:
         """Put ``entries`` behind the last one."""
         if not entries:

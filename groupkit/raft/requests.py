@@ -33,6 +33,11 @@ class Submission:
     kept: int = 0  # so many of its first commands are committed, although the others are lost
     results: list[Any] = field(default_factory=list)  # what the machine of this peer returned for them
 
+    def indexed(self, term: int, index: int) -> None:
+        """A leader of ``term`` has appended the commands, from ``index`` on."""
+        self.term, self.index, self.last = term, index, index + len(self.commands) - 1
+        self.report(self, "indexed", ())
+
 
 @dataclass(slots=True, eq=False)
 class Reading:
@@ -163,24 +168,28 @@ class ClientRequests:
         while pending:
             if pending[0].sent:
                 self._place(pending.pop(0))
-                continue
-            fresh: list[Submission] = []  # no other leader can have received them, so they need no identities
-            entries: list[Entry] = []
-            for submission in pending:
-                if submission.sent:
-                    break
-                fresh.append(submission)
-                entries += zip(repeat(node.entry_term), submission.commands, repeat(None))
-            del pending[: len(fresh)]
-            last = node.propose(tuple(entries)) - 1
-            for submission in fresh:
-                submission.sent, submission.last_sent = 1, node.term
-                submission.term, submission.index = node.entry_term, last + 1
-                submission.last = last = last + len(submission.commands)
-                submission.report(submission, "indexed", ())
-            if len(fresh) > 1:
-                node.steps += [submission.last for submission in fresh]
-            self.waiting += fresh
+            else:
+                self._propose()
+
+    def _propose(self) -> None:
+        """Append the first pending submissions, which no other leader can have received. They need no identities."""
+        node = self.node
+        fresh: list[Submission] = []
+        entries: list[Entry] = []
+        for submission in self.pending:
+            if submission.sent:
+                break
+            fresh.append(submission)
+            entries += zip(repeat(node.entry_term), submission.commands, repeat(None))
+        del self.pending[: len(fresh)]
+        index = node.propose(tuple(entries))
+        for submission in fresh:
+            submission.sent, submission.last_sent = 1, node.term
+            submission.indexed(node.entry_term, index)
+            index = submission.last + 1
+        if len(fresh) > 1:
+            node.steps += [submission.last for submission in fresh]
+        self.waiting += fresh
 
     def _forward(self) -> None:
         node = self.node
@@ -325,9 +334,7 @@ class ClientRequests:
             self.waiting.append(submission)
         else:
             self.astray.append(submission)
-        submission.term, submission.index = term, index
-        submission.last = index + len(submission.commands) - 1
-        submission.report(submission, "indexed", ())
+        submission.indexed(term, index)
 
     def seen(self, first: int, entries: Sequence[Entry]) -> None:
         """Entries were appended to this peer's log. They may be its own, and the leader's answer may be lost."""

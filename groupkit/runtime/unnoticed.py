@@ -75,12 +75,3 @@ class UnreadViolations:
 
 
 unread_violations: Final = UnreadViolations()
-
-
-class WatchedViolations(list[Any]):
-    """The violations of a network that does not raise them."""
-
-    def append(self, violation: Any) -> None:
-        """Add one that nobody has read."""
-        super().append(violation)
-        unread_violations.added(self)

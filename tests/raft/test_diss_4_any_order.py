@@ -106,7 +106,7 @@ class Walk:
     def check(self, name: str) -> None:
         peer = self.peers[name]
         if self.random.random() < 0.8:  # otherwise more happens at this moment
-            peer.send_appends()
+            peer.end_moment()
         self.wire = [*self.wire, *[(name, dst, message) for dst, message in peer.out]][-300:]
         peer.out.clear()
         if peer.role == LEADER and self.leaders.setdefault(peer.term, name) != name:

@@ -149,7 +149,7 @@ class RaftModel(Model):
             peer.out = []
             if peer.news & SPREAD:
                 peer.news = 0
-                peer.send_appends()
+                peer.end_moment()
         peer.news, peer.lowest, peer.cut_log = 0, -1, False
         peer.changes, peer.steps, peer.placed, peer.reads = [], [], [], []
         attributes: dict[str, Any] = peer.__getstate__()[1]  # type: ignore[index]
