@@ -8,13 +8,13 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from benchmarks import search, tables
+from benchmarks import etcd, search, tables
 from benchmarks.cases import every_case
 from benchmarks.measure import Case, Meter, Result
 
 FULL = (5, 0.2)  # rounds, seconds for each figure
 QUICK = (3, 0.03)
-SEARCH = "explore"  # the name of the comparison with TLC
+SEARCH, ETCD = "explore", "etcd"  # the names of the comparisons with other programs
 
 
 def chosen(names: Sequence[str] | None) -> list[Case]:
@@ -24,7 +24,7 @@ def chosen(names: Sequence[str] | None) -> list[Case]:
         return known
     found = [case for case in known if any(name.lower() in case.name for name in names)]
     if not found:
-        there = ", ".join(repr(name) for name in dict.fromkeys(case.name for case in known))
+        there = ", ".join(repr(name) for name in dict.fromkeys([*(case.name for case in known), SEARCH, ETCD]))
         sys.exit(f"benchmarks: --only {', '.join(map(repr, names))} matches nothing; there are {there}")
     return found
 
@@ -44,23 +44,28 @@ def main(words: Sequence[str] | None = None) -> int:
         parser.error(f"--json {given.json}: there is no folder {given.json.parent}")
     meter = Meter(*(QUICK if given.quick else FULL))
     results: list[Result] = []
-    for what, so_far in meter.run([] if given.only == [SEARCH] else chosen(given.only)):
+    only = given.only or []
+    names = [name for name in only if name not in (SEARCH, ETCD)]
+    for what, so_far in meter.run(chosen(names)) if names or not only else ():
         _note(what)
         results = so_far
-    print(tables.heading(meter))
+    print(tables.heading(meter) if results else tables.machine())
     for title, table in (
         ("groupkit", tables.ratio_table(results)),
         ("The others", tables.figure_table(results)),
         ("The election trial", tables.trial_table(results)),
-        ("Gates (everything on) and goals (record=False)", tables.gate_table(results)),
     ):
         if results and table:
             print(f"\n== {title} ==\n{table}\n\n{tables.CAVEAT}")
     if given.only is None or SEARCH in given.only:
         print(f"\n== {SEARCH} ==\n{search.table(given.quick, _note)}")
+    data = tables.as_data(meter, results)
+    if ETCD in only:
+        data[ETCD] = etcd.measure(given.quick, _note)
+        print(f"\n== {ETCD} ==\n{etcd.table(data[ETCD])}")
     if given.json is not None:
-        given.json.write_text(json.dumps(tables.as_data(meter, results), indent=1) + "\n", encoding="utf-8")
-    return 0
+        given.json.write_text(json.dumps(data, indent=1) + "\n", encoding="utf-8")
+    return 1 if data.get(ETCD) == {} else 0
 
 
 if __name__ == "__main__":

@@ -11,8 +11,8 @@ from benchmarks.measure import Case, Contender, clock
 
 Workload = Callable[..., float]
 
-RECORDED: Final = "recorded"  # groupkit with recorder and invariants on, as a user runs it: what the gates judge
-BARE: Final = "record=False"  # groupkit without the recorder: what the goals judge
+RECORDED: Final = "recorded"  # groupkit with recorder and invariants on, as a user runs it
+BARE: Final = "record=False"  # groupkit without the recorder
 BATCHED: Final = "PySyncObj, batched"
 PLAIN: Final = "PySyncObj"
 TUNED: Final = "PySyncObj, tuned"

@@ -7,12 +7,13 @@ import platform
 from collections.abc import Sequence
 from typing import Any
 
-from benchmarks import cases, gates
+from benchmarks import cases
 from benchmarks.measure import Meter, Result, Series
 
 CAVEAT = "All peers in one process: no fsync, no serialisation of messages, simulated links. Figures of this run only."
+PYSYNCOBJ = "PySyncObj"  # the better of batched and not batched
 RATIOS = {
-    "÷ PySyncObj": gates.PYSYNCOBJ,
+    "÷ PySyncObj": PYSYNCOBJ,
     "÷ tuned": cases.TUNED,
     "÷ floor": cases.FLOOR,
 }
@@ -69,7 +70,7 @@ def ratio_table(results: Sequence[Result]) -> str:
                 continue
             first = mine == cases.RECORDED
             name = [result.case.name, str(result.case.peers or "")] if first else ["", ""]
-            ratios = [spread(gates.against(result, mine, other)) for other in RATIOS.values()]
+            ratios = [spread(against(result, mine, other)) for other in RATIOS.values()]
             figure = spread(result.series[mine], unit_of(result))
             rows.append([*name, mine, figure, *ratios, spread(result.noise) if first else ""])
     return f"Above 1: groupkit is better.\n\n{grid(head, rows)}"
@@ -103,15 +104,14 @@ def trial_table(results: Sequence[Result]) -> str:
     return grid(["", "runs", "events of a run", "an event"], rows)
 
 
-def gate_table(results: Sequence[Result]) -> str:
-    """Whether each gate and each goal is met."""
-    rows = []
-    for verdict in gates.verdicts(results):
-        gate = verdict.gate
-        bound = f"{'≤' if verdict.most else '≥'} {number(verdict.threshold)} {verdict.unit}"
-        state = "met" if verdict.met else "NOT MET"
-        rows.append([verdict.kind, gate.case, str(gate.peers or ""), bound, spread(verdict.measured), state])
-    return grid(["", "of", "n", "asked", "measured", ""], rows) if rows else ""
+def against(result: Result, mine: str, other: str) -> Series | None:
+    """How many times as good as ``other``; for PySyncObj the better of its two ways of sending counts."""
+    if other == PYSYNCOBJ:
+        both = [name for name in (cases.BATCHED, cases.PLAIN) if name in result.series]
+        if not both:
+            return None
+        other = max(both, key=lambda name: result.series[name].median)
+    return result.ratio(mine, other)
 
 
 def unit_of(result: Result) -> str:
@@ -138,18 +138,5 @@ def as_data(meter: Meter, results: Sequence[Result]) -> dict[str, Any]:
                 "heap_ns": result.noise.figures,
             }
             for result in results
-        ],
-        "verdicts": [
-            {
-                "kind": verdict.kind,
-                "case": verdict.gate.case,
-                "peers": verdict.gate.peers,
-                "of": verdict.gate.of,
-                "threshold": verdict.threshold,
-                "at_most": verdict.most,
-                "measured": verdict.measured.median,
-                "met": verdict.met,
-            }
-            for verdict in gates.verdicts(results)
         ],
     }

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from benchmarks import __main__ as command
-from benchmarks import cases, floor, gates, measure, pysyncobj_group, search, tables, watch
+from benchmarks import cases, etcd, floor, measure, pysyncobj_group, search, tables, watch
 from benchmarks.measure import Case, Meter, Result, Series
 from groupkit import Cluster, Rules, run
 
@@ -73,21 +73,23 @@ def test_a_trial_is_shown_in_runs_and_in_events():
     assert tables.trial_table([]) == ""
 
 
-def test_a_gate_is_judged_by_the_median():
+def test_the_better_way_of_pysyncobj_counts():
     case = Case(cases.ONE, 5, {})
     figures = {cases.RECORDED: 15.0, cases.BARE: 20.0, cases.BATCHED: 9.0, cases.PLAIN: 10.0, cases.FLOOR: 100.0}
     result = Result(case, {name: Series([value] * 3) for name, value in figures.items()}, Series([300.0]))
-    judged = {(v.kind, v.gate.of): v.met for v in gates.verdicts([result])}
-    assert judged == {
-        ("gate", gates.PYSYNCOBJ): True,
-        ("goal", gates.PYSYNCOBJ): False,
-        ("goal", cases.FLOOR): False,
-    }
+    assert tables.against(result, cases.RECORDED, tables.PYSYNCOBJ).median == 1.5
 
 
-def test_every_gate_speaks_of_a_case_that_is_measured():
-    measured = {(case.name, case.peers) for case in cases.every_case()}
-    assert {(gate.case, gate.peers) for gate in gates.GATES} <= measured
+def test_without_etcd_the_command_says_how_to_get_it(monkeypatch, capsys):
+    monkeypatch.setenv("PATH", "")
+    assert command.main(["--only", "etcd"]) == 1
+    assert "apt install etcd-server" in capsys.readouterr().out
+
+
+def test_with_the_settings_of_etcd_a_new_leader_takes_as_long_as_the_docs_say():
+    times = sorted(run(etcd.simulated, etcd.KILLED, seed) for seed in range(101))
+    assert 1.15 < times[50] < 1.35
+    assert 0.9 < run(etcd.simulated, etcd.ALONE, 0) < 1.01
 
 
 NUMBERS = [(0.1234, "0.12"), (9.996, "10.0"), (312.4, "312"), (999.6, "1.00k"), (14_300, "14.3k"), (2e6, "2.00M")]
@@ -106,13 +108,12 @@ def test_the_command_prints_its_tables_and_writes_its_file(monkeypatch, capsys, 
     file = tmp_path / "figures.json"
     assert command.main(["--quick", "--json", str(file)]) == 0
     printed = capsys.readouterr().out
-    assert printed.count(tables.CAVEAT) == 5
+    assert printed.count(tables.CAVEAT) == 4
     assert "== explore ==\nbeside TLC" in printed
-    assert "one at a time" in printed and "≥ 1.50 × PySyncObj" in printed
+    assert "one at a time" in printed and "÷ PySyncObj" in printed
     written = json.loads(file.read_text(encoding="utf-8"))
     taken = [len(figures) for case in written["cases"] for figures in case["figures"].values()]
     assert taken == [1] * 9
-    assert written["verdicts"]
 
 
 def test_the_command_names_what_there_is():
