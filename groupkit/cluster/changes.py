@@ -12,6 +12,8 @@ from groupkit.raft.types import Cursor, Index
 from groupkit.runtime.futures import NOT_YET, Check, PositionTopic, Topic, Wait
 
 if TYPE_CHECKING:
+    from groupkit.cluster.nodes import NodeProtocol
+    from groupkit.cluster.raft_cluster import RaftCluster
     from groupkit.cluster.run import Run
 
 
@@ -71,11 +73,9 @@ class PeerChanges(Listener):
 
 
 class ClusterChanges(Listener):
-    """Resolves the futures of a whole cluster. While there are any, the hosts of all peers call its methods.
+    """Resolves the futures of a whole cluster. While there are any, the hosts of all peers call its methods."""
 
-    ``protocol``: what the peers run, a ``RaftProtocol`` or a ``NodeProtocol``."""
-
-    def __init__(self, run: Run, protocol: Any) -> None:
+    def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
         self.run = run
         self.protocol = protocol
         self.observer = Observer(run, protocol)

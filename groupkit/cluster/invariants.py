@@ -18,6 +18,8 @@ from groupkit.plain import opened, short_repr
 from groupkit.sim import links
 
 if TYPE_CHECKING:
+    from groupkit.cluster.nodes import NodeProtocol
+    from groupkit.cluster.raft_cluster import RaftCluster
     from groupkit.cluster.run import Run
     from groupkit.raft.host import RaftHost
     from groupkit.runtime.futures import Wait
@@ -119,7 +121,7 @@ def copied_invariants(invariants: Iterable[Callable[..., Any]]) -> list[Callable
 class Observer:
     """Checks invariants, and the conditions of ``when().holds(...)``, after every event."""
 
-    def __init__(self, run: Run, protocol: Any) -> None:
+    def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
         self._run = run
         self._protocol = protocol
         self._invariants: Sequence[Invariant] = ()

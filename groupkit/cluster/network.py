@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any, Self
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.cluster import summary
 from groupkit.cluster.group import Group
+from groupkit.cluster.nodes import NodeProtocol
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
 from groupkit.cluster.raft import RaftProtocol
+from groupkit.cluster.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
 from groupkit.plain import PeerId
 from groupkit.runtime.clock import Clock, checked_pace
@@ -29,7 +31,6 @@ from groupkit.sim.world import World
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.cluster.nodes import NodeProtocol
     from groupkit.sim.links import DropRule, Parcel
     from groupkit.sim.links import Link as SimLink
     from groupkit.sim.recorder import Recorder
@@ -456,6 +457,20 @@ def run_of(network: Network) -> Run:
     return network._run
 
 
-def protocol_of(network: Network) -> Any:
+def protocol_of(network: Network) -> RaftProtocol | NodeProtocol:
     """What runs on the peers of a network, with their hosts. For groupkit's other packages."""
     return network._protocol
+
+
+def raft_of(cluster: Network) -> RaftCluster:
+    """The protocol of a cluster that runs groupkit's own Raft."""
+    if not isinstance(cluster._protocol, RaftCluster):
+        raise TypeError(f"{cluster!r} is no cluster of groupkit's own Raft")
+    return cluster._protocol
+
+
+def nodes_of(cluster: Network) -> NodeProtocol:
+    """The protocol of a cluster of users' nodes."""
+    if not isinstance(cluster._protocol, NodeProtocol):
+        raise TypeError(f"{cluster!r} was not made with node=")
+    return cluster._protocol

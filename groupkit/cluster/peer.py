@@ -13,6 +13,8 @@ from groupkit.runtime.handles import HelpfulHandle
 
 if TYPE_CHECKING:
     from groupkit.cluster.group_builder import GroupBuilder
+    from groupkit.cluster.nodes import NodeProtocol
+    from groupkit.cluster.raft import RaftProtocol
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 
@@ -25,7 +27,7 @@ class Peer(HelpfulHandle):
 
     __slots__ = ("__weakref__", "_network", "_protocol", "_run", "id")
 
-    def __init__(self, network: Any, run: Run, protocol: Any, id: PeerId) -> None:
+    def __init__(self, network: Any, run: Run, protocol: RaftProtocol | NodeProtocol, id: PeerId) -> None:
         self._network = network
         self._run = run
         self._protocol = protocol

@@ -20,6 +20,7 @@ from groupkit.nodes.node import Nodes
 from groupkit.plain import Names, PeerId, Voters, short_repr
 from groupkit.raft import bonds
 from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
+from groupkit.raft.fingerprints import fingerprint
 from groupkit.raft.machine import NoOp, StateMachine
 from groupkit.raft.storage import LogStorage, checked_disk
 from groupkit.raft.types import GroupId, GroupKey, Quorum
@@ -170,6 +171,15 @@ class RaftCluster(RaftProtocol):
         """What conditions and invariants look at."""
         hosts = self.led()
         return Nodes([RaftNode(h) for h in hosts if h.process.alive], [h.id for h in hosts if not h.process.alive])
+
+    def machines_equal(self, peers: Sequence[str]) -> bool:
+        """Whether the state machines of these peers hold the same."""
+        return len({fingerprint(self.host(peer).replica.state())[0] for peer in peers}) <= 1
+
+    def with_open_requests(self) -> list[str]:
+        """The peers with a command, a query or a change of the voters that is under way."""
+        requests = {host.id: host.requests for host in self.members()}
+        return [peer for peer, own in requests.items() if own.admin or own.pending or own.waiting or own.reads]
 
     def obstacle(self, outcome: str) -> str:
         """Why what a future waits for cannot happen. See ``obstacles.of_group``."""

@@ -16,7 +16,7 @@ from groupkit.cluster.actions import do
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariants import copied_invariants
 from groupkit.cluster.member import Member
-from groupkit.cluster.network import protocol_of, run_of
+from groupkit.cluster.network import nodes_of, raft_of, run_of
 from groupkit.cluster.run import VERBS
 from groupkit.plain import Shown, decode, of_groupkit
 from groupkit.runtime.clock import checked_pace
@@ -123,9 +123,9 @@ def _run_to(world: World, events: int) -> None:
 
 def _apply(cluster: Cluster, verb: str, arguments: tuple[Any, ...]) -> None:
     if verb == "withdraw":
-        Member(run_of(cluster), protocol_of(cluster).host(arguments[0])).withdraw(*arguments[1:])
+        Member(run_of(cluster), raft_of(cluster).host(arguments[0])).withdraw(*arguments[1:])
     elif verb == "give_up":
-        protocol_of(cluster).give_up(*arguments)
+        nodes_of(cluster).give_up(*arguments)
     elif verb in ("drop", "undrop") or (verb == "at" and arguments[1] == "drop"):
         raise ValueError("this run had a drop rule: its predicate is code, which a recording does not hold")
     elif verb in VERBS or verb in CALLS:

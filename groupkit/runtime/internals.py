@@ -1,11 +1,20 @@
-"""Questions that only private names of asyncio can answer."""
+"""Questions that only private names of asyncio can answer, and the one use of ctypes.
+
+``tests/runtime/test_internals.py`` asks each of them, so it fails on a Python that has changed such a name.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import asyncio
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from contextvars import Context
 from types import ModuleType
 from typing import Any
+
+# -- futures, tasks and threads
 
 
 def callbacks_of(future: Any) -> list[tuple[Callable[..., object], Context]]:
@@ -31,3 +40,132 @@ def awaited_functions(coroutine: Any, module: ModuleType | None = None) -> list[
             names.append(code.co_name)
         coroutine = coroutine.cr_await
     return names
+
+
+def exception_of(future: Any) -> Any:
+    """The exception of a future that is done, or None. Unlike ``future.exception()``, it does not count as read."""
+    return future._exception
+
+
+def parts_of(future: Any) -> list[Any]:
+    """The futures of an ``asyncio.gather``; any other future alone."""
+    return list(getattr(future, "_children", [future]))
+
+
+def ends_sleep(callback: object) -> bool:
+    """Whether ``asyncio.sleep`` has planned this callback."""
+    return getattr(callback, "__name__", "") == "_set_result_unless_cancelled"
+
+
+def called_by_timeout() -> bool:
+    """Whether a timeout of asyncio is calling: ``wait_for`` in Python 3.11, ``timeout`` in any version."""
+    frame = sys._getframe(1)
+    for _ in range(8):  # in between are groupkit, and ``asyncio.gather``
+        if frame.f_back is None:
+            break
+        frame = frame.f_back
+        if frame.f_code.co_name in ("_on_timeout", "_cancel_and_wait"):
+            return "asyncio" in frame.f_code.co_filename
+    return False
+
+
+def raise_in_thread(ident: int, error: type[BaseException]) -> None:
+    """Interrupt another thread. A signal reaches the main thread only; CPython offers nothing else for the others."""
+    import ctypes  # a browser may lack it
+
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(error))
+
+
+# -- event loops
+
+
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    """The loop that runs in this thread. Unlike ``get_running_loop`` it does not raise, so errors get no context."""
+    return asyncio._get_running_loop()
+
+
+@contextmanager
+def no_running_loop() -> Iterator[None]:
+    """Inside, this thread has no running loop and no current task."""
+    loop = running_loop()
+    task = None if loop is None else asyncio.current_task(loop)
+    if loop is not None and task is not None:
+        asyncio._leave_task(loop, task)
+    asyncio._set_running_loop(None)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(loop)
+        if loop is not None and task is not None:
+            asyncio._enter_task(loop, task)
+
+
+def due_count(loop: Any) -> int | None:
+    """How many callbacks ``loop`` is going to call at once; None if it does not show that."""
+    ready = getattr(loop, "_ready", None)
+    return None if ready is None else len(ready)
+
+
+def can_inspect(loop: Any) -> bool:
+    """Whether ``loop`` answers the three questions below. Those of uvloop and Pyodide do not."""
+    try:
+        planned_callbacks(loop)
+        needs_shutdown(loop)
+        is_connected(loop)
+    except AttributeError:
+        return False
+    return True
+
+
+def planned_callbacks(loop: Any) -> list[Callable[..., object]]:
+    """What ``loop`` is going to call, at once or later."""
+    return [handle._callback for handle in [*loop._ready, *loop._scheduled] if not handle.cancelled()]
+
+
+def needs_shutdown(loop: Any) -> bool:
+    """Whether ``loop`` has asynchronous generators or a pool of threads."""
+    return bool(loop._asyncgens or loop._default_executor)
+
+
+def is_connected(loop: Any) -> bool:
+    """Whether something from outside can reach ``loop``: over a connection, or as a signal."""
+    selector = loop._selector
+    if hasattr(selector, "get_map"):
+        connections = len(selector.get_map()) - 1  # one is the loop's own
+    else:  # on Windows: operations under way, without cancelled ones and the loop's own
+        own = loop._self_reading_future is not None
+        connections = len(selector._cache) - len(selector._unregistered) - own
+    return connections > 0 or bool(getattr(loop, "_signal_handlers", None))  # Windows has none
+
+
+class InnerLoop(asyncio.BaseEventLoop):
+    """Runs callbacks and timers in a browser. It has neither connections nor signal handlers."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._selector = Timers()
+        self._signal_handlers: dict[int, Any] = {}
+
+    def _process_events(self, events: object) -> None:
+        """There are no connections."""
+
+    def _write_to_self(self) -> None:
+        """No other thread could have called."""
+
+
+class Timers:
+    """Takes the place of the loop's selector: waits for the next timer."""
+
+    def select(self, timeout: float | None) -> list[Any]:
+        """Wait so many seconds of wall time. None: there is no timer, so the loop would wait for ever."""
+        if timeout is None:
+            raise RuntimeError(
+                "this run cannot end: it awaits something from outside, which cannot come while the run blocks the "
+                "browser's event loop. Await that in a cell instead"
+            )
+        time.sleep(timeout)
+        return []
+
+    def get_map(self) -> tuple[str]:
+        """The connections of the loop, which on other loops include one of its own."""
+        return ("own",)

@@ -179,10 +179,3 @@ def close_former(run: Closable) -> None:
             former.end("the cell that made it was run again")
         known = _made_by[cell] = (execution, weakref.WeakSet())
     known[1].add(run)
-
-
-def raise_in_thread(ident: int, error: type[BaseException]) -> None:
-    """Interrupt another thread. A signal reaches the main thread only; CPython offers nothing else for the others."""
-    import ctypes  # a browser may lack it
-
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(error))

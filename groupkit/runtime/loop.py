@@ -13,7 +13,7 @@ from contextvars import Context, ContextVar, copy_context
 from functools import partial
 from typing import Any, Final, Generic, TypeVar
 
-from groupkit.runtime import browser, interrupts
+from groupkit.runtime import browser, internals, interrupts
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
 from groupkit.runtime.unnoticed import pending_errors, raise_first
 
@@ -68,14 +68,13 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
 
 def needs_thread() -> bool:
     """Whether a new event loop needs a thread of its own, because one runs in this thread."""
-    # Unlike get_running_loop, this function of asyncio does not raise: errors get no context.
-    return not browser.IN_BROWSER and asyncio._get_running_loop() is not None
+    return not browser.IN_BROWSER and internals.running_loop() is not None
 
 
 def run_here(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
     """Run ``main()`` to its end on a new event loop in this thread."""
     if browser.IN_BROWSER:
-        with browser.suspend_running_loop(), asyncio.Runner(loop_factory=browser.InnerLoop) as runner:
+        with browser.suspend_running_loop(), asyncio.Runner(loop_factory=internals.InnerLoop) as runner:
             return runner.run(main(), context=context)
     # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.
     with asyncio.Runner() as runner:
@@ -169,7 +168,7 @@ class BackgroundThread:
 
     def _interrupt(self) -> None:
         if not self._over.is_set() and self._thread.ident is not None:
-            interrupts.raise_in_thread(self._thread.ident, KeyboardInterrupt)
+            internals.raise_in_thread(self._thread.ident, KeyboardInterrupt)
 
     def _do(self, work: Callable[[BackgroundThread], object]) -> None:
         try:
@@ -242,7 +241,7 @@ def run_sync(awaitable: Awaitable[T]) -> T:
         hint = ": call it, with brackets" if callable(awaitable) else ""
         raise TypeError(f"run_sync takes something that can be awaited, not {awaitable!r}{hint}")
     wait = SyncWait(awaitable)
-    loop = asyncio._get_running_loop()
+    loop = internals.running_loop()
     if loop is None:
         futures = awaitable.get_loop() if isinstance(awaitable, asyncio.Future) else None  # IPython's, between cells
         return wait.on(own_loop() if futures is None or futures.is_closed() else futures)
@@ -251,15 +250,14 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     if type(loop).__module__.split(".")[0] == "uvloop":
         raise RuntimeError("run_sync cannot nest in uvloop: use await, or run the notebook on asyncio's own loop")
     _nest_asyncio().apply(loop)
-    ready = getattr(loop, "_ready", ())
-    due = len(ready)
+    due = internals.due_count(loop) or 0
     try:
         with catch_interrupts(0):  # the handler of a cell with an await would cancel that cell, which cannot end yet
             return wait.on(loop)
     finally:
         # At the first call, the loop's current iteration began before nest-asyncio was applied. It is going to take
-        # ``due`` handles out of ``_ready``, but the nested wait has taken them already.
-        for _ in range(due - len(ready)):
+        # ``due`` handles out of its queue, but the nested wait has taken them already.
+        for _ in range(due - (internals.due_count(loop) or 0)):
             loop.call_soon(lambda: None)
 
 

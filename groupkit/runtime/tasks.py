@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 from collections.abc import Callable, Coroutine, Generator
-from contextlib import redirect_stdout
 from contextvars import Context, copy_context
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit import printing
 from groupkit.runtime import internals
 from groupkit.runtime.futures import PassiveWait, current_app
 
@@ -96,12 +95,11 @@ class AppTasks:
 
     def step(self, method: Callable[[Any], Any], argument: Any) -> Any:
         """Run a coroutine up to its next await. Tasks that it creates and lines that it prints belong to this app."""
-        loop, output = self._guard.get_loop(), _Output(sys.stdout)
+        loop, output = self._guard.get_loop(), printing.Capture()
         factory = loop.get_task_factory()
         loop.set_task_factory(self._create_task)
         try:
-            with redirect_stdout(output):
-                return method(argument)
+            return output.call(method, (argument,), {})
         finally:
             loop.set_task_factory(factory)
             if self.process.alive:
@@ -118,7 +116,7 @@ class AppTasks:
         if not isinstance(error, usual) and not internals.callbacks_of(task):
             task.add_done_callback(lambda task: task.exception())  # or asyncio would report it a second time
             frames = error.__traceback__
-            while frames is not None and frames.tb_frame.f_code.co_filename == __file__:
+            while frames is not None and frames.tb_frame.f_code.co_filename in (__file__, printing.__file__):
                 frames = frames.tb_next
             self._failed(error.with_traceback(frames))
             self.end()
@@ -168,21 +166,3 @@ class _Steps(Coroutine[Any, Any, Any]):
 
     def __await__(self) -> Generator[Any, None, Any]:
         raise TypeError("await the task, not its coroutine")
-
-
-class _Output:
-    """Stands in for ``sys.stdout``, and keeps a copy of what is written."""
-
-    def __init__(self, stdout: Any) -> None:
-        self.text = ""
-        self._stdout = stdout
-
-    def write(self, text: str) -> int:
-        self.text += text
-        return int(self._stdout.write(text) or 0)
-
-    def flush(self) -> None:
-        self._stdout.flush()
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._stdout, name)

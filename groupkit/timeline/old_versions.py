@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from functools import cache
-from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.recorder import Input, Recorder, Row, SavedMessage
@@ -32,7 +31,8 @@ class OldRecorder(Recorder):
     __slots__ = ()
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        opened = import_module("groupkit.raft.messages").opened  # another package, which imports this one
+        from groupkit.raft.messages import opened  # an exception in the order of imports: 0.1.0 had only Raft
+
         super().__setstate__({**state, "unpack": opened, "summarise": summarise})
         self.__class__ = Recorder  # type: ignore[assignment]
         translate(self)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, fields
@@ -87,8 +86,8 @@ class Violation(BrokenProperty):
         ``start`` and ``end`` are virtual seconds. Without them the window begins with the events that led to it, or
         150 messages before it if that is later, and ends a little after it.
         """
-        # ``plot`` imports this package, so this package finds it only when it is called.
-        diagram = importlib.import_module("groupkit.plot.spacetime_diagram")
+        from groupkit.plot.spacetime_diagram import spacetime_around  # an exception in the order of imports
+
         run = self._run()
         if start is None:
             before = [sent[1] for sent in run.recorder.sent if sent[1] <= self.time][-MESSAGES:]
@@ -97,8 +96,7 @@ class Violation(BrokenProperty):
             start = max(0.0, min(start, self.time - 0.05) - 0.01)
         if end is None:
             end = self.time + 0.1 * (self.time - start) + 0.005
-        drawn: Axes = diagram.spacetime_around(run, self.time, f"{self.property} violated", ax=ax, start=start, end=end)
-        return drawn
+        return spacetime_around(run, self.time, f"{self.property} violated", ax=ax, start=start, end=end)
 
     def _run(self) -> Timeline:
         from groupkit.timeline.timeline import Timeline  # it lists its violations, so it imports this module

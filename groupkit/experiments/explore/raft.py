@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.check import Operation
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariants import ReadOnly, UnderWay
-from groupkit.cluster.network import protocol_of, run_of
+from groupkit.cluster.network import raft_of, run_of
 from groupkit.experiments.explore.copies import content
 from groupkit.experiments.explore.live import STEP, pass_message
 from groupkit.experiments.explore.model import Action, History, Link, Model, Numbers, Outcome, Wanted
@@ -208,7 +208,7 @@ class RaftModel(Model):
 
     def repeat(self, cluster: Any, action: Action, message: int) -> None:
         """See ``Model``."""
-        host, world = protocol_of(cluster).host(action.peer), run_of(cluster).world
+        host, world = raft_of(cluster).host(action.peer), run_of(cluster).world
         if action.sender:
             pass_message(world, action, message)
         elif action.kind == "restart":
@@ -222,6 +222,6 @@ class RaftModel(Model):
         else:
             self._happen(host.node, action)
             host.settle()
-        for other in protocol_of(cluster).led():
+        for other in raft_of(cluster).led():
             if other.ending:
                 other.end_moment()

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.check import KeyValueModel, linearizable
 from groupkit.cluster.errors import CommandError, QueryError
-from groupkit.cluster.network import protocol_of
+from groupkit.cluster.network import protocol_of, raft_of
 from groupkit.experiments.storm.faults import KEYS, MEMBERS, OF_CLIENTS
 from groupkit.machines import KeyValue
 from groupkit.plain import Names, short_repr
-from groupkit.raft.fingerprints import fingerprint, same
+from groupkit.raft.fingerprints import same
 from groupkit.raft.types import Quorum
 from groupkit.timeline.state import entries_at
 
@@ -106,17 +106,14 @@ def _compare_voters(cluster: Cluster) -> str:
     """All peers must believe in the same voters, and everything that clients asked for must have an outcome."""
     if cluster.quorum is Quorum.BONDED:
         return ""
-    nodes = [protocol_of(cluster).host(peer.id).node for peer in cluster]
+    nodes = [raft_of(cluster).host(peer.id).node for peer in cluster]
     voters = nodes[0].voters or Names()
     if len({(node.voters, node.before) for node in nodes}) > 1 or nodes[0].before:
         return f"the peers believe in different voters: { ({node.id: node.log.sets[-1][1] for node in nodes}) }"
     if cluster.leader() not in voters:
         return f"{cluster.leader()} leads and is no voter; the voters are {', '.join(voters)}"
-    for peer in cluster:
-        requests = protocol_of(cluster).host(peer.id).requests
-        if requests.admin or requests.pending or requests.waiting or requests.reads:
-            return f"a request of {peer.id} has no outcome"
-    return ""
+    waiting = raft_of(cluster).with_open_requests()
+    return f"a request of {waiting[0]} has no outcome" if waiting else ""
 
 
 async def _compare(members: list[Peer], cluster: Cluster) -> str:
@@ -143,8 +140,7 @@ async def _compare_machines(members: list[Peer], cluster: Cluster) -> str:
     """All machines of the user's own must be equal, and every acknowledged command must be where it was committed.
 
     That none is there twice is one of the safety properties."""
-    states = {peer.id: fingerprint(protocol_of(cluster).host(peer.id).replica.state())[0] for peer in members}
-    if len(set(states.values())) > 1:
+    if not raft_of(cluster).machines_equal([peer.id for peer in members]):
         return f"the machines are not equal: { ({peer.id: vars(peer.node.machine) for peer in members}) }"
     if cluster.quorum is Quorum.BONDED:
         return ""

@@ -1,0 +1,139 @@
+"""Each question to asyncio's private names gets both of its answers, so a name that is gone fails a test."""
+
+import asyncio
+import gc
+import signal
+import socket
+import sys
+import threading
+
+import pytest
+
+from groupkit.runtime import internals
+
+
+@pytest.fixture
+def loop():
+    with asyncio.Runner() as runner:
+        yield runner.get_loop()
+
+
+def turn(loop):
+    loop.run_until_complete(asyncio.sleep(0))
+
+
+def test_callbacks_parts_and_exception_of_a_future(loop):
+    future, error = loop.create_future(), ValueError()
+    assert internals.callbacks_of(future) == [] and internals.exception_of(future) is None
+    future.add_done_callback(id)
+    assert [callback for callback, _ in internals.callbacks_of(future)] == [id]
+    gathered = asyncio.gather(future, return_exceptions=True)
+    assert internals.parts_of(gathered) == internals.parts_of(future) == [future]
+    future.set_exception(error)
+    assert internals.exception_of(future) is error
+    loop.run_until_complete(gathered)
+
+
+def test_a_task_that_sleeps(loop):
+    assert internals.planned_callbacks(loop) == [] and internals.due_count(loop) == 0
+    task = loop.create_task(asyncio.sleep(1000))
+    assert internals.awaited_by(task) is None and internals.due_count(loop) == 1
+    assert list(map(internals.ends_sleep, internals.planned_callbacks(loop))) == [False]
+    turn(loop)
+    assert asyncio.isfuture(internals.awaited_by(task))
+    assert list(map(internals.ends_sleep, internals.planned_callbacks(loop))) == [True]
+    assert internals.awaited_functions(task.get_coro(), asyncio.tasks) == ["sleep"]
+
+
+@pytest.mark.parametrize("allowed", [False, True])
+def test_a_task_may_stay_pending(loop, allowed):
+    reports = []
+    loop.set_exception_handler(lambda _, context: reports.append(context["message"]))
+    task = loop.create_task(asyncio.Event().wait())
+    if allowed:
+        internals.may_stay_pending(task)
+    turn(loop)
+    del task
+    gc.collect()
+    assert len(reports) == (0 if allowed else 1)
+
+
+def test_a_timeout_is_told_from_another_cancel(loop):
+    seen = []
+
+    class Future(asyncio.Future):
+        def cancel(self, msg=None):
+            seen.append(internals.called_by_timeout())
+            return super().cancel(msg)
+
+    async def main():
+        Future().cancel()
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(Future(), 1e-9)
+        with pytest.raises(TimeoutError):
+            async with asyncio.timeout(0):
+                await Future()
+
+    loop.run_until_complete(main())
+    assert seen == [False, True, True]
+
+
+def test_only_loops_of_asyncio_are_inspected(loop):
+    other = asyncio.AbstractEventLoop()
+    assert internals.can_inspect(loop)
+    assert not internals.can_inspect(other) and internals.due_count(other) is None
+
+
+def test_a_connection(loop):
+    assert not internals.is_connected(loop)
+    one, other = socket.socketpair()
+    with one, other:
+        one.setblocking(False)
+        reading = loop.create_task(loop.sock_recv(one, 1))
+        turn(loop)
+        assert internals.is_connected(loop)
+        other.send(b"x")
+        loop.run_until_complete(reading)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="loops on Windows have no signal handlers")
+def test_a_signal_handler(loop):
+    loop.add_signal_handler(signal.SIGUSR1, print)
+    assert internals.is_connected(loop)
+
+
+@pytest.mark.parametrize("what", ["generator", "thread"])
+def test_what_needs_a_shutdown(loop, what):
+    async def numbers():
+        yield 1
+
+    async def main():
+        await (anext(generator) if what == "generator" else asyncio.to_thread(int))
+
+    generator = numbers()
+    assert not internals.needs_shutdown(loop)
+    loop.run_until_complete(main())
+    assert internals.needs_shutdown(loop)
+    loop.run_until_complete(generator.aclose())
+
+
+def test_a_loop_runs_inside_another(loop):
+    async def main():
+        task = asyncio.current_task()
+        with internals.no_running_loop(), asyncio.Runner(loop_factory=internals.InnerLoop) as inner:
+            assert internals.running_loop() is None
+            assert inner.run(asyncio.sleep(1e-9, "done")) == "done"
+            assert internals.can_inspect(inner.get_loop())
+        assert internals.running_loop() is loop and asyncio.current_task() is task
+
+    loop.run_until_complete(main())
+
+
+def test_an_exception_is_raised_in_a_thread():
+    def work():
+        internals.raise_in_thread(threading.get_ident(), LookupError)
+        for _ in range(1_000_000):
+            pass
+
+    with pytest.raises(LookupError):
+        work()

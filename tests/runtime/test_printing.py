@@ -1,0 +1,86 @@
+"""What handlers and apps print reaches their own run, also while other threads print."""
+
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
+
+import pytest
+
+from groupkit import Cluster, Node, run
+from groupkit.printing import Capture, silence
+
+
+def printed(cluster):
+    return [row[3] for row in cluster.recorder.rows if row[1] == "print"]
+
+
+async def in_handler(speak):
+    class Speaker(Node):
+        def on_start(self):
+            speak()
+
+    async with Cluster(1, node=Speaker) as cluster:
+        await cluster.clock.advance(1)
+        return printed(cluster)
+
+
+async def in_app(speak):
+    async def app(group):
+        speak()
+
+    async with Cluster(1) as cluster:
+        cluster.on_each_peer(app)
+        await cluster.clock.advance(1)
+        return printed(cluster)
+
+
+@pytest.mark.parametrize("one", [in_handler, in_app])
+@pytest.mark.parametrize("other", [in_handler, in_app])
+def test_two_threads_keep_their_lines(one, other, capsys):
+    def begin(main, name):
+        inside, go_on = Event(), Event()
+
+        def speak():
+            print(name, 1)
+            inside.set()
+            assert go_on.wait(60)
+            print(name, 2)
+
+        result = pool.submit(run, main, speak)
+        assert inside.wait(60)
+        return result, go_on
+
+    before, lines = sys.stdout, []
+    with ThreadPoolExecutor(2) as pool:
+        begun = [begin(one, "one"), begin(other, "other")]
+        print("cell")
+        for result, go_on in begun:  # the first to begin is the first to end
+            go_on.set()
+            lines.append(result.result())
+    assert lines == [["one 1", "one 2"], ["other 1", "other 2"]]
+    assert capsys.readouterr().out == "one 1\nother 1\ncell\none 2\nother 2\n"
+    assert sys.stdout is before
+
+
+def test_silence_covers_an_inner_run_and_no_other_thread(capsys):
+    async def cell():
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(int).result()
+            with silence():
+                pool.submit(print, "loud").result()
+                return run(in_handler, lambda: print("quiet"))
+
+    assert run(cell) == ["quiet"]
+    assert capsys.readouterr().out == "loud\n"
+
+
+def test_a_line_is_captured_once(capsys):
+    outer, inner = Capture(), Capture()
+    outer.call(lambda: (inner.call(print, ("in",), {}), print("out")), (), {})
+    assert (inner.text, outer.text, capsys.readouterr().out) == ("in\n", "out\n", "in\nout\n")
+
+
+def test_a_program_without_a_console_records_its_lines(monkeypatch):
+    monkeypatch.setattr(sys, "stdout", None)
+    assert run(in_handler, lambda: print("kept", flush=True)) == ["kept"]
+    assert sys.stdout is None
