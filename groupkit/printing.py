@@ -27,13 +27,26 @@ class Capture:
     def call(self, function: Callable[..., Any], arguments: tuple[Any, ...], named: Mapping[str, Any]) -> Any:
         """Call ``function``. Of nested captures only the innermost gets the text."""
         # No context manager: an interrupt could come before its ``__exit__``, and the capture would never end.
-        outer, stdout = _thread.capture, _acquire()
+        thread = _thread
+        outer, stdout = thread.capture, None if sys.stdout is thread.prepared else _acquire()
         try:
-            _thread.capture = self
+            thread.capture = self
             return function(*arguments, **named)
         finally:
-            _thread.capture = outer
-            _release(stdout)
+            thread.capture = outer
+            if stdout is not None:
+                _release(stdout)
+
+
+def prepared(function: Callable[[], None]) -> None:
+    """Call ``function`` with the stand-in in place, so that the many captures inside it need no lock."""
+    outer, stdout = _thread.prepared, _acquire()
+    try:
+        _thread.prepared = stdout
+        function()
+    finally:
+        _thread.prepared = outer
+        _release(stdout)
 
 
 @contextmanager
@@ -49,6 +62,7 @@ def silence() -> Iterator[None]:
 
 class _Thread(threading.local):
     capture: Capture | None = None
+    prepared: object = False  # the stand-in that this thread keeps in place
 
 
 class _Stdout:

@@ -138,6 +138,7 @@ class _Supervisor:
         pump, raised = self.run.pump, f"{type(error).__name__}: {error}"
         failure = AppFailed(f"{self.app.name} has ended on {peer} at {self.run.world.now:.3f} s: it raised {raised}")
         failure.__cause__ = error
+        print(end="", flush=True)  # what the app has printed comes first
         _log.error("%s", failure, exc_info=None if raised in self._shown else error)
         self._shown.add(raised)
         if in_script():

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self
 
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
-from groupkit.cluster import summary
+from groupkit.cluster import posted, summary
 from groupkit.cluster.group import Group
 from groupkit.cluster.nodes import NodeProtocol
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
@@ -363,11 +363,12 @@ class Network(HelpfulHandle):
         """As calling ``verb`` at once, from any thread or callback: it is done on the group's own event loop.
 
         ``verb`` is the name of a fault verb, or any function, which is called on that loop with these arguments.
+        It may be async. Its exception fails a script, or appears below the cell that made the network.
         """
         loop = self._pump.loop_for_threads()
         if callable(verb):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
-            loop.call_soon_threadsafe(verb, *arguments)
+            loop.call_soon_threadsafe(posted.call, self._pump, verb, arguments)
         else:
             loop.call_soon_threadsafe(self._posted, verb, self._checked_later("post", verb, arguments))
 

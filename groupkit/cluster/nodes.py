@@ -44,6 +44,7 @@ class NodeProtocol:
     def start(self, run: Run) -> None:
         """``run`` has begun. There are no nodes yet."""
         self._run = run
+        run.pump.captures = True
 
     def build(self) -> None:
         """Make the nodes, and let them begin."""

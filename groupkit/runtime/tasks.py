@@ -16,6 +16,11 @@ if TYPE_CHECKING:
     from groupkit.sim.process import Process
 
 LAST_STEPS: Final = 100  # of a task after its end, for ``finally`` blocks that await
+MOST_CALLS: Final = 50_000  # of groupkit in one step
+
+
+class EndlessLoop(BaseException):
+    """An app never lets anything else run. ``except Exception`` in its loop must not catch this."""
 
 
 def guard(pump: Pump) -> asyncio.Task[None]:
@@ -51,6 +56,7 @@ class AppTasks:
         self._printed = printed
         self._failed = failed
         self._ended = False
+        self._calls = 0
         self._frozen: list[PassiveWait[None]] = []
 
     @property
@@ -93,10 +99,19 @@ class AppTasks:
         self._frozen.append(PassiveWait(self.pump, f"the thaw of {self.process.id}"))
         return next(self._frozen[-1].__await__())
 
+    def count_call(self, what: str) -> None:
+        """The app calls groupkit. A loop around a future that is done at once would block the event loop for ever."""
+        self._calls += 1
+        if self._calls > MOST_CALLS:
+            raise EndlessLoop(
+                f"{MOST_CALLS:,} calls without a wait, the last one {what}. A condition that holds already is done at "
+                "once: in a loop, await a change, such as leader_changed(), or cluster.clock.sleep(seconds)"
+            )
+
     def step(self, method: Callable[[Any], Any], argument: Any) -> Any:
         """Run a coroutine up to its next await. Tasks that it creates and lines that it prints belong to this app."""
         loop, output = self._guard.get_loop(), printing.Capture()
-        factory = loop.get_task_factory()
+        factory, self._calls = loop.get_task_factory(), 0
         loop.set_task_factory(self._create_task)
         try:
             return output.call(method, (argument,), {})

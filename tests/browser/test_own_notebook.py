@@ -6,7 +6,7 @@ pytestmark = pytest.mark.browser
 
 SETUP = """
 import asyncio, base64
-from ipywidgets import Label, VBox
+from ipywidgets import Button, Label, VBox
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, LivePlot, bind
 from groupkit_widgets.follower import Follower
@@ -71,3 +71,11 @@ def test_hints_and_tracebacks_stand_below_their_own_cells(notebook):
         nb.wait_done(check=False)
     nb.save()
     assert [str(cell.outputs).count("still waiting") for cell in nb.saved().cells] == [0, 0, 0, 0, 1, 1]
+
+
+def test_the_error_of_a_posted_click_stands_below_the_cell_of_the_cluster(notebook):
+    button = "button = Button(description='Go'); button.on_click(lambda _: cluster.post(cluster.kill, 'z')); button"
+    nb = notebook([SETUP, button], shared=True)
+    nb.run_all()
+    nb.click("Go")
+    assert "post(kill) has failed" in nb.wait_output(0, "there is no peer 'z'")

@@ -208,12 +208,41 @@ async def test_in_a_users_protocol_an_app_gets_its_peer():
 
 
 @virtual
-async def test_asyncio_sleep_in_an_app_gets_one_hint(caplog):
+async def test_asyncio_sleep_in_an_app_gets_one_warning():
     cluster = Cluster(3)
 
     @cluster.on_each_peer
     async def app(group):
         await asyncio.sleep(100)
 
-    await cluster.clock.sleep(1)
-    assert caplog.text.count("Use await cluster.clock.sleep") == 1
+    with pytest.warns(RuntimeWarning, match="Use await cluster.clock.sleep") as caught:
+        await cluster.clock.sleep(1)
+    assert len(caught) == 1
+
+
+@virtual
+async def test_a_loop_around_a_condition_that_holds_does_not_hang():
+    cluster = Cluster(1)
+
+    @cluster.on_leader
+    async def job(group):
+        while True:
+            with suppress(Exception):
+                await group.when().leader_elected()
+
+    with pytest.raises(AppFailed, match="calls without a wait, the last one leader_elected"):
+        await cluster.clock.sleep(10)
+
+
+@virtual
+async def test_a_posted_function_may_be_async_and_its_exception_fails_the_script():
+    cluster = Cluster(3)
+
+    async def later(peer):
+        await cluster.clock.sleep(1)
+        cluster.kill(peer)
+
+    for function in (cluster.kill, later):
+        cluster.post(function, "z")
+        with pytest.raises(LookupError, match="no peer 'z'"):
+            await cluster.clock.sleep(100)
