@@ -9,6 +9,7 @@ from time import monotonic
 from typing import TextIO
 
 from groupkit.check import CounterModel, KeyValueModel, Model, RegisterModel, linearizable
+from groupkit.check.doubts import coarse_times
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import READS, Reading, model_for
@@ -81,7 +82,7 @@ def _check(given: argparse.Namespace) -> int:
         status, verdict = NOT_KNOWN, str(found).replace("budget=", "--budget or --seconds")
     else:
         status, verdict = LINEARIZABLE if found else NOT_LINEARIZABLE, str(found)
-    _print(f"{verdict}\n{summary}", sys.stdout)
+    _print("\n".join([verdict, *[line for line in summary.splitlines() if line != found.doubt]]), sys.stdout)
     return status
 
 
@@ -113,7 +114,7 @@ def _summary(reading: Reading, model: Model) -> Iterator[str]:
         f"Read as {reading.format}, for {model!r}: {calls:,} call{'' if calls == 1 else 's'}, {len(returned):,} ok, "
         f"{len(reading.failed):,} failed, {unknown:,} unknown."
     )
-    yield from reading.notes
+    yield from filter(None, [*reading.notes, coarse_times(returned)])
     ends = {(one.client, one.ret): one for one in reversed(returned)}
     if any(ends.get((one.client, one.call), one) is not one for one in returned):
         yield "Some calls start at the time at which another of the same client ends. They count as concurrent."

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from html import escape
 from typing import TYPE_CHECKING, Any
 
+from groupkit.check.doubts import doubt, warn_of
 from groupkit.check.models import Operation, short_repr, short_text, time_text
 from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # pickles may name it here
@@ -64,7 +65,14 @@ class LinearizabilityResult:
     def __bool__(self) -> bool:
         if self.linearizable is None:
             raise Undecided(str(self))
+        if text := self.doubt:
+            warn_of(text)
         return self.linearizable
+
+    @property
+    def doubt(self) -> str:
+        """Why the verdict "linearizable" says little here, or "". `bool(result)` warns of it."""
+        return doubt(self.history, self.model) if self.linearizable else ""
 
     @property
     def unknown(self) -> bool:
@@ -157,7 +165,7 @@ def _reasons(result: LinearizabilityResult) -> list[str]:
     """Why it fails, in sentences."""
     failure = result.failure
     if failure is None:
-        return []
+        return [result.doubt] if result.history and result.doubt else []
     lines = [f"{failure.failed} fits no order of the calls made until it returned."]
     if failure.shortest:
         order = "; ".join(operation.summary() for operation in result.order[-LINES_SHOWN:])

@@ -15,6 +15,7 @@ Rules that keep the search short; none of them misses an order:
 
 from __future__ import annotations
 
+import warnings
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -334,6 +335,11 @@ WRONG = -1
 MOST_ANSWERS = 1_000_000
 
 
+def _looks_swapped(before: Any, ok: Any, after: Any) -> bool:
+    """Whether only the new state is a truth value, of Python or of numpy."""
+    return [type(one).__name__ in ("bool", "bool_") for one in (before, ok, after)] == [False, False, True]
+
+
 class CachedModel:
     """Caches the answers of a model. States and kinds of operation are small numbers.
 
@@ -399,6 +405,9 @@ class CachedModel:
             raise
         if not (isinstance(answer, (tuple, list)) and len(answer) == 2):
             raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
+        if returned and type(answer[0]) is not bool and _looks_swapped(state, *answer):
+            text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
+            warnings.warn(text, RuntimeWarning, stacklevel=1)
         frozen_state = self._frozen_states[number]
         if frozen_state is not None and frozen(state) != frozen_state:
             raise ValueError(

@@ -80,7 +80,7 @@ def test_unknown_operations(model: Any, question: Any, output: Any, says: str) -
 def test_an_unknown_operation_is_refused_though_it_never_returned() -> None:
     with pytest.raises(ValueError, match="not \\('raed',\\)"):
         linearizable([Operation("a", 0, None, ("raed",))], RegisterModel)
-    assert linearizable([Operation("a", 0, None, ("cas", 1, 2))], RegisterModel)
+    assert linearizable([Operation("a", 0, None, ("cas", 1, 2))], RegisterModel).linearizable
 
 
 @pytest.mark.parametrize("budget", [True, 1.5, "9"])
@@ -111,7 +111,7 @@ def test_a_class_that_needs_arguments_is_no_model() -> None:
 
     with pytest.raises(TypeError, match="cannot make a Shelf without arguments"):
         linearizable([], Shelf)
-    assert linearizable([], Shelf(3))
+    assert linearizable([], Shelf(3)).linearizable
 
 
 def test_a_counter_starts_at_a_number() -> None:

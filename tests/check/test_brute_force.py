@@ -66,8 +66,8 @@ def agree(history: list[Operation], model: Any) -> LinearizabilityResult:
     """Compares verdict, order and shortest failing prefix with what trying all orders says."""
     result = linearizable(history, model)
     assert result.exhaustive
-    assert bool(result) == by_permutation(history, model)
-    if result:
+    assert result.linearizable == by_permutation(history, model)
+    if result.linearizable:
         assert explains(result.order, history, model)
         assert (result.prefix, result.failed) == ((), None)
         return result

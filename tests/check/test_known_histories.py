@@ -189,7 +189,7 @@ def test_good(name: str) -> None:
     model, history = GOOD[name]
     for given in (history, history[::-1]):
         result = linearizable(given, model)
-        assert result, str(result)
+        assert result.linearizable, str(result)
         assert (result.linearizable, result.unknown, result.exhaustive) == (True, False, True)
         assert result.prefix == ()
 

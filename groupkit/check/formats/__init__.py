@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import os
 import re
+import warnings
 from pathlib import Path
 from typing import Any, Final
 
+from groupkit.check.doubts import coarse_times
 from groupkit.check.formats import edn, events, json_events, log, table
 from groupkit.check.formats.reading import Reading
 from groupkit.check.formats.text import MAX_BYTES, text_of
@@ -37,7 +39,10 @@ def read_history(
 
     Raises `ValueError` with the place of what is not understood, and for a file of more than `max_bytes`.
     """
-    return read(path, raw_results=raw_results, max_bytes=max_bytes).operations
+    operations = read(path, raw_results=raw_results, max_bytes=max_bytes).operations
+    if text := coarse_times(operations):
+        warnings.warn(text, RuntimeWarning, stacklevel=2)
+    return operations
 
 
 def read(source: Any, *, raw_results: bool = False, max_bytes: int = MAX_BYTES) -> Reading:

@@ -38,6 +38,7 @@ WORD: Final = re.compile(r"""(?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+')(?!\S)|\S+
 WHOLE: Final = re.compile(r"0|-?[1-9][0-9]{0,99}")
 DECIMAL_COMMA: Final = re.compile(r"[+-]?[0-9]++,[0-9]++")
 GROUPED: Final = re.compile(r"-?[1-9]\d{0,2}([.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
+PUNCTUATION: Final = ",:;=()"
 Call = tuple[Any, ...]
 
 
@@ -112,11 +113,16 @@ def _two_spellings(first: str, second: str) -> ValueError:
     )
 
 
+def _punctuation(what: str) -> ValueError:
+    return ValueError(f"{what}: separate the words of a call by spaces only, as in put x 3, or put the text in quotes")
+
+
 class Cells:
     """Reads all calls of one table, and then their results."""
 
     def __init__(self) -> None:
         self._keys = Written()
+        self._key_words: dict[str, str] = {}  # a key without punctuation around it -> its first spelling
         self._values: defaultdict[Hashable, Written] = defaultdict(Written)
 
     def call(self, text: str) -> Call:
@@ -134,7 +140,11 @@ class Cells:
         if isinstance(parts[0], str):
             parts[0] = call_name(parts[0])
         model, written = model_for(tuple(parts)), self._written(tuple(parts))
+        if model and parts[0] == "cas" and words[-2][-1] in ",:;" and words[-1][-1] != words[-2][-1]:
+            raise _punctuation(f"{short_repr(words[-2])} ends with {words[-2][-1]!r}")
         if model == "key-value":
+            if text[0] not in "([" or isinstance(parts[1], str):
+                self._check_key(words[1])
             self._keys.add(parts[1], words[1])
             if parts[0] == "append" and isinstance(parts[2], str):
                 written.appended = True
@@ -143,6 +153,13 @@ class Cells:
             for value, word in zip(parts[first:], words[first:]):
                 written.add(value, word)
         return tuple(parts)
+
+    def _check_key(self, word: str) -> None:
+        """Refuses `put x, 1` beside `get x`: as two keys they would always be linearizable."""
+        bare = word.strip(PUNCTUATION).strip("\"'")
+        other = self._key_words.setdefault(bare, word)
+        if bare and other != word and any(one != one.strip(PUNCTUATION) for one in (other, word)):
+            raise _punctuation(f"{short_repr(other)} and {short_repr(word)} may be one key or two")
 
     def _written(self, call: Call) -> Written:
         return self._values[token(call[1]) if model_for(call) == "key-value" else None]

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import csv
 import re
+import warnings
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from itertools import chain
 from typing import Any, Final
 
 from groupkit.check.formats.cells import DONE, OUTCOMES, Cells, Outcome, plain_word, value_of
-from groupkit.check.formats.reading import Reading
+from groupkit.check.formats.reading import Reading, model_for
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Times, as_floats
 from groupkit.check.models import Operation, short_repr
@@ -18,6 +19,7 @@ from groupkit.check.models import Operation, short_repr
 COLUMNS: Final = ("client", "call", "start", "end", "result")
 NO_TIME: Final = ("", "none", "nil", "null", "nan", "nat", "na", "n/a", "inf", *OUTCOMES)
 SUCCESS: Final = {"status": DONE, "outcome": DONE, "success": (*DONE, "1"), "error": ("none", "null", "false", "0")}
+KEY_COLUMNS: Final = ("key", "register", "object")
 HEADER_WITHIN: Final = 100_000  # characters
 Row = tuple[str, list[str]]  # its place, for errors, and its cells
 
@@ -115,6 +117,10 @@ def _history(format: str, names: list[str], rows: Iterable[Row], times: Times, r
         with _at(where):
             calls.append((where, record, cells.call(record["call"]), start, end))
     times.check()
+    for column in KEY_COLUMNS:
+        if len({record.get(column) for _, record, *_ in calls} - {""}) > 1:
+            for where, record, call, *_ in calls:
+                _check_key(column, where, record, model_for(call))
     floats = as_floats(time for *_, start, end in calls for time in (start, end) if time is not None)
     found = Reading(format)
     if unused := [name for name in names if name and name not in COLUMNS]:
@@ -131,6 +137,15 @@ def _history(format: str, names: list[str], rows: Iterable[Row], times: Times, r
                     _check_success(record)
         (found.failed if result is Outcome.FAILED else found.operations).append(one)
     return found
+
+
+def _check_key(column: str, where: str, record: dict[str, str], model: str | None) -> None:
+    """Calls for several keys must not count as calls for one. Only the user knows what another model needs."""
+    text = f"the column {column} is not read: write the key in each call, as in put x 3 and get x, or remove the column"
+    if model in ("register", "counter"):
+        raise ValueError(f"{where}: {column} is {short_repr(record[column])}, but {text}")
+    if model is None and record[column] not in record["call"]:
+        warnings.warn(text, RuntimeWarning, stacklevel=1)
 
 
 def _check_success(record: dict[str, str]) -> None:
