@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import enum
 import io
+import operator
 import pickle
 import sys
 from dataclasses import is_dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from importlib import import_module
 from pathlib import PurePath
 from types import FunctionType
@@ -21,30 +22,49 @@ from groupkit.plain import BLANK, Packed, of_groupkit
 from groupkit.raft.machine import StateMachine
 
 DATA: Final = {  # package -> its classes of data, and the functions that rebuild them
-    "builtins": "bool bytearray bytes complex dict Ellipsis float frozenset int list object range set slice str tuple",
+    "builtins": "bool bytearray bytes complex dict Ellipsis float frozenset int list object range set slice str tuple "
+    "enumerate reversed zip",
+    "_io": "BytesIO StringIO",
+    "argparse": "Namespace",
     "array": "array _array_reconstructor",
     "collections": "ChainMap Counter OrderedDict UserDict UserList UserString defaultdict deque",
     "datetime": "date datetime time timedelta timezone",
-    "decimal": "Decimal",
+    "decimal": "Context Decimal",
     "fractions": "Fraction",
-    "ipaddress": "IPv4Address IPv4Network IPv6Address IPv6Network",
-    "itertools": "count",
+    "graphlib": "TopologicalSorter _NodeInfo",
+    "ipaddress": "IPv4Address IPv4Interface IPv4Network IPv6Address IPv6Interface IPv6Network",
+    "itertools": "chain count cycle islice repeat",
+    "logging": "getLogger",
+    "operator": "itemgetter",
     "pathlib": "PosixPath PurePosixPath PureWindowsPath WindowsPath",
     "random": "Random",
     "re": "_compile",
-    "types": "SimpleNamespace",
+    "statistics": "NormalDist",
+    "string": "Template",
+    "types": "GenericAlias SimpleNamespace",
     "uuid": "UUID",
     "zoneinfo": "ZoneInfo",
     "dateutil": "tzfile tzlocal tzoffset tzutc _ttinfo",
     "pytz": "FixedOffset _UTC _p",
     "numpy": "dtype ndarray scalar _frombuffer _reconstruct MT19937 PCG64 SeedSequence __bit_generator_ctor "
-    "__generator_ctor __randomstate_ctor __pyx_unpickle_SeedSequence",
+    "__generator_ctor __randomstate_ctor __pyx_unpickle_SeedSequence "
+    "bool float32 float64 int8 int16 int32 int64 uint8 uint16 uint32 uint64 full ones zeros",
     "pandas": "BlockManager Categorical CategoricalDtype DataFrame DatetimeArray DatetimeIndex Index MultiIndex "
     "RangeIndex Series SingleBlockManager StringArray StringDtype ArrowStringArray _new_DatetimeIndex _new_Index "
-    "_timedelta_unpickle _unpickle_block _unpickle_timestamp __pyx_unpickle_NDArrayBacked",
+    "_timedelta_unpickle _unpickle_block _unpickle_timestamp __pyx_unpickle_NDArrayBacked "
+    "NA _nat_unpickle Interval Period Day Hour Minute Second Week MonthBegin MonthEnd YearEnd "
+    "BooleanArray BooleanDtype FloatingArray Float64Dtype IntegerArray Int64Dtype",
     "pyarrow": "_restore_array py_buffer type_for_alias",
     "groupkit": "Context Cursor GroupKey IndexRange Shown Stamp",
 }
+KEPT: Final = {  # module -> functions that a state may keep. A pickle must not call them.
+    "builtins": "abs all any len max min round sorted sum",
+    "_operator": "add and_ eq floordiv ge gt le lt mod mul ne neg or_ pow sub truediv xor",
+    "math": "ceil exp floor log sqrt",
+    "time": "monotonic perf_counter time time_ns",
+    "uuid": "uuid4",
+}
+METHODS: Final = ("__next__", "casefold", "choice", "copy", "lower", "now", "randint", "random", "strip", "upper")
 LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}
 BASES: Final = (int, float, str, bytes, tuple, list, dict, set, frozenset, StateMachine)
 
@@ -69,11 +89,15 @@ class _Trial(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         label = f"{module}.{name}"
         listed = _is_listed(module, name)
-        real = label if listed else _find(module, name)
+        kept = name in KEPT.get(module, "").split()
+        real = label if listed or kept else _find(module, name)
         if real is getattr:
             self.named.add(real)
             return _attribute
-        if not (listed or real is BLANK or real is Packed or _is_own(real) or _is_data_class(real)):
+        if any(real is one for one in WITH_ARGUMENTS):
+            self.named.add(real)
+            return _stand_in(label, real, True)
+        if not (listed or kept or real is BLANK or real is Packed or _is_own(real) or _is_data_class(real)):
             raise NotData(label)
         self.named.add(real)
         return _stand_in(label, real, listed or _is_rebuilt_by_call(real))
@@ -86,7 +110,8 @@ class _Kind(type):
     may_be_called: bool
 
     def __call__(cls, *arguments: Any) -> Any:
-        if not cls.may_be_called:
+        fits = WITH_ARGUMENTS.get(cls.real)
+        if not cls.may_be_called or (fits is not None and not fits(*arguments)):
             raise NotData(f"a call of {cls.__name__}")
         return _Value.__new__(cls)  # type: ignore[arg-type]
 
@@ -95,17 +120,40 @@ class _Value(metaclass=_Kind):
     """Stands for an object. It takes any content and keeps none."""
 
     def __new__(cls, /, *arguments: Any, **named: Any) -> _Value:
+        if cls.real in WITH_ARGUMENTS and (arguments or named):  # only a call checks them
+            raise NotData(f"a call of {cls.__name__}")
         return object.__new__(cls)
 
     def __setstate__(self, state: Any) -> None:
         if type(self).real is Packed:
             check_pickle(state[1]["data"])
+        if type(self).real is partial and not _is_factory(state[0]):
+            raise NotData("a call of functools.partial")
+
+    def __call__(self, *arguments: Any) -> None:
+        raise NotData(f"a call of a {type(self).__name__}")
 
     def __setitem__(self, key: Any, value: Any) -> None:
         pass
 
     def extend(self, values: Any) -> None:
         pass
+
+
+def _is_factory(function: Any, *arguments: Any) -> bool:
+    """Whether ``partial`` may have this function: it makes data, or it is the user's own."""
+    if not isinstance(function, _Kind) or function.real in WITH_ARGUMENTS:
+        return False
+    return function.may_be_called or _is_own(function.real)
+
+
+WITH_ARGUMENTS: Final[dict[Any, Any]] = {  # what makes data only from certain arguments -> whether these are such
+    partial: _is_factory,
+    iter: lambda *given: len(given) == 1,  # with two it calls the first
+    type: lambda *given: given == (None,),
+    operator.getitem: lambda owner, key: isinstance(owner, _Kind),  # such as Stack[int]
+    operator.attrgetter: lambda *names: all(type(name) is str and "__" not in name for name in names),
+}
 
 
 @lru_cache(256)
@@ -118,7 +166,8 @@ def _attribute(owner: Any, name: str) -> _Kind:
     real = getattr(owner if isinstance(owner, _Kind) else type(owner), "real", None)
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
     found = getattr(real, name, None) if isinstance(real, type) else None
-    if not (is_zone or isinstance(found, enum.Enum) or _is_own(getattr(found, "__func__", found))):
+    of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
+    if not (is_zone or of_data or isinstance(found, enum.Enum) or _is_own(getattr(found, "__func__", found))):
         raise NotData(f"the attribute {name!r} of an object")
     return _stand_in(name, None, is_zone)
 
@@ -150,7 +199,7 @@ def _find(module: str, name: str) -> Any:
 
 def _is_own(real: Any) -> bool:
     """Whether this is a class or function of the user's program: not installed, or installed with a state machine."""
-    if not isinstance(real, type | FunctionType):
+    if not isinstance(real, type | FunctionType) and type(real) is not type(_stand_in):  # a function with a cache
         return False
     package = _package(real)
     if package == "__main__":
@@ -175,7 +224,9 @@ def _is_data_class(real: Any) -> bool:
         return False
     if is_dataclass(real) and real.__dataclass_params__.frozen:  # type: ignore[attr-defined]
         return True
-    return issubclass(real, (*BASES, enum.Enum)) or (issubclass(real, Exception) and _package(real) == "builtins")
+    return issubclass(real, (*BASES, enum.Enum)) or (
+        issubclass(real, Exception) and _package(real) in ("builtins", "decimal")
+    )
 
 
 def _is_rebuilt_by_call(real: Any) -> bool:

@@ -5,6 +5,9 @@ from __future__ import annotations
 import collections
 import datetime
 import enum
+import itertools
+import logging
+import operator
 import os
 import random
 import sys
@@ -68,6 +71,9 @@ STATES = [
     *COMMANDS,
     (Account(3), Account(3).pay, Counter(), Cursor(1, 2), IndexRange(1, 2), KeyError("a"), Path("a")),
     (collections.deque([1], 3), *[collections.defaultdict[str, Any](make, a=1) for make in (list, zero, Account)]),
+    [collections.defaultdict[str, Any](partial(make, 0)) for make in (Decimal, Account, np.zeros)],
+    collections.defaultdict[str, Any](partial(collections.defaultdict, int)),
+    (logging.getLogger("bank"), operator.add, operator.attrgetter("a"), max, str.lower, list[int], type(None), pd.NaT),
     (np.arange(6).reshape(2, 3)[:, 1], np.zeros(2)),
     pd.DataFrame({"n": [1], "name": ["a"], "day": [pd.Timestamp(2026, 1, 1)]}),
 ]
@@ -125,6 +131,13 @@ def test_a_call_is_refused_wherever_it_stands(place: str, tmp_path: Path) -> Non
     "value",
     [
         Calls(zero),
+        Calls(partial(zero)),
+        Calls(iter, zero, 0),
+        Calls(max, 1, 2),
+        Calls(type, "Made", (), {}),
+        partial(os.getcwd),
+        partial(getattr, Account),
+        operator.attrgetter("__class__"),
         Calls(Account),
         Calls(from_bytes, b"N."),
         Calls(getattr, Account, "__dict__"),
@@ -147,6 +160,13 @@ def test_a_file_causes_no_import() -> None:
 
 def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
     path = written(tmp_path, data=to_bytes(partial(max, 3)))
-    with pytest.raises(DamagedLog, match=r"the snapshot in it has functools.partial"):
+    with pytest.raises(DamagedLog, match=r"the snapshot in it has a call of functools.partial"):
         SqliteLog(path)
     assert read(path, trusted=True)[1](2) == 3
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 12), reason="Python has deprecated pickles of itertools")
+def test_iterators_are_read(tmp_path: Path) -> None:
+    state = itertools.cycle("ab"), iter([7]), collections.defaultdict[str, int](itertools.count(3).__next__)
+    turns, rest, numbers = read(written(tmp_path, data=to_bytes(state)))[1]
+    assert (next(turns), next(rest), numbers["new"]) == ("a", 7, 3)
