@@ -47,6 +47,7 @@ def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
     except Exception as error:
         raise QueryError(
             f"{host.id}: the machine raised {short_repr(error)} for the query {short_repr(query)}"
+            f"{replica.missing_attribute(error)}"
         ) from error
     finally:
         world.busy = busy

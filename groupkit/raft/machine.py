@@ -255,6 +255,15 @@ class Replica:
             raise ApplyError(index, None, error, "restore()") from error
         self.applied = index
 
+    def missing_attribute(self, error: BaseException) -> str:
+        """More sentences for an error about an attribute that the machine had at first; else ""."""
+        if not (isinstance(error, AttributeError) and error.obj is self.machine and error.name in self._first):
+            return ""
+        return (
+            f". __init__ sets {error.name}, but restore() replaces all attributes by those of a snapshot, which may be "
+            f"of older code. To keep {error.name}, write def restore(self, data): vars(self).update(data)"
+        )
+
     def _renew(self) -> None:
         """The machine loses what it had in memory. It remains the same object, since its user may hold it."""
         if self._make is not None:
