@@ -25,6 +25,7 @@ from typing import Any
 
 import pytest
 
+from groupkit.runtime.oversights import oversights
 from groupkit.runtime.unnoticed import PendingError, pending_errors, raise_first, unread_violations
 
 SUPPORTED = getattr(pytest, "version_tuple", (0, 0))[:2] >= (7, 4)
@@ -36,7 +37,7 @@ class SeedRun:
 
     seed: int
     errors: Sequence[PendingError]
-    warned: bool  # of a violation, with this seed or an earlier one
+    warned: bool  # with this seed or an earlier one
     raised: bool = False  # by the test or its fixtures; a failure may be expected (xfail)
 
 
@@ -162,6 +163,7 @@ def _weight(reports: Sequence[pytest.TestReport]) -> tuple[bool, bool, bool]:
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Refuse clusters that several seeds would share: they have the first one."""
+    oversights.reset(in_test=True, marked=item in _running)  # after the fixtures: another test may use their storms
     cluster = sys.modules.get("groupkit.cluster.cluster")
     if item not in _running or cluster is None or not isinstance(item, pytest.Function):
         return
@@ -186,19 +188,26 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """The test has passed: raise an error that it did not get."""
+    """The test has passed: raise an error that it did not get, and warn of what it did not look at."""
     if item in _running:
         raise_first(_running[item].errors)
+    _warn(item, list(oversights.report()))
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_teardown(item: pytest.Item) -> None:
     """Warn of a violation that neither the test nor its fixtures have read."""
-    this = _running.get(item)
-    unread = [one for one in unread_violations.end() if this is not None or one.reason[0] == "invariant"]
-    if not unread or (this is not None and this.warned):
+    oversights.reset()
+    unread = [one for one in unread_violations.end() if item in _running or one.reason[0] == "invariant"]
+    way_out = "make the cluster with strict=True, or check cluster.violations"
+    _warn(item, [f"{one}. The test did not notice it: {way_out}" for one in unread[:1]])
+
+
+def _warn(item: pytest.Item, texts: Sequence[str]) -> None:
+    """Warn at the test, once for all its seeds."""
+    this, text = _running.get(item), "\n".join(dict.fromkeys(texts))
+    if not text or (this is not None and this.warned):
         return
-    text = f"{unread[0]}. The test did not notice it: make the cluster with strict=True, or check cluster.violations"
     file, line = item.location[0], (item.location[1] or 0) + 1
     if this is None:  # it does not use the plugin, so it must not fail where warnings are errors
         warning = warnings.WarningMessage(UserWarning(text), UserWarning, file, line)

@@ -27,6 +27,11 @@ def awaited_by(task: Any) -> Any:
     return task._fut_waiter
 
 
+def has_unread_exception(task: Any) -> bool:
+    """Whether ``task`` has failed, and nobody has asked for its result."""
+    return bool(task._log_traceback)
+
+
 def may_stay_pending(task: Any) -> None:
     """Let ``task`` be collected without the message "Task was destroyed but it is pending"."""
     task._log_destroy_pending = False

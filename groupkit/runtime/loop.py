@@ -15,6 +15,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from groupkit.runtime import browser, internals, interrupts
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
+from groupkit.runtime.oversights import oversights
 from groupkit.runtime.unnoticed import pending_errors, raise_first
 
 T = TypeVar("T")
@@ -78,6 +79,7 @@ def run_here(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
             return runner.run(main(), context=context)
     # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.
     with asyncio.Runner() as runner:
+        oversights.watch_tasks(runner.get_loop())
         return runner.run(main(), context=context)
 
 

@@ -193,3 +193,55 @@ def test_the_script_of_a_report_runs_from_any_folder(tmp_path: Path) -> None:
         script = printed.partition("- groupkit -")[2].partition("\n\n")[2].partition("watch:")[0]
         ran = subprocess.run([sys.executable, "-c", script], cwd=folder, capture_output=True)
         assert b"low violated" in ran.stdout, ran.stderr
+
+
+OVERSIGHTS = """
+import asyncio, pytest
+from groupkit import Cluster, Node, run, run_sync, storm
+
+pytestmark = pytest.mark.seeds(2)
+
+class Idle(Node):
+    pass
+
+def failing():
+    return storm(0, node=Idle, invariants=[lambda nodes: False], shrink=False)
+
+async def wrong(error=AssertionError):
+    raise error("wrong")
+
+async def in_task(error):
+    asyncio.create_task(wrong(error))
+    await Cluster(1).clock.advance(1)
+
+def test_storm(): failing()
+def test_sync(): Cluster(1).clock.advance(10)
+async def test_future():
+    assert Cluster(1).when().holds(lambda nodes: False)
+async def test_task(): await in_task(AssertionError)
+def test_run(): run(in_task, KeyError)
+
+def test_right_sync():
+    assert failing().harm and not failing()
+    run_sync(Cluster(1).clock.advance(1))
+
+async def test_right_async():
+    async with Cluster(1) as cluster:
+        cluster.clock.advance(1)
+        if wait := cluster.clock.sleep(2):
+            await wait
+        with pytest.raises(AssertionError):
+            await asyncio.create_task(wrong())
+        cluster["a"].group.execute(1)
+"""
+
+
+def test_what_a_test_never_looked_at_is_reported(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(OVERSIGHTS, encoding="utf-8")
+    printed = pytest_in(tmp_path)
+    assert "...F..." in printed and "test_right" not in printed
+    for text in (
+        "write assert storm(...)", "advance(10) had not ended", "this assert checks nothing",
+        "in a task that the test did not await", "a task raised KeyError('wrong')",
+    ):  # fmt: skip
+        assert text in printed

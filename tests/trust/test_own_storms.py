@@ -229,7 +229,7 @@ def test_the_same_seed_gives_the_same_storm_over_a_protocol() -> None:
 
 
 def test_faults_are_drawn_from_the_kinds_that_are_given() -> None:
-    for options in ({"node": Raft}, {}, {"machine": Bank, "commands": transfers}):
+    for options in ({"node": Raft, "invariants": []}, {}, {"machine": Bank, "commands": transfers}):
         assert set(storm(4, faults=("crash", "loss"), **options).plan.kinds) <= {"crash", "loss"}
         calm = storm(4, faults=(), **options)
         assert calm.plan.kinds == () and calm.replay_line.endswith(", faults=[])")
@@ -291,7 +291,8 @@ def test_a_snapshot_that_forgets_something_is_found() -> None:
             self.accounts, self.count = data, 0
 
     storms = (storm(seed, machine=Charging, commands=transfers, shrink=False) for seed in range(40))
-    found = next(found for found in storms if not found)
+    assert "after a restart: snapshot() and restore() must keep all state" in next(storms).harm
+    found = next(found for found in storms if not found and not found.compared)  # inside the group
     found = storm(found.plan.seed, machine=Charging, commands=transfers)
     assert "Machines Equal violated" in found.harm and "machine=Charging, commands=transfers)" in found.replay_line
     assert in_a_cell(found, Charging=Charging)[0][0].property == "Machines Equal"

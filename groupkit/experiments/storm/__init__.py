@@ -6,9 +6,11 @@ Everything is drawn before the run begins, as actions with their times. A failin
 from __future__ import annotations
 
 import os
+import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
@@ -32,8 +34,10 @@ from groupkit.experiments.storm.recovery import (
     first_violation,
     voters,
 )
+from groupkit.experiments.storm.replicas import compare_replicas, shared_state
 from groupkit.experiments.storm.script import SETTLING, Code, node_code, raft_code
 from groupkit.experiments.storm.shrink import smallest_plan
+from groupkit.experiments.storm.unchecked import StormWarning, cannot_fail, unanswered
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.plain import short_repr
@@ -42,6 +46,7 @@ from groupkit.raft.machine import ApplyError
 from groupkit.raft.types import Quorum
 from groupkit.runtime.interrupts import in_notebook
 from groupkit.runtime.loop import run
+from groupkit.runtime.oversights import oversights
 from groupkit.timeline.sentences import sentence
 
 if TYPE_CHECKING:
@@ -68,6 +73,14 @@ class Storm:
     stopped: str = ""  # a peer whose state machine raised an error
     cluster: Cluster | None = field(default=None, compare=False, repr=False)
     note: str = field(default="", compare=False)  # what was left out, and why
+    compared: tuple[Any, ...] = ()  # the group held, but replicas differ after these commands
+    doubt: str = field(default="", compare=False)  # why the run says little, although it held
+
+    if not TYPE_CHECKING:  # or every name would pass for an attribute
+
+        def __getattribute__(self, name):
+            oversights.seen(self)
+            return object.__getattribute__(self, name)
 
     def __bool__(self) -> bool:
         return not self.harm
@@ -92,11 +105,15 @@ class Storm:
     def shrunk(self) -> Storm:
         """The shortest failing storm that was found, run again. It has its own ``harm`` and ``cluster``."""
         with _silent():
-            return _run(self.smallest or self.plan)
+            return self if self.compared else _run(self.smallest or self.plan)
 
     @property
     def _code(self) -> Code:
         plan = self.smallest or self.plan
+        if isinstance(plan, Plan) and self.compared:
+            lines = [f"commands = {written(list(self.compared))}"]
+            result = f"compare_replicas({written(plan.machine, 'machine')}, commands).harm"
+            return Code(["StateMachine"], [compare_replicas, plan.machine, *self.compared], lines, result)
         if isinstance(plan, Plan):
             return raft_code(plan, self.isolated, self.stopped)
         return node_code(plan, self.unsettled)
@@ -107,7 +124,8 @@ class Storm:
         return checked_text([name_of(check) for check in self.plan.invariants], *answers(self.cluster))
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Storm, (self.plan, self.harm, self.events, self.smallest, self.isolated, self.unsettled, self.stopped)
+        fields = self.plan, self.harm, self.events, self.smallest, self.isolated, self.unsettled, self.stopped
+        return Storm, fields, {"compared": self.compared, "doubt": self.doubt}
 
     def __repr__(self) -> str:
         if self:
@@ -116,10 +134,11 @@ class Storm:
 
     def __str__(self) -> str:
         if self:
-            return "\n".join(filter(None, [f"{self.plan}: {self.plan.held}", self._checked(), self.note]))
-        last = "\n".join(f"  {line}" for line in self.events)
+            return "\n".join(filter(None, [f"{self.plan}: {self.plan.held}", self._checked(), self.note, self.doubt]))
+        last = "".join(f"  {line}\n" for line in self.events)
+        last = last and f"the last events:\n{last}"
         code = f"as a cell:\n{self.cell}" if in_notebook() else f"as a script:\n{self.script}"
-        return f"{self.plan}\nFAILED: {self.harm}\nagain: {self.replay_line}\nthe last events:\n{last}\n{code}"
+        return f"{self.plan}\nFAILED: {self.harm}\nagain: {self.replay_line}\n{last}{code}"
 
 
 def storm(
@@ -151,7 +170,7 @@ def storm(
 
     **A state machine of your own** on groupkit's Raft: ``machine``, and ``commands(random)`` makes the next command.
     All peers must end with equal machines, every acknowledged command must be there once, and ``apply`` must not raise
-    an error.
+    an error. Its results must be the same on each peer, also after a restart from a snapshot.
 
     **groupkit's own Raft** otherwise. Checks under members quorum: the five safety properties; every acknowledged
     command is there once; strong reads are linearizable; after the faults, an isolated follower that comes back does
@@ -183,12 +202,51 @@ def storm(
     if of_nodes:
         with _silent():
             plan = draw_node_plan(seed, peers, node, seconds, kinds, checks, requests, settled)
-            return _result(_run_nodes(replace(plan, options=options), kinds, seconds is None), shrink)
+            found = _with_answers(_result(_run_nodes(replace(plan, options=options), kinds, seconds is None), shrink))
+        return _reported(found, node or peers, forgotten=invariants == () and settled is None)
     if peers is not None and not 1 <= whole(peers, "peers") <= MOST_PEERS:
         raise ValueError(f"peers is a count from 1 to {MOST_PEERS}, not {peers!r}")
     quorum = choice(Quorum, quorum).value
     plan = draw_plan(seed, peers=peers, seconds=seconds, quorum=quorum, rules=rules, commands=commands, allowed=kinds)
-    return _result(_run(replace(plan, machine=machine or KeyValue, invariants=checks, options=options)), shrink)
+    plan = replace(plan, machine=machine or KeyValue, invariants=checks, options=options)
+    return _reported(_run_raft(plan, shrink), machine)
+
+
+def _reported(found: Storm, subject: Any, forgotten: bool = False) -> Storm:
+    """Warn if it held and says little. ``forgotten``: nothing was given to check."""
+    if not found:
+        text = f"storm {found.plan.seed} failed: {found.harm.splitlines()[0]}"
+        oversights.failed(found, f"{text}. The test did not notice it: write assert storm(...)")
+        return found
+    texts = [found.doubt, *cannot_fail(found.plan.invariants, subject)]
+    if forgotten:
+        texts.append("no invariant was checked: give invariants=[...], or invariants=[] to look only for exceptions")
+    for text in filter(None, texts):
+        warnings.warn(text, StormWarning, stacklevel=3)
+    return found
+
+
+def _with_answers(found: Storm) -> Storm:
+    if found and isinstance(found.plan, NodePlan) and found.cluster is not None:
+        return replace(found, doubt=unanswered(found.plan, found.cluster, _run))
+    return found
+
+
+def _run_raft(plan: Plan, shrink: bool) -> Storm:
+    """The storm, and if it held, the checks of a user's machine."""
+    kind = plan.machine.func if isinstance(plan.machine, partial) else plan.machine
+    if kind is KeyValue or not isinstance(kind, type):  # a function may make another machine at each call
+        return _result(_run(plan), shrink)
+    outside = Outside([kind], variables=False)
+    found = _result(_run(plan), shrink)
+    if not found or found.cluster is None:
+        return found
+    machine = found.cluster[found.cluster.leader() or "a"].node.machine
+    commands = [command for action in plan.actions if action[1] == "submit" for command in action[4]]
+    with _silent():
+        shared = shared_state(outside.changed(), machine, plan.machine)
+        harm, compared, warning = compare_replicas(plan.machine, [*commands, plan.last])
+    return replace(found, harm=harm, compared=compared, doubt=shared or warning)
 
 
 @contextmanager

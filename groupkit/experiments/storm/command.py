@@ -13,14 +13,15 @@ from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, NamedTuple
+from warnings import catch_warnings
 from xml.etree import ElementTree
 
-from groupkit.cluster.invariants import checked_invariants, name_of
-from groupkit.experiments.explore.invariants import can_fail
+from groupkit.cluster.invariants import name_of
 from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
 from groupkit.experiments.storm.recovery import answers, checked_text
+from groupkit.experiments.storm.unchecked import StormWarning, cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
@@ -48,6 +49,7 @@ class Result(NamedTuple):
     answered: int
     asked: int
     note: str
+    doubt: str
 
 
 class Checked(NamedTuple):
@@ -136,11 +138,12 @@ def _run_all(task: Task, seeds: range) -> Iterator[Result]:
 def _run_one(task: Task, seed: int) -> Result:
     begun = time.monotonic()
     found = _storm(task, seed, shrink=False)
-    return Result(seed, found.harm, time.monotonic() - begun, *answers(found.cluster), found.note)
+    return Result(seed, found.harm, time.monotonic() - begun, *answers(found.cluster), found.note, found.doubt)
 
 
 def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
-    return storm(seed, shrink=shrink, **_arguments(task))
+    with catch_warnings(action="ignore", category=StormWarning):  # ``_checked`` reports them once for all seeds
+        return storm(seed, shrink=shrink, **_arguments(task))
 
 
 def _arguments(task: Task) -> dict[str, Any]:
@@ -189,15 +192,18 @@ def _checked(task: Task, results: Sequence[Result]) -> Checked:
             usable = (callable(value) and not isinstance(value, type)) or wanted == "invariants"
             if usable and name.lower().strip("_") in (wanted, wanted[:-1]):
                 errors.append(f"{name} is not used: rename it to {wanted}")
-    warnings += [f"{name_of(one)} cannot fail: it must return False or raise" for one in checks if not can_fail(one)]
-    if not any(map(can_fail, checks)):
+    idle = cannot_fail(checks, _subject(task))
+    warnings += idle
+    if len(idle) == len(checks):
         meant = not of_nodes or given["settled"] or (not checks and "invariants" in defined)
         text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
         (warnings if meant else errors).append(text)
-    needed = any("history" in wanted for _, wanted in checked_invariants(checks))
+    needed = needs_history(checks)
     if of_nodes and not answered and (needed or hasattr(given["node"], "on_client_request")):
         way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
         (errors if needed else warnings).append(f"no request was answered: {way_out}")
+    else:
+        (errors if of_nodes else warnings).extend(sorted({one.doubt for one in results if one.doubt}))
     return Checked([name_of(check) for check in checks], answered, asked, errors, warnings)
 
 

@@ -1,0 +1,89 @@
+"""Checks of a user's state machine for what equal snapshots do not show: results, and state outside of snapshots."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from copy import deepcopy
+from typing import Any, NamedTuple
+
+from groupkit.bytecode import attributes_read, attributes_set, globals_read
+from groupkit.plain import short_repr
+from groupkit.raft.fingerprints import fingerprint, same
+from groupkit.raft.machine import Context, Replica, StateMachine
+
+
+class Comparison(NamedTuple):
+    """``harm``: how replicas differed after ``commands``, or "". ``warning``: what may be a mistake, or ""."""
+
+    harm: str = ""
+    commands: tuple[Any, ...] = ()
+    warning: str = ""
+
+
+def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) -> Comparison:
+    """Apply the commands to three new machines. The third restarts from its snapshot before each command."""
+    first, second, restarted = make(), make(), Replica(make(), make)
+    name = type(first).__name__
+    for index, command in enumerate(commands, 1):
+        try:
+            result, again = _apply(first, command, index), _apply(second, command, index)
+        except Exception:  # the group may never have committed the commands in this order
+            return Comparison()
+        call, so_far = f"{name}.apply({short_repr(command)})", tuple(commands[:index])
+        if not same(result, again):
+            return Comparison(
+                f"{call} returns {short_repr(result)} on one peer and {short_repr(again)} on another: it must not use "
+                "random numbers, the time, or a class attribute or global variable that changes",
+                so_far,
+            )
+        try:
+            restored = _apply(restarted.machine, command, index)
+            if how := _difference(first, result, restarted.machine, restored):
+                return Comparison(f"{call} {how} after a restart: snapshot() and restore() must keep all state", so_far)
+            restarted.restore(restarted.snapshot(), index)
+        except Exception as error:
+            cause = short_repr(error.__cause__ or error)
+            return Comparison(warning=f"{name} cannot go on from a snapshot: {cause}. Check snapshot() and restore()")
+    if lost := ", ".join(_lost(first, restarted.machine, make())):
+        return Comparison(warning=f"{name}.query reads {lost}, which a restart resets: add it to the snapshot")
+    return Comparison()
+
+
+def _apply(machine: StateMachine, command: Any, index: int) -> Any:
+    context = Context()
+    context._index, context._term = index, 1
+    return machine.apply(deepcopy(command), context)
+
+
+def _difference(one: StateMachine, result: Any, other: StateMachine, other_result: Any) -> str:
+    if not same(result, other_result):
+        return f"returns {short_repr(result)}, but {short_repr(other_result)}"
+    # Equal machines may write different snapshots, such as a set as a list.
+    if same(vars(one), vars(other)) or same(one.snapshot(), other.snapshot()):
+        return ""
+    return f"leads to {short_repr(one.snapshot())}, but to {short_repr(other.snapshot())}"
+
+
+def _lost(running: StateMachine, restarted: StateMachine, new: StateMachine) -> Iterator[str]:
+    """The attributes for queries that commands have changed, and that are as new after a restart."""
+    for name in sorted(_queried(running) & vars(running).keys()):
+        now, after, before = [getattr(machine, name, None) for machine in (running, restarted, new)]
+        if same(after, before) and not same(after, now) and not callable(now):
+            yield name
+
+
+def _queried(machine: StateMachine) -> set[str]:
+    """The names that ``query`` reads. What it also sets is a cache."""
+    with suppress(AttributeError):  # it is no function
+        code = type(machine).query.__code__
+        return {*attributes_read(code), *globals_read(code)} - {*attributes_set(code)}
+    return set()
+
+
+def shared_state(changed: str, machine: StateMachine, make: Callable[[], StateMachine]) -> str:
+    """A warning if ``changed``, a class attribute or global variable, is used as state and not as a cache or a log."""
+    owner, _, name = changed.rpartition(".")
+    if name in _queried(machine) or (owner and fingerprint(machine.snapshot()) == fingerprint(make().snapshot())):
+        return f"all peers share {changed}, so it is not replicated: set self.{name} in __init__"
+    return ""

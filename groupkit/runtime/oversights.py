@@ -1,0 +1,71 @@
+"""What a test has started and never looked at: failed storms, failed tasks, and time that never passed."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from typing import Any, Final
+
+from groupkit.runtime import internals
+
+
+class Oversights:
+    """Collects only while the pytest plugin runs a test; tasks and waits only if it has the mark ``seeds``."""
+
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self, in_test: bool = False, marked: bool = False) -> None:
+        """A test begins or ends."""
+        self._in_test, self._marked = in_test, marked
+        self._results: dict[int, tuple[object, str]] = {}  # by id
+        self._tasks: list[asyncio.Task[Any]] = []
+        self._waits: list[tuple[asyncio.Future[None], str]] = []
+
+    def failed(self, result: object, text: str) -> None:
+        """The test gets a result that says that something failed."""
+        if self._in_test:
+            self._results[id(result)] = result, text
+
+    def seen(self, result: object) -> None:
+        """The test uses this result."""
+        self._results.pop(id(result), None)
+
+    def must_end(self, wait: asyncio.Future[None], call: str) -> None:
+        """The test has made a call that is of no use unless it ends."""
+        if self._marked:
+            self._waits = [*[one for one in self._waits if _dropped(one[0])][:10], (wait, call)]
+
+    def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Keep the tasks of this new loop."""
+        if self._marked:
+            loop.set_task_factory(self._create_task)
+
+    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+        task: asyncio.Task[Any] = asyncio.Task(coroutine, loop=loop, **options)
+        self._tasks.append(task)
+        return task
+
+    def report(self) -> Iterator[str]:
+        """A warning for each oversight. An ``assert`` that failed in a task is raised."""
+        for error in [task.exception() for task in self._tasks if internals.has_unread_exception(task)]:
+            if isinstance(error, AssertionError):
+                error.add_note("This failed in a task that the test did not await.")
+                raise error
+            yield f"a task raised {error!r}. The test did not notice it: await the task"
+        for _, text in list(self._results.values())[:1]:
+            yield text
+        for wait, call in self._waits:
+            if _dropped(wait):
+                yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
+
+
+def _dropped(wait: asyncio.Future[None]) -> bool:
+    """Whether it is pending, or has an error that was never raised, and nobody awaits it."""
+    if not wait.done():
+        return not internals.callbacks_of(wait)
+    error = None if wait.cancelled() else wait.exception()
+    return error is not None and error.__traceback__ is None
+
+
+oversights: Final = Oversights()

@@ -1,0 +1,180 @@
+"""Storms that hold although something is wrong fail or warn. Right code gets no warning: it would be an error here."""
+
+from __future__ import annotations
+
+import pickle
+from pathlib import Path
+from random import Random
+from typing import Any, ClassVar
+from uuid import uuid4
+
+import pytest
+
+from groupkit import ApplyFailed, Cluster, ConsensusConfig, Node, QueryError, SqliteLog, StateMachine, check, run, storm
+from groupkit.__main__ import main
+
+invariants = [check.Linearizable(check.KeyValueModel)]
+
+
+def requests(random: Random) -> Any:
+    return random.choice([("put", "x", random.randint(1, 99)), ("get", "x")])
+
+
+class OneServer(Node):
+    durable = ("value",)
+    answered: tuple[str, ...] = ("put", "get")
+
+    def __init__(self) -> None:
+        self.value = None
+
+    def on_client_request(self, request: Any, value: Any) -> None:
+        if self.id == "a" and value[0] in self.answered:
+            if value[0] == "put":
+                self.value = value[2]
+            self.answer(request, self.value)
+
+    def verify(self) -> None:
+        assert self.value != 0
+
+
+class NoReads(OneServer):
+    answered = ("put",)
+
+
+class Mute(OneServer):
+    answered = ()
+
+
+def no_return(nodes: Any) -> None:
+    all(node.value for node in nodes)
+
+
+def verified(nodes: Any) -> None:
+    for node in nodes:
+        node.verify()
+
+
+@pytest.mark.parametrize(
+    ("given", "text"),
+    [
+        ({"node": Mute}, "no request was answered: call self.answer"),
+        ({"node": NoReads}, "no 'get' request was answered"),
+        ({"requests": None}, "no request was answered: give requests"),
+        ({"invariants": [no_return]}, "no_return cannot fail"),
+        ({"invariants": ()}, "no invariant was checked"),
+    ],
+)
+def test_a_storm_that_checks_too_little_warns(given: dict[str, Any], text: str) -> None:
+    usual: dict[str, Any] = {"node": OneServer, "requests": requests, "invariants": invariants}
+    with pytest.warns(RuntimeWarning, match=text) as caught:
+        assert storm(0, **usual | given)
+    assert caught[0].filename == __file__
+
+
+def test_a_sound_protocol_may_answer_nothing_in_some_storms() -> None:
+    found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in range(30)]
+    assert all(found) and any("answered: 0 of" in str(one) for one in found)
+
+
+@pytest.mark.parametrize(
+    "checks", [[], [verified], [lambda nodes, history: bool(check.linearizable(history, check.KeyValueModel))]]
+)
+def test_right_invariants_get_no_warning(checks: Any) -> None:
+    assert storm(0, node=OneServer, requests=requests, invariants=checks)
+
+
+def test_the_command_needs_answers_to_reads(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["storm", f"{__file__}:NoReads", "--seeds", "1"]) == 2
+    assert "error: no 'get' request was answered" in capsys.readouterr().err
+
+
+class Tickets(StateMachine):
+    def __init__(self) -> None:
+        self.sold = 0
+
+    def apply(self, command: Any, ctx: Any) -> Any:
+        self.sold += 1
+        return self.sold
+
+    def query(self, query: Any) -> Any:
+        return self.sold
+
+
+class RandomResult(Tickets):
+    def apply(self, command: Any, ctx: Any) -> Any:
+        return uuid4()
+
+
+class Forgets(Tickets):
+    def snapshot(self) -> Any:
+        return {"sold": 0}
+
+
+class ForgetsQuietly(Forgets):
+    def apply(self, command: Any, ctx: Any) -> None:
+        self.sold += 1
+
+
+class Shared(StateMachine):
+    seen: ClassVar[list[Any]] = []
+
+    def apply(self, command: Any, ctx: Any) -> None:
+        self.seen.append(command)
+
+
+class Cached(Tickets):
+    squares: ClassVar[dict[int, int]] = {}
+
+    def apply(self, command: Any, ctx: Any) -> Any:
+        self.last = super().apply(command, ctx)
+        return self.squares.setdefault(self.last, self.last**2)
+
+    def snapshot(self) -> Any:
+        return {"sold": self.sold}
+
+
+@pytest.mark.parametrize(
+    ("machine", "text"), [(RandomResult, "must not use random numbers"), (Forgets, "returns 2, but 1 after a restart")]
+)
+def test_results_must_be_equal(machine: Any, text: str, capsys: pytest.CaptureFixture[str]) -> None:
+    found = storm(0, machine=machine, commands=requests, peers=3)
+    assert not found and text in found.shrunk().harm
+    exec(pickle.loads(pickle.dumps(found)).script, {})
+    assert text in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("machine", "text"), [(Shared, "all peers share Shared.seen"), (ForgetsQuietly, "reads sold, which a restart")]
+)
+def test_state_outside_of_snapshots_warns(machine: Any, text: str) -> None:
+    with pytest.warns(RuntimeWarning, match=text):
+        storm(0, machine=machine, commands=requests, peers=3)
+
+
+def test_a_cache_is_no_state() -> None:
+    assert storm(0, machine=Cached, commands=requests, peers=3)
+
+
+def test_an_attribute_that_an_old_snapshot_lacks_is_explained(tmp_path: Path) -> None:
+    class Old(StateMachine):
+        signature = "Tickets"
+
+        def apply(self, command: Any, ctx: Any) -> None:
+            pass
+
+    class Mended(Tickets):
+        signature = "Tickets"
+
+        def restore(self, data: Any) -> None:
+            vars(self).update(data)
+
+    async def use(machine: Any, verb: str) -> Any:
+        config, path = ConsensusConfig(snapshot_every=1), tmp_path / "a.db"
+        async with Cluster(1, machine=machine, config=config, storage=lambda peer: SqliteLog(path)) as cluster:
+            return (await getattr(cluster["a"].group, verb)(1)).result
+
+    run(use, Old, "execute")
+    for verb, error in (("query", QueryError), ("execute", ApplyFailed)):
+        with pytest.raises(error, match=r"__init__ sets sold, but restore.* older code.*vars\(self\).update"):
+            run(use, Tickets, verb)
+    assert run(use, Mended, "query") == 1
