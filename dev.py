@@ -6,6 +6,7 @@
     python3 dev.py test     run the tests on all cores        (--quick leaves out slow and browser tests)
                             --long runs many more storms instead
     python3 dev.py check    check style, types and imports    (--fix corrects what it can)
+    python3 dev.py bundle   bundle the JavaScript and CSS after a change    (this and check need Node.js)
     python3 dev.py bench    run the benchmarks
     python3 dev.py docs     build the documentation site and open it    (--lite adds JupyterLite, --no-open only builds)
     python3 dev.py pin      write constraints.txt, the versions that tests use    (--upgrade takes the newest)
@@ -37,7 +38,16 @@ FIRST = "01_first_group.ipynb"
 SITE = ROOT / "build" / "site"
 PINS = "constraints.txt"
 # The extras of pyproject.toml that each command needs. "dev" includes all others.
-EXTRAS = {"demo": "", "pin": "", "lab": "lab", "docs": "docs,lab", "test": "dev", "check": "dev", "bench": "dev"}
+EXTRAS = {
+    "demo": "",
+    "pin": "",
+    "bundle": "",
+    "lab": "lab",
+    "docs": "docs,lab",
+    "test": "dev",
+    "check": "dev",
+    "bench": "dev",
+}
 
 
 def say(text: str) -> None:
@@ -267,6 +277,31 @@ def docs(arguments: "list[str]") -> int:
     return 0
 
 
+def node(*arguments: str, given: str = "") -> int:
+    """Run Node.js with ``given`` as its input. The tools of package-lock.json are installed first, if needed."""
+    program, npm = shutil.which("node"), shutil.which("npm")
+    if not program or not npm:
+        say("this needs Node.js 18.18 or newer, with npm. On Debian and Ubuntu:  apt install nodejs npm")
+        return 1
+    stamp = ROOT / "node_modules" / "groupkit.stamp"
+    wanted = hashlib.sha256((ROOT / "package-lock.json").read_bytes()).digest()
+    if not stamp.exists() or stamp.read_bytes() != wanted:
+        say("installing the tools for JavaScript into node_modules")
+        if subprocess.call([npm, "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"], cwd=ROOT):
+            return 1
+        stamp.write_bytes(wanted)
+    return subprocess.run([program, *arguments], cwd=ROOT, input=given.encode()).returncode
+
+
+def bundle(arguments: "list[str]") -> int:
+    """Write the bundles, with the colours of colours.py. `--check` only compares them."""
+    if set(arguments) - {"--check"}:
+        sys.exit(f"dev.py: bundle takes --check and nothing else, not {' '.join(arguments)}")
+    colours = runpy.run_path(str(ROOT / "groupkit" / "timeline" / "colours.py"))
+    themes = {name: colours[name]._asdict() for name in ("LIGHT", "DARK")}
+    return node("bundle.js", *arguments, given=json.dumps(themes))
+
+
 def check(arguments: "list[str]") -> int:
     """Run all checks, also after one has failed; --fix first corrects what it can."""
     wrong = [word for word in arguments if word != "--fix"]
@@ -294,6 +329,13 @@ def check(arguments: "list[str]") -> int:
         say(f"checking {name}")
         if subprocess.run([python, *words], cwd=ROOT).returncode:
             failed.append(name)
+    say("checking JavaScript")
+    statuses = {
+        "bundles": bundle([] if arguments else ["--check"]),
+        "JavaScript style": node("node_modules/eslint/bin/eslint.js", *arguments, "*.js", "groupkit", "widgets"),
+        "JavaScript types": node("node_modules/typescript/bin/tsc"),
+    }
+    failed += [name for name, status in statuses.items() if status]
     say(f"failed: {', '.join(failed)}" if failed else "all checks passed")
     return 1 if failed else 0
 
@@ -305,7 +347,7 @@ def pin(arguments: "list[str]") -> int:
     return run_python("-m", "uv", "pip", "compile", "pyproject.toml", *options, *output, *arguments)
 
 
-COMMANDS = {"lab": lab, "test": test, "demo": demo, "check": check, "bench": bench, "docs": docs, "pin": pin}
+COMMANDS = {command.__name__: command for command in (lab, test, demo, check, bundle, bench, docs, pin)}
 
 
 def main(words: "list[str]") -> int:

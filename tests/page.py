@@ -9,10 +9,12 @@ from pathlib import Path
 
 from groupkit.timeline import html
 
+JS = Path(html.__file__).with_name("js")
 READ = """
+import { createInterface } from "node:readline";
 const stores = [];
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
-require("readline").createInterface({ input: process.stdin }).on("line", (line) => {
+createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
   const store = (stores[number] ??= new Store({ on() {}, send() {} }));
   if (frame) store.receive(frame);
@@ -27,14 +29,26 @@ NOTHING = {name: [] for name in ("rows", "found", "msgs", "late", "fates", "says
 META = {"has": ["leader"], "latency": [0.01, 0.01], "latencies": {}, "places": []}
 
 
+def modules(page):
+    """Let a page of Playwright import the modules of the pictures. Returns the address of their folder."""
+    folder = "https://modules.invalid"
+    headers = {"Access-Control-Allow-Origin": "*", "Content-Type": "text/javascript"}
+
+    def answer(route):
+        route.fulfill(body=(JS / route.request.url.rpartition("/")[2]).read_bytes(), headers=headers)
+
+    page.route(f"{folder}/*", answer)
+    return folder
+
+
 @cache
 def node():
     """A process that reads frames, one a line, and answers with what the page knows then."""
     from playwright._impl._driver import compute_driver_executable
 
     folder = tempfile.TemporaryDirectory()
-    script = Path(folder.name, "read.js")
-    script.write_text(f"globalThis.window = globalThis;\n{html.source(*html.SCRIPTS)}\n{READ}", encoding="utf-8")
+    script = Path(folder.name, "read.mjs")
+    script.write_text(f'import {{ Store }} from "{(JS / "store.js").as_uri()}";{READ}', encoding="utf-8")
     command = [compute_driver_executable()[0], script]
     process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
 

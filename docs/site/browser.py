@@ -20,8 +20,7 @@ from typing import Any
 
 from packaging.utils import canonicalize_name, parse_wheel_filename
 
-from groupkit.timeline import html
-from groupkit_widgets.live import Live
+from groupkit_widgets.bundles import bundle
 
 ROOT = Path(__file__).parents[2]
 DOWNLOADS = ROOT / "build" / "downloads"
@@ -100,9 +99,9 @@ def build_wheel() -> Path:
 
 def copy_pictures(static: Path) -> None:
     """The JavaScript and CSS of replays and live pictures."""
-    script = f"{Live._esm}\n{html.source('replay.js')}\nexport {{ startReplay }};\n"
-    (static / "pictures.js").write_text(script, encoding="utf-8")
-    (static / "pictures.css").write_text(f"{Live._css}\n{html.source('replay.css')}", encoding="utf-8")
+    for name in ("dashboard.min.js", "replay.min.js"):
+        (static / name).write_text(bundle(name), encoding="utf-8")
+    shutil.copyfile(Path(__file__).parent / "bundles" / "pictures.min.css", static / "pictures.css")
 
 
 def copy_python(static: Path, wheel: Path) -> None:

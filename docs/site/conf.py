@@ -33,7 +33,7 @@ project, release = "groupkit", __version__
 extensions = ["myst_nb", "sphinx.ext.autodoc", "sphinx.ext.githubpages"]
 root_doc = "README"
 include_patterns = ["*.md", "docs/*.md", "docs/site/*.rst", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"]
-exclude_patterns = [".*", "build", "dist", "tests", "groupkit", "widgets"]
+exclude_patterns = [".*", "build", "dist", "node_modules", "tests", "groupkit", "widgets"]
 
 html_theme = "furo"
 html_title = "groupkit"

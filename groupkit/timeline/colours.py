@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-# Colour means term, everywhere: a cycle of six. Nothing else is shown by colour alone. The browser's copy of these
-# colours is in ``js/drawing.js``.
+# Colour means term, everywhere: a cycle of six. Nothing else is shown by colour alone. After a change,
+# ``dev.py bundle`` hands these colours to the browser.
 
 
 class Theme(NamedTuple):
@@ -20,6 +20,7 @@ class Theme(NamedTuple):
     gold: str  # leads
     red: str  # down, lost, reverted
     amber: str  # an election without a winner
+    accent: str = "#4fb6d8"  # what is selected
 
 
 LIGHT = Theme(

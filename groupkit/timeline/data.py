@@ -143,7 +143,7 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
 
 
 def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
-    """A peer as ``ClusterState`` in ``js/store.js`` has it. What the protocol does not have is left out."""
+    """A peer as ``ClusterState`` in ``js/state.js`` has it. What the protocol does not have is left out."""
     found: Frame = {
         "role": role,
         "term": peer.term if "term" in has else None,

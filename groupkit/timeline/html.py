@@ -16,24 +16,7 @@ from groupkit.timeline import still
 from groupkit.timeline.data import whole_run
 from groupkit.timeline.recording import Recording, rules_note
 
-JS: Final = Path(__file__).parent / "js"
-PICTURES: Final = (
-    "drawing.js",
-    "picture.js",
-    "time_axis.js",
-    "store.js",
-    "menu.js",
-    "ring_drawing.js",
-    "ring.js",
-    "commits.js",
-    "spacetime.js",
-    "leadership.js",
-    "logs.js",
-    "feed.js",
-    "legend.js",
-)
-SCRIPTS: Final = (*PICTURES, "replay.js")
-STYLES: Final = ("pictures.css", "replay.css")
+BUNDLES: Final = Path(__file__).parent / "bundles"
 
 
 def page(timeline: Recording, at: float | None = None) -> str:
@@ -42,8 +25,8 @@ def page(timeline: Recording, at: float | None = None) -> str:
 
     The program and the run are compressed, which makes the page half as large.
     """
-    loader, program = _script("page_loader.js"), _script(*SCRIPTS, "replay_page.js")
-    style = source(*STYLES, "replay_page.css")
+    loader, program = _bundle("page_loader.min.js"), _bundle("replay_page.min.js")
+    style = _bundle("replay_page.min.css")
     for text, end in ((loader, "</script"), (style, "</style")):
         assert end not in text.lower()
     policy = (
@@ -57,7 +40,8 @@ def page(timeline: Recording, at: float | None = None) -> str:
         f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n'
         '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
         '<meta name="referrer" content="no-referrer">\n'
-        f"<title>{title}</title>\n<style>\n{style}</style>\n</head>\n<body>\n<h1>{title}</h1>\n"
+        f"<title>{title}</title>\n<style>\n{style}</style>\n</head>\n"
+        f'<body class="gk-page">\n<h1>{title}</h1>\n'
         f'<main id="replay"{opens}>\n{_without_script(timeline)}</main>\n'
         "<footer hidden>Space: play or pause · ← →: step (with Shift: further) · ↑ ↓: speed · "
         "Page keys: next or previous leader · Home, End · or drag the timeline</footer>\n"
@@ -68,8 +52,8 @@ def page(timeline: Recording, at: float | None = None) -> str:
 
 
 @cache
-def _script(*names: str) -> str:
-    return f'"use strict";\n(() => {{\n{source(*names)}\n}})();\n'
+def _bundle(name: str) -> str:
+    return (BUNDLES / name).read_text(encoding="utf-8")
 
 
 def _allowed(script: str) -> str:
@@ -97,12 +81,6 @@ def _without_script(timeline: Recording) -> str:
         f'{rules}{text}<div class="still">{still.still(timeline)}</div>\n'
         "<noscript><p>With JavaScript this page plays the run; nothing is loaded for that.</p></noscript>\n"
     )
-
-
-@cache
-def source(*names: str) -> str:
-    """The text of these files in ``js/``, joined. The live widgets use it too."""
-    return "\n".join((JS / name).read_text(encoding="utf-8") for name in names)
 
 
 def data(timeline: Recording) -> str:

@@ -2,9 +2,9 @@
 
 import pytest
 
-from groupkit.timeline import html
 from tests.browser.dashboards import BUSY, LEADER, PLOTS, keep_busy, led_dashboard, let_go, value, wait_attribute
 from tests.browser.notebook import PANEL
+from tests.page import modules
 
 pytestmark = pytest.mark.browser
 
@@ -18,8 +18,8 @@ print(len(cluster.recorder.rows), len(cluster.recorder.messages))
 """
 
 # The kernel sends everything again (after a cell that took long, say) while the page waits for older rows.
-TWICE = """(source) => {
-  const Store = new Function(source + "; return Store;")();
+TWICE = """async (source) => {
+  const { Store } = await import(`${source}/store.js`);
   const sent = [];
   const store = new Store({ on() {}, send: (message) => sent.push(message) });
   const everything = (since, now) => ({
@@ -37,7 +37,7 @@ TWICE = """(source) => {
 
 
 def test_older_rows_are_asked_for_again_when_everything_is_sent_again(page):
-    assert page.evaluate(TWICE, html.source(*html.PICTURES)) == [[[0, 5], [0, 20]], 0]
+    assert page.evaluate(TWICE, modules(page)) == [[[0, 5], [0, 20]], 0]
 
 
 def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_time(notebook):

@@ -8,7 +8,8 @@ from playwright.sync_api import expect
 
 from groupkit import Cluster, run
 from groupkit.timeline import html
-from groupkit_widgets import Dashboard
+from groupkit_widgets import Dashboard, Replay
+from tests.page import modules
 
 pytestmark = pytest.mark.browser
 
@@ -33,8 +34,8 @@ LIVE = """async ([source, parts, full]) => {
   for (const receive of listeners) receive(full);
 }"""
 # The colours that a canvas refuses.
-REFUSED = """(source) => {
-  const theme = new Function(source + "; return themeOf;")()(document.querySelector(".gk"));
+REFUSED = """async (source) => {
+  const theme = (await import(`${source}/drawing.js`)).themeOf(document.querySelector(".gk"));
   const context = document.createElement("canvas").getContext("2d");
   return Object.values(theme).flat().filter((colour) => {
     if (!/^#|\\(/.test(colour)) return false;
@@ -45,7 +46,7 @@ REFUSED = """(source) => {
     });
   });
 }"""
-REPLAY = """([source, data]) => { new Function(source + "; return startReplay;")()(document.body, data); }"""
+REPLAY = """async ([source, data]) => { (await import(`${source}/replay.js`)).startReplay(document.body, data); }"""
 VISIBLE = """() => ["ring", "spacetime", "sentences", "commits", "leadership", "logs"]
   .filter((name) => document.querySelector(`.gk-${name}`)?.checkVisibility())"""
 TEXTS = """() => [document.body.innerText, ...[...document.querySelectorAll("[aria-label], [title]")]
@@ -76,7 +77,7 @@ def show_dashboard(page):
 
 def test_without_the_colours_of_jupyterlab_the_pictures_have_their_own(page):
     show_dashboard(page)
-    assert page.evaluate(REFUSED, html.source(*html.PICTURES)) == []
+    assert page.evaluate(REFUSED, modules(page)) == []
 
 
 @pytest.mark.parametrize("text, theme", [("#222", "light"), ("#ddd", "dark"), ("color(display-p3 0.1 0 0)", "light")])
@@ -125,8 +126,8 @@ def test_a_replay_too(page):
             await cluster.clock.advance(3.0)
             return cluster.timeline
 
-    page.add_style_tag(content=html.source(*html.STYLES))
-    page.evaluate(REPLAY, [html.source(*html.SCRIPTS), without_raft(run(main, seed=1))])
+    page.add_style_tag(content=str(Replay._css))
+    page.evaluate(REPLAY, [modules(page), without_raft(run(main, seed=1))])
     page.locator(".gk-replay[data-state=paused]").wait_for()
     page.locator("[data-do=step]").click()
     page.locator("[data-do=end]").click()
@@ -153,8 +154,8 @@ def four_peers():
 
 
 def test_a_replay_names_a_link_where_links_cross(page):
-    page.add_style_tag(content=html.source(*html.STYLES))
-    page.evaluate(REPLAY, [html.source(*html.SCRIPTS), four_peers()])
+    page.add_style_tag(content=str(Replay._css))
+    page.evaluate(REPLAY, [modules(page), four_peers()])
     page.mouse.move(*crossing(page))
     expect(page.locator(".gk-hint")).to_have_text(re.compile("link (a – c|b – d)"))
 

@@ -6,11 +6,13 @@ import pytest
 
 from groupkit import Cluster, Timeline, run
 from groupkit.timeline import html
+from tests.page import modules
 
 pytestmark = pytest.mark.browser
 
-PLACES = """([source, data, times]) => {
-  const { ReplayStore, progressOf } = new Function(source + "; return { ReplayStore, progressOf };")();
+PLACES = """async ([source, data, times]) => {
+  const { ReplayStore } = await import(`${source}/replay.js`);
+  const { progressOf } = await import(`${source}/messages.js`);
   const store = new ReplayStore(data);
   return times.map((time) => store.inFlight(time, 0).map((one) => {
     const { fate = "", time: when = null } = store.fates.get(one.number) ?? {};
@@ -44,7 +46,7 @@ def by_hand():
 
 def places(page, timeline, times):
     """At each time: sender -> how much of its way the message that was sent at that moment has behind it."""
-    source = html.source(*html.SCRIPTS)
+    source = modules(page)
     return page.evaluate(PLACES, [source, json.loads(html.data(timeline)), times])
 
 
@@ -72,8 +74,8 @@ def test_up_to_a_moment_nothing_is_slowed_by_what_comes_later(page):
     assert [round(part, 2) for src, _, left, part, *_ in moment if src == two and abs(left - sent) < 1e-5] == [0.72]
 
 
-TIMERS = """([source, data, times]) => {
-  const { ReplayStore } = new Function(source + "; return { ReplayStore };")();
+TIMERS = """async ([source, data, times]) => {
+  const { ReplayStore } = await import(`${source}/replay.js`);
   const store = new ReplayStore(data);
   return times.map((time) => [...store.clusterAt(time).peers.values()].map((one) => [one.name, one.timer]));
 }"""
@@ -95,7 +97,7 @@ def test_election_timers_run_as_they_ran(page):
 
     timeline = run(main, seed=5)
     times = [time + 1e-6 for time, _ in seen]  # the page knows microseconds
-    found = page.evaluate(TIMERS, [html.source(*html.SCRIPTS), json.loads(html.data(timeline)), times])
+    found = page.evaluate(TIMERS, [modules(page), json.loads(html.data(timeline)), times])
     for (_, timers), given in zip(seen, found):
         for name, timer in given:
             expected = timers[name]

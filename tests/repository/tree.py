@@ -8,6 +8,7 @@ ROOT = Path(__file__).parents[2]
 LEFT_OUT = {
     ".git",
     ".venv",
+    "node_modules",
     "my-lessons",
     ".screens",
     ".hypothesis",

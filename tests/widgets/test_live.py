@@ -199,7 +199,7 @@ def test_what_is_no_cluster_is_refused_at_the_door():
 def test_every_script_is_one_module_that_asks_for_nothing(name):
     script = getattr(groupkit_widgets, name)._esm
     script = str(script)
-    assert script.count("export default") == 1 and "import " not in script.replace("important", "")
+    assert script.count("as default") == 1 and "import" not in script.replace("important", "")
     assert "http" not in script and "eval(" not in script and "innerHTML" not in script
 
 

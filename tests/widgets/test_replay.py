@@ -1,6 +1,7 @@
 """A run that is played again in a notebook: what the widget carries, and what it leaves without a kernel."""
 
 import json
+import re
 from xml.etree import ElementTree
 
 import pytest
@@ -29,19 +30,14 @@ def a_run(peers=5, leaderships=2):
 def test_it_is_made_of_the_code_of_the_replay_page_and_carries_the_same_run():
     timeline = a_run()
     replay = Replay(timeline)
-    assert html.source(*html.SCRIPTS) in replay._esm and "export default" in replay._esm
-    assert replay._css == html.source(*html.STYLES)
+    assert "function startReplay(" in replay._esm and ".gk-replay" in replay._css
     assert json.loads(replay._run) == json.loads(html.data(timeline))
     assert replay.get_state()["_run"] == replay._run
 
 
 def test_its_styles_stay_inside_it():
-    selectors = [
-        part.strip()
-        for line in str(Replay._css).splitlines()
-        if line.rstrip().endswith(("{", ",")) and not line.startswith((" ", "@"))
-        for part in line.rstrip("{, ").split(",")
-    ]
+    heads = re.findall(r"([^{}]+)\{", str(Replay._css).partition("*/")[2])
+    selectors = [part.strip() for head in heads if not head.strip().startswith("@") for part in head.split(",")]
     assert len(selectors) > 30 and all(" .gk" in f" {selector}" for selector in selectors)
 
 

@@ -1,12 +1,18 @@
+// @ts-nocheck
 // The controls of a dashboard: time, actions on the whole group, and a drawer with those that are needed less often.
+
+import {
+  clamp, formatDuration, formatMs, formatPace, h, listNames, pairsOf, setAttribute, setText,
+} from "../../groupkit/timeline/js/drawing.js";
+import { cutDirections, latencyOf, usualLatency, usualSettings, votersOf } from "../../groupkit/timeline/js/state.js";
 
 const PACES = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, Infinity];
 
-const makeButton = (name, text, onclick, title) => h("button", { type: "button", "data-do": name, title, onclick }, text);
+export const makeButton = (name, text, onclick, title) => h("button", { type: "button", "data-do": name, title, onclick }, text);
 
 const makeGroup = (name, label, ...inside) => h("div", { class: name, role: "group", "aria-label": label }, ...inside);
 
-class ControlsPanel {
+export class ControlsPanel {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
     this.pause = makeButton("pause", "Pause", () => togglePlaying(store), "Pause or resume the clock (space)");
@@ -97,9 +103,7 @@ class ControlsPanel {
   }
 }
 
-PANELS.controls = ControlsPanel;
-
-const highestCommitted = (cluster) => Math.max(0, ...[...cluster.peers.values()].map((peer) => peer.committed ?? 0));
+export const highestCommitted = (cluster) => Math.max(0, ...[...cluster.peers.values()].map((peer) => peer.committed ?? 0));
 
 // Why no command can be committed now, or "".
 function whyWritesWait(cluster, meta) {
@@ -267,3 +271,13 @@ class Timings {
     setText(this.fixed, `heartbeat ${formatDuration(meta.config.heartbeat_interval)}, election timeout ${rangeText(meta.timeouts)}`);
   }
 }
+
+// Pauses or resumes the clock of the group, or the past while it is shown.
+export function togglePlaying(store) {
+  if (store.viewTime === null) return store.sendAction({ do: store.paused ? "resume" : "pause" });
+  store.playing = store.playing ? 0 : pastPace(store);
+  store.version += 1;
+}
+
+// How fast the past is played.
+const pastPace = (store) => Math.min(store.pace, 10);

@@ -1,6 +1,32 @@
+// @ts-nocheck
 // Puts the panels of a live widget on the page, and draws them at most 20 times a second.
 
+import { CommitPlotPanel } from "../../groupkit/timeline/js/commits.js";
+import { formatDuration, formatTime, h, remember, remembered, setAttribute, setData, setText } from "../../groupkit/timeline/js/drawing.js";
+import { FeedPanel } from "../../groupkit/timeline/js/feed.js";
+import { LeadershipPanel } from "../../groupkit/timeline/js/leadership.js";
+import { LogsPanel } from "../../groupkit/timeline/js/logs.js";
+import { FRAME, Picture } from "../../groupkit/timeline/js/picture.js";
+import { RingPanel } from "../../groupkit/timeline/js/ring.js";
+import { SpaceTimePanel } from "../../groupkit/timeline/js/spacetime.js";
+import { BUSY, Store } from "../../groupkit/timeline/js/store.js";
+import { TimeAxis } from "../../groupkit/timeline/js/time_axis.js";
+import { ControlsPanel, makeButton, togglePlaying } from "./controls.js";
+import { hideStill, pageSaves, saveStill } from "./saved.js";
+import { Place, SidePanel } from "./side_panel.js";
+import { Tour } from "./tour.js";
+
 const GONE = 30000; // milliseconds without a message: the kernel may be gone
+
+const PANELS = {
+  commits: CommitPlotPanel,
+  controls: ControlsPanel,
+  feed: FeedPanel,
+  leadership: LeadershipPanel,
+  logs: LogsPanel,
+  spacetime: SpaceTimePanel,
+  topology: RingPanel,
+};
 
 const stores = new Map(); // id of a widget -> its store
 const views = new Map(); // store -> its views on this page
@@ -23,7 +49,7 @@ export default {
       view.root.hidden = false;
       view.tour?.begin(model.get("_uid"), el.closest(".jp-Cell"));
       view.findPlace(el, model.get("_shown"));
-      if (model.get("_shown") * 1000 < performance.timeOrigin) keepStill(model, store, el);
+      if (pageSaves(model)) keepStill(model, store, el);
     });
     return () => {
       stopWaiting();
@@ -68,26 +94,9 @@ function whenReady(model, store, element, begin) {
   return stop;
 }
 
-// Where the kernel cannot write the last picture into the notebook, the page does: JupyterLab does not update the outputs of
-// earlier cells after a page was loaded again, and a widget in a box has no output of its own.
 function keepStill(model, store, home) {
-  const cells = model.widget_manager?.context?.model?.cells;
-  if (!cells) return;
-  const mark = `data-gk-still="${model.get("_uid")}"`;
   model.on("msg:custom", ({ k, data }) => {
-    if (k !== "still") return;
-    let found = false;
-    for (const { outputs } of cells) {
-      for (let place = 0; place < (outputs?.length ?? 0); place++) {
-        const output = outputs.get(place).toJSON();
-        if (!String(output.data?.["text/html"]).includes(mark)) continue;
-        outputs.set(place, { ...output, data });
-        found = true;
-      }
-    }
-    const cell = found ? null : home.closest(".jp-Cell");
-    const place = [...(cell?.parentElement.children ?? [])].indexOf(cell);
-    if (cell) cells.get(Number(cell.dataset.windowedListIndex ?? place))?.outputs?.add({ output_type: "display_data", data, metadata: {} });
+    if (k === "still") saveStill(model, home, data);
   });
   store.send({ do: "save" });
 }
@@ -286,16 +295,6 @@ function stateOf(store) {
   if (store.paused) return { state: "paused", text: "paused" };
   return { state: "live", text: "live" };
 }
-
-// Pauses or resumes the clock of the group, or the past while it is shown.
-function togglePlaying(store) {
-  if (store.viewTime === null) return store.sendAction({ do: store.paused ? "resume" : "pause" });
-  store.playing = store.playing ? 0 : pastPace(store);
-  store.version += 1;
-}
-
-// How fast the past is played.
-const pastPace = (store) => Math.min(store.pace, 10);
 
 // The kernel sends data only while at least one view is visible.
 function reportVisibility(store) {

@@ -12,25 +12,20 @@ import math
 import time
 import weakref
 from collections.abc import Callable, Iterable, Iterator
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import traitlets
 
 from groupkit import Network
-from groupkit.timeline import html
 from groupkit_widgets import actions, answers, old_kernels, past, still
 from groupkit_widgets.actions import Actions
+from groupkit_widgets.bundles import bundle
 from groupkit_widgets.following import FollowingWidget
 from groupkit_widgets.holds import MenuPauses, pauses_of
 from groupkit_widgets.updates import FrameWriter
 
 if TYPE_CHECKING:
     from groupkit.timeline.data import Frame
-
-HERE = Path(__file__).parent
-SCRIPTS = ("controls.js", "tour.js", "side_panel.js", "dashboard.js")  # besides those that the replay has, too
-STYLES = ("controls.css", "side_panel.css")
 
 FRAME = 0.05  # seconds of wall time between two messages with news: 20 a second
 IDLE = 0.1  # seconds between two messages that only tell the time
@@ -71,8 +66,8 @@ class Page:
 class Live(FollowingWidget):
     """A widget that follows a cluster until the cluster ends. Subclasses name their ``parts``."""
 
-    _esm = "\n".join([html.source(*html.PICTURES), *((HERE / name).read_text("utf-8") for name in SCRIPTS)])
-    _css = "\n".join([html.source("pictures.css"), *((HERE / name).read_text("utf-8") for name in STYLES)])
+    _esm = bundle("dashboard.min.js")
+    _css = bundle("dashboard.min.css")
 
     _parts = traitlets.List(traitlets.Unicode()).tag(sync=True)  # these three never change
     _show: Any = traitlets.List(traitlets.Unicode(), allow_none=True, default_value=None).tag(sync=True)

@@ -5,12 +5,12 @@ from __future__ import annotations
 import base64
 import io
 from collections.abc import Callable
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import traitlets
 
 from groupkit.arguments import require
+from groupkit_widgets.bundles import bundle
 from groupkit_widgets.follower import Follower, check_plain_function, latest_of
 from groupkit_widgets.saved import PICTURE, SavedWidget
 
@@ -26,7 +26,7 @@ class LivePlot(SavedWidget):
     ``source`` is a cluster, a group, or what ``bind`` takes; the plot ends as a binding does. ``figsize`` is in
     inches. ``png`` has the last picture, and ``error`` the text of an exception in the last drawing."""
 
-    _esm = Path(__file__).with_suffix(".js").read_text("utf-8")
+    _esm = bundle("live_plot.min.js")
     _output: Any = traitlets.Dict().tag(sync=True)  # the picture, as an output of a notebook
     error = traitlets.Unicode().tag(sync=True)
     png = b""

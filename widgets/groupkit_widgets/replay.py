@@ -7,6 +7,7 @@ import traitlets
 from groupkit import Timeline
 from groupkit.timeline import html, still
 from groupkit.timeline.periods import history_of
+from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget
 
 LEADERSHIPS = 12  # in the text alternative
@@ -19,8 +20,8 @@ class Replay(SavedWidget):
     ``timeline.to_html(path)`` writes the same as a page of its own.
     """
 
-    _esm = html.source(*html.SCRIPTS, "replay_mount.js")
-    _css = html.source(*html.STYLES)
+    _esm = bundle("replay.min.js")
+    _css = bundle("replay.min.css")
 
     _run = traitlets.Unicode().tag(sync=True)
 

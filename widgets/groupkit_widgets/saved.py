@@ -2,7 +2,7 @@
 
 JupyterLab shows the widget view of an output whatever else the output has, and without a kernel that is an error text.
 So the picture is an output of its own, below the widget. CSS hides the error, and the page hides the picture while the
-widget is alive (``hideStill`` in ``picture.js``).
+widget is alive (``hideStill`` in ``saved.js``).
 """
 
 from __future__ import annotations

@@ -1,5 +1,9 @@
+// @ts-nocheck
 // The panel at the right of a notebook, in JupyterLab and Notebook 7. The dashboard that was shown last stands there,
 // beside the text. Elsewhere, in a narrow notebook, and in a box that the user made, a dashboard stays in its cell.
+
+import { h, remember, remembered, setAttribute } from "../../groupkit/timeline/js/drawing.js";
+import { NOTEBOOK } from "../../groupkit/timeline/js/picture.js";
 
 const NARROW_NOTEBOOK = 640; // pixels
 const AGAIN = 2000; // milliseconds that the panel stays without a dashboard: a cell that runs again shows the next one soon
@@ -7,7 +11,7 @@ const LEAST_SIDE = 280; // pixels of the panel and
 const LEAST_TEXT = 320; // of the text, when the edge is dragged
 
 // The panel of one notebook, and all dashboards in its cells.
-class SidePanel {
+export class SidePanel {
   // Null where there is no place for one. `home`: where the cell shows the dashboard; it is on the page.
   static around(home) {
     const notebook = home.closest(NOTEBOOK);
@@ -139,7 +143,7 @@ class SidePanel {
 }
 
 // Where one dashboard stands: in the panel ("side"), in its cell ("cell"), or only as a button in its cell ("line").
-class Place {
+export class Place {
   // `shownAt`: when its cell has shown it.
   constructor(panel, { root, store }, home, shownAt) {
     Object.assign(this, { panel, root, store, home, shownAt });

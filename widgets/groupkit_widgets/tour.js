@@ -1,4 +1,8 @@
+// @ts-nocheck
 // The tour of a first visit: four sentences, each of which waits until there is something to explain.
+
+import { h, remember, remembered, setAttribute, setText } from "../../groupkit/timeline/js/drawing.js";
+import { highestCommitted } from "./controls.js";
 
 const followerOf = (cluster, usual) => {
   const followers = [...cluster.peers.values()].filter(({ role, timer, frozen }) => role === "follower" && timer && !frozen);
@@ -30,7 +34,7 @@ const TOUR = [
   },
 ];
 
-class Tour {
+export class Tour {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
     this.place = 0;

@@ -20,7 +20,7 @@ if (box) {
         off() {},
         send: (content) => worker.postMessage(JSON.stringify(content)),
       };
-      const { default: dashboard } = await import("./pictures.js");
+      const { default: dashboard } = await import("./dashboard.min.js");
       box.replaceChildren();
       dashboard.render({ model, el: box });
     }

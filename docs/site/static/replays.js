@@ -4,7 +4,7 @@ const runs = document.querySelectorAll(".gk-run");
 const observer = new IntersectionObserver(async (entries) => {
   for (const { target } of entries.filter((entry) => entry.isIntersecting)) {
     observer.unobserve(target);
-    const { startReplay } = await import("./pictures.js");
+    const { startReplay } = await import("./replay.min.js");
     const run = JSON.parse(target.querySelector("script").textContent);
     target.replaceChildren();
     startReplay(target, run);

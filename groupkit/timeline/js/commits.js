@@ -1,10 +1,18 @@
+// @ts-nocheck
 // The plot of the committed index of each peer over time.
+
+import {
+  clamp, drawArrow, drawCrown, firstAfter, formatTime, h, hasValue, label, listNames, plural, setAttribute, setText,
+  strokeLines, termColour,
+} from "./drawing.js";
+import { entryAt, leadsText } from "./state.js";
+import { TimePanel, drawCursor, niceStep, zoomButtons } from "./time_axis.js";
 
 const MANY = 12; // peers; the lines of more are drawn pale
 const DOWN_LANES = 5; // bars above each other for peers that are down
 
 // Committed index over time: a step line for each peer, above a band for each term.
-class CommitPlotPanel extends TimePanel {
+export class CommitPlotPanel extends TimePanel {
   constructor(store, requestDraw, axis) {
     super(store, requestDraw, axis, { class: "gk-commits", role: "img", tabindex: "0", "aria-label": "Committed index over time" });
     this.addTip();
@@ -255,8 +263,6 @@ class CommitPlotPanel extends TimePanel {
     setAttribute(this.box, "aria-label", `Committed index over time: ${highest} on ${listNames(names)}. Plus and minus zoom`);
   }
 }
-
-PANELS.commits = CommitPlotPanel;
 
 function drawOutlinedText(context, theme, text, x, y, colour) {
   label(context, text, x, y, `600 11px ${theme.font}`, colour, "left", theme.paper);

@@ -1,13 +1,14 @@
+// @ts-nocheck
 // What all pictures use: HTML elements, colours, text, and shapes on a canvas.
 
-const TERMS_LIGHT = ["#66c2a5", "#fc8d62", "#8da0cb", "#e78ac3", "#a6d854", "#ffd92f"];
-const TERMS_DARK = ["#c77dff", "#ff7a45", "#ffc24b", "#7be0ad", "#ff8fa3", "#9da8ff"];
-const TAU = 2 * Math.PI;
+import { DARK, LIGHT } from "./palette.js";
+
+export const TAU = 2 * Math.PI;
 
 // -- Elements ------------------------------------------------------------------------------------------------------
 
 // Makes an element. Attributes that begin with "on" are event listeners.
-function h(tag, attributes = {}, ...children) {
+export function h(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
     if (name.startsWith("on")) element.addEventListener(name.slice(2), value);
@@ -18,31 +19,31 @@ function h(tag, attributes = {}, ...children) {
 }
 
 // These two write only what differs, so that the browser has nothing to do while nothing changes.
-function setText(element, value) {
+export function setText(element, value) {
   const text = String(value);
   if (element.textContent !== text) element.textContent = text;
 }
 
-function setAttribute(element, name, value) {
+export function setAttribute(element, name, value) {
   const text = String(value ?? "");
   if (element.getAttribute(name) !== text) element.setAttribute(name, text);
 }
 
 // The facts that styles and tests read: each becomes an attribute "data-…".
-function setData(element, facts) {
+export function setData(element, facts) {
   for (const [name, value] of Object.entries(facts)) setAttribute(element, `data-${name}`, value);
 }
 
 // Where the pointer of `event` is in `element`: [x, y].
-function pointIn(element, event) {
+export function pointIn(element, event) {
   const box = element.getBoundingClientRect();
   return [event.clientX - box.left, event.clientY - box.top];
 }
 
-const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
+export const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
 // What this browser remembers of earlier visits. Where it may keep nothing, each visit is the first.
-function remembered(name) {
+export function remembered(name) {
   try {
     return JSON.parse(localStorage.getItem(`groupkit.${name}`));
   } catch {
@@ -50,7 +51,7 @@ function remembered(name) {
   }
 }
 
-function remember(name, value) {
+export function remember(name, value) {
   try {
     localStorage.setItem(`groupkit.${name}`, JSON.stringify(value));
   } catch {} // a private window, or a page without storage
@@ -66,63 +67,65 @@ function isDark(element) {
 }
 
 // The colours for canvases; those of the page where it defines them.
-function themeOf(element) {
+export function themeOf(element) {
   const dark = isDark(element);
   const style = getComputedStyle(element);
+  const palette = dark ? DARK : LIGHT;
   const of = (name, otherwise) => {
     const colour = style.getPropertyValue(name).trim();
     return colour && !colour.startsWith("light-dark(") ? colour : otherwise; // a canvas does not know light-dark()
   };
   return {
     dark,
-    ink: of("--gk-ink", dark ? "#eee" : "#222"),
+    ink: of("--gk-ink", palette.ink),
     faint: of("--gk-faint", dark ? "#9a9a9a" : "#757575"),
     line: of("--gk-line", dark ? "#444" : "#ddd"),
-    paper: of("--gk-paper", dark ? "#111" : "#fff"),
-    termZero: dark ? "#555" : "#d4d4d4",
+    paper: of("--gk-paper", palette.paper),
+    termZero: palette.none,
     noTerm: dark ? "#8fa3b5" : "#7b8fa3", // of protocols without terms
     down: dark ? "#4a4a4a" : "#bdbdbd",
     onTerm: "#1c1c1c",
-    accent: "#4fb6d8",
-    gold: dark ? "#ffd700" : "#d9a400",
-    red: dark ? "#ff4d5e" : "#c8102e",
-    amber: dark ? "#ffb000" : "#e08a00",
-    terms: dark ? TERMS_DARK : TERMS_LIGHT,
+    accent: palette.accent,
+    gold: palette.gold,
+    red: palette.red,
+    amber: palette.amber,
+    terms: palette.terms,
     font: style.fontFamily || "sans-serif",
   };
 }
 
-function termColour(theme, term) {
+export function termColour(theme, term) {
   if (!hasValue(term)) return theme.noTerm;
-  return term > 0 ? theme.terms[(term - 1) % 6] : theme.termZero;
+  return term > 0 ? theme.terms[(term - 1) % theme.terms.length] : theme.termZero;
 }
 
 // -- Numbers and names as text -------------------------------------------------------------------------------------
 
-const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
-const pairsOf = (items) => items.flatMap((one, place) => items.slice(place + 1).map((other) => [one, other]));
-const plural = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+export const hasValue = (value) => value !== undefined && value !== null;
+export const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
+export const pairsOf = (items) => items.flatMap((one, place) => items.slice(place + 1).map((other) => [one, other]));
+export const plural = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 // A point in time: "1.25 s"
-const formatTime = (time) => `${time.toFixed(time < 10 ? 2 : 1)} s`;
+export const formatTime = (time) => `${time.toFixed(time < 10 ? 2 : 1)} s`;
 
-const formatMs = (seconds) => String(Number((seconds * 1000).toPrecision(3)));
+export const formatMs = (seconds) => String(Number((seconds * 1000).toPrecision(3)));
 
 // A duration: "12 ms", "1.6 s"
-const formatDuration = (time) => (time < 1 ? `${formatMs(time)} ms` : `${Number(time.toPrecision(3))} s`);
+export const formatDuration = (time) => (time < 1 ? `${formatMs(time)} ms` : `${Number(time.toPrecision(3))} s`);
 
-function formatPace(pace) {
+export function formatPace(pace) {
   if (pace === Infinity) return "as fast as possible";
   if (pace >= 1) return `${Number(pace.toPrecision(2))}×`;
   return `1/${Number((1 / pace).toPrecision(2))}`;
 }
 
 // "a, b, c" for a few, "25 peers" for many
-const listNames = (names, most = 6) => (names.length <= most ? names.join(", ") : plural(names.length, "peer"));
+export const listNames = (names, most = 6) => (names.length <= most ? names.join(", ") : plural(names.length, "peer"));
 
 // Leaves out the middle of a text that is wider than `room` pixels: names that begin alike often differ in their end.
 // The font of `context` is set already.
-function shorten(context, text, room) {
+export function shorten(context, text, room) {
   if (context.measureText(text).width <= room) return text;
   for (let kept = text.length - 2; kept > 1; kept--) {
     const half = Math.ceil(kept / 2);
@@ -133,7 +136,7 @@ function shorten(context, text, room) {
 }
 
 // The place of the first item in `list` (sorted by `key`) whose key is above `value`.
-function firstAfter(list, value, key = (item) => item[0]) {
+export function firstAfter(list, value, key = (item) => item[0]) {
   let low = 0;
   let high = list.length;
   while (low < high) {
@@ -147,7 +150,7 @@ function firstAfter(list, value, key = (item) => item[0]) {
 // -- Canvas --------------------------------------------------------------------------------------------------------
 
 // A panel with a canvas that fills its `box`, sharp on any screen. `attributes`: those of the box.
-class CanvasPanel {
+export class CanvasPanel {
   constructor(store, requestDraw, attributes) {
     Object.assign(this, { store, requestDraw });
     this.canvas = h("canvas", { class: `${attributes.class}-canvas`, "aria-hidden": "true" });
@@ -191,7 +194,7 @@ class CanvasPanel {
 }
 
 // With `paper`, the text gets an outline of that colour and stays readable above lines.
-function label(context, text, x, y, font, colour, align = "center", paper = null) {
+export function label(context, text, x, y, font, colour, align = "center", paper = null) {
   context.font = font;
   context.fillStyle = colour;
   context.textAlign = align;
@@ -206,7 +209,7 @@ function label(context, text, x, y, font, colour, align = "center", paper = null
 }
 
 // Each of `lines` is a list of points, [x, y].
-function strokeLines(context, colour, width, ...lines) {
+export function strokeLines(context, colour, width, ...lines) {
   context.strokeStyle = colour;
   context.lineWidth = width;
   context.beginPath();
@@ -218,7 +221,7 @@ function strokeLines(context, colour, width, ...lines) {
 }
 
 // `fill`: a colour, or null. With the colour `edge` it has an outline of this `width`.
-function drawCircle(context, x, y, radius, fill, edge = null, width = 1) {
+export function drawCircle(context, x, y, radius, fill, edge = null, width = 1) {
   context.beginPath();
   context.arc(x, y, radius, 0, TAU);
   if (fill) {
@@ -231,7 +234,7 @@ function drawCircle(context, x, y, radius, fill, edge = null, width = 1) {
   context.stroke();
 }
 
-function drawArrow(context, [x, y], angle, size, colour) {
+export function drawArrow(context, [x, y], angle, size, colour) {
   context.save();
   context.translate(x, y);
   context.rotate(angle);
@@ -244,7 +247,7 @@ function drawArrow(context, [x, y], angle, size, colour) {
   context.restore();
 }
 
-function drawCrown(context, theme, x, y, size) {
+export function drawCrown(context, theme, x, y, size) {
   context.beginPath();
   context.moveTo(x - size, y);
   context.lineTo(x - size * 1.1, y - size * 0.95);
@@ -261,7 +264,7 @@ function drawCrown(context, theme, x, y, size) {
   context.stroke();
 }
 
-function drawCross(context, x, y, size, colour) {
+export function drawCross(context, x, y, size, colour) {
   const [left, right, top, bottom] = [x - size, x + size, y - size, y + size];
   context.lineCap = "round";
   strokeLines(context, colour, Math.max(1.5, size * 0.18), [[left, top], [right, bottom]], [[right, top], [left, bottom]]);

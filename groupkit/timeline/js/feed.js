@@ -1,4 +1,7 @@
+// @ts-nocheck
 // The events as sentences, the newest on top. A click on a sentence shows the cluster as it was at that time.
+
+import { formatTime, h, setAttribute, setText, termColour } from "./drawing.js";
 
 const SENTENCES = 120;
 // [name, text, kinds of rows]. A filter is offered if the protocol records the first of its kinds.
@@ -11,7 +14,7 @@ const FILTERS = [
 ];
 const WITH_REASON = new Set(["vote", "election", "defeated", "unseated", "rivals", "command", "violation"]); // "what: why"
 
-class FeedPanel {
+export class FeedPanel {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
     this.peer = h("select", { "aria-label": "Which peer", onchange: () => this.filter() }, h("option", { value: "" }, "all peers"));
@@ -93,8 +96,6 @@ class FeedPanel {
     items.forEach((item, place) => children[place] === item || this.list.insertBefore(item, children[place] ?? null));
   }
 }
-
-PANELS.feed = FeedPanel;
 
 // One line: the time, what happened, and a button that shows the reason below it. A violation shows it at once.
 function makeSentence({ time, text, kind }, key) {

@@ -1,6 +1,11 @@
+// @ts-nocheck
 // Who led when: one bar for each leadership. A click or an arrow key shows the cluster as it was then.
 
-class LeadershipPanel extends TimePanel {
+import { drawCircle, drawCrown, formatTime, h, hasValue, label, setAttribute, termColour } from "./drawing.js";
+import { leadsText } from "./state.js";
+import { TimePanel, drawCursor } from "./time_axis.js";
+
+export class LeadershipPanel extends TimePanel {
   constructor(store, requestDraw, axis) {
     super(store, requestDraw, axis, {
       class: "gk-leadership", role: "slider", tabindex: "0", "aria-label": "Leadership over time; arrow keys look back",
@@ -77,8 +82,6 @@ class LeadershipPanel extends TimePanel {
     setAttribute(this.box, "aria-valuetext", `${formatTime(store.clock())} ${store.cluster().leaderSentence()}`);
   }
 }
-
-PANELS.leadership = LeadershipPanel;
 
 // A violated safety property: a red line with a "!" at its foot.
 function drawViolation(context, theme, x, height, left) {

@@ -1,9 +1,13 @@
+// @ts-nocheck
 // The legend behind the "?" of a picture: each sign with a sentence. The samples are drawn by the code of the pictures.
+
+import { drawArrow, drawCrown, h, label, setAttribute, strokeLines, termColour } from "./drawing.js";
+import { drawMessage, drawPeer, drawPlaces, tickAt } from "./ring_drawing.js";
 
 const SAMPLE_WIDTH = 56;
 const SAMPLE_HEIGHT = 36;
 
-class Legend {
+export class Legend {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
     this.list = h("ul", {});

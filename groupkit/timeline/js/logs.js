@@ -1,9 +1,13 @@
+// @ts-nocheck
 // The logs of all peers, one row each, with equal indexes below each other.
+
+import { CanvasPanel, clamp, drawArrow, h, hasValue, label, setAttribute, setText, shorten, termColour } from "./drawing.js";
+import { entryAt } from "./state.js";
 
 const FLASH = 700; // milliseconds that a newly committed entry is bright
 const HEADER = 18; // pixels above the first row
 
-class LogsPanel extends CanvasPanel {
+export class LogsPanel extends CanvasPanel {
   constructor(store, requestDraw) {
     super(store, requestDraw, { class: "gk-logs", role: "img", tabindex: "0", "aria-label": "Logs" });
     this.showTerms = false; // instead of commands
@@ -175,8 +179,6 @@ class LogsPanel extends CanvasPanel {
     setAttribute(this.tip, "style", `${side};top:${y + 14}px`);
   }
 }
-
-PANELS.logs = LogsPanel;
 
 // The empty entry with which a leader begins its term is a dash.
 const textOf = (text) => (text === "no-op" ? "–" : text);

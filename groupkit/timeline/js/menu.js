@@ -1,7 +1,12 @@
+// @ts-nocheck
 // The menus of peers, links and messages, and the pause while the menu of a message is open.
 
+import { clamp, formatDuration, formatTime, h, hasValue, setAttribute, setText } from "./drawing.js";
+import { linkText, peerText } from "./ring_texts.js";
+import { cutDirections, isOdd, usualLatency, votersOf } from "./state.js";
+
 // It takes the focus and gives it back. Escape and a click elsewhere close it.
-class Menu {
+export class Menu {
   constructor(box) {
     this.box = box;
     this.element = null;
@@ -121,7 +126,7 @@ class MenuPause {
 
 // -- What the menus offer ------------------------------------------------------------------------------------------
 
-function peerItems(panel, name) {
+export function peerItems(panel, name) {
   const { store } = panel;
   const peer = store.latest.peers.get(name);
   const call = (text, ...args) => [text, () => store.call(...args)];
@@ -158,12 +163,12 @@ function memberItems(store, peer) {
   ];
 }
 
-function cutItem(store, a, b, named = true) {
+export function cutItem(store, a, b, named = true) {
   const cut = cutDirections(store.latest, a, b);
   return [`${cut ? "Heal" : "Cut"}${named ? ` ${a} – ${b}` : ""}`, () => store.call(cut ? "heal" : "cut", a, b)];
 }
 
-function linkItems(store, a, b) {
+export function linkItems(store, a, b) {
   const { latest, meta } = store;
   const call = (text, ...args) => [text, () => store.call(...args)];
   const usual = usualLatency(latest, meta, a, b);
@@ -181,19 +186,19 @@ function linkItems(store, a, b) {
 
 // -- The past: it can be looked at, not changed
 
-function pastText(store, { peer, crossing, bond = crossing?.[0] }) {
+export function pastText(store, { peer, crossing, bond = crossing?.[0] }) {
   const cluster = store.cluster();
   const what = peer ? peerText(cluster.peers.get(peer)) : linkText(cluster, store.meta, ...bond);
   return `${what}\nThis is the past, ${formatTime(store.viewTime)}: it cannot be changed.`;
 }
 
-const pastItems = (store) => [
+export const pastItems = (store) => [
   ["Back to now", () => store.lookAt(null)],
   ...(store.copyText ? [["Continue from here, in a new cell", () => store.query({ do: "continue", time: store.viewTime }, ({ text }) => store.copyText(text))]] : []),
 ];
 
 // "append from a to b, term 2"
-function messageTitle({ kind, src, dst, term }) {
+export function messageTitle({ kind, src, dst, term }) {
   return `${kind.replaceAll("_", " ")} from ${src} to ${dst}${hasValue(term) ? `, term ${term}` : ""}`;
 }
 
@@ -216,7 +221,7 @@ function messageItems(store, message) {
 }
 
 // The clock is paused while this menu is open: otherwise the message would arrive before anybody has read it.
-function openMessageMenu(panel, message, point) {
+export function openMessageMenu(panel, message, point) {
   const { store, menu } = panel;
   const past = store.viewTime !== null;
   const running = store.running && !past;

@@ -1,3 +1,4 @@
+// @ts-nocheck
 // The program and the run stand in the page compressed. This unpacks them, and starts the program.
 
 const unpack = (text) => {

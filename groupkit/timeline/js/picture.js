@@ -1,12 +1,15 @@
+// @ts-nocheck
 // What a dashboard and a replay share: when panels are drawn, and focus and keys in a notebook.
 
-const PANELS = {}; // name -> class; each panel adds itself
-const FRAME = 48; // milliseconds between two drawings at least: 20 a second
+import { h, prefersReducedMotion, setData, setText, themeOf } from "./drawing.js";
+import { Legend } from "./legend.js";
+
+export const FRAME = 48; // milliseconds between two drawings at least: 20 a second
 const REFRESH = 2000; // milliseconds between two drawings at most: a browser may drop what a canvas held
 
 // -- A picture in a notebook -----------------------------------------------------------------------------------------
 
-const NOTEBOOK = ".jp-NotebookPanel"; // of JupyterLab, Notebook 7 and JupyterLite
+export const NOTEBOOK = ".jp-NotebookPanel"; // of JupyterLab, Notebook 7 and JupyterLite
 
 // A click in a picture leaves the selected cell selected, and does not focus a button: Space would press it again.
 function keepReadersCell(root) {
@@ -28,18 +31,11 @@ function backToCell(root, event = null) {
   return Boolean(cell);
 }
 
-// Hides the last picture that a saved notebook has of a widget, in whichever output it stands.
-function hideStill(id) {
-  const style = h("style", {}, `[data-gk-still="${id}"] { display: none !important; }`);
-  document.head.append(style);
-  return style;
-}
-
 // -- Pictures ------------------------------------------------------------------------------------------------------
 
 // Panels that are drawn again when something changes, but only while they are visible. A subclass sets `panels` (name ->
 // panel) and lays them out, with `legend` and `status`. Its `update(time)` is called for each frame of the browser.
-class Picture {
+export class Picture {
   constructor(store, root) {
     Object.assign(this, { store, root });
     this.dirty = true; // a panel asked to be drawn

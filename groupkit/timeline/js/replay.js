@@ -1,12 +1,27 @@
+// @ts-nocheck
 // Plays a recorded run: the pictures of the live widgets, with a clock of their own and controls to move in time.
 
+import { CommitPlotPanel } from "./commits.js";
+import { clamp, drawCircle, firstAfter, formatPace, formatTime, h, setAttribute, setData, setText } from "./drawing.js";
+import { FeedPanel } from "./feed.js";
+import { LeadershipPanel } from "./leadership.js";
+import { LogsPanel } from "./logs.js";
+import { findInFlight } from "./messages.js";
+import { FRAME, Picture } from "./picture.js";
+import { RingPanel, updatePeerElement } from "./ring.js";
+import { linkText, peerText } from "./ring_texts.js";
+import { MOST_NAMED, SpaceTimePanel } from "./spacetime.js";
+import { cutDirections } from "./state.js";
+import { Store } from "./store.js";
+import { LEFT, TimeAxis } from "./time_axis.js";
+
 // `data` is what `whole_run` in groupkit/timeline/data.py returns. Returns a function that removes the replay.
-function startReplay(element, data) {
+export function startReplay(element, data) {
   const replay = new Replay(element, data);
   return () => replay.close();
 }
 
-class Replay extends Picture {
+export class Replay extends Picture {
   constructor(element, data) {
     super(new ReplayStore(data), h("div", { class: "gk gk-replay", "data-lm-suppress-shortcuts": "true" }));
     const { store, requestDraw, legend } = this;
@@ -82,7 +97,7 @@ const SPEEDS = [0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50];
 const WHOLE_RUN = 40; // seconds of wall time that the whole run takes at first
 
 // A store that has the whole run from the beginning.
-class ReplayStore extends Store {
+export class ReplayStore extends Store {
   constructor(run) {
     super({ on() {}, send() {} });
     this.receive(run);

@@ -1,4 +1,7 @@
+// @ts-nocheck
 // The replay on a page of its own. It replaces the still picture, and its keys work wherever the focus is.
+
+import { Replay } from "./replay.js";
 
 const main = document.getElementById("replay");
 main.replaceChildren();

@@ -1,6 +1,15 @@
+// @ts-nocheck
 // The ring of peers with their links and messages. A click kills or restarts a peer, and cuts or heals a link.
 
-class RingPanel extends CanvasPanel {
+import { CanvasPanel, clamp, drawCircle, h, label, pairsOf, pointIn, setAttribute, setData, setText } from "./drawing.js";
+import { Menu, cutItem, linkItems, messageTitle, openMessageMenu, pastItems, pastText, peerItems } from "./menu.js";
+import {
+  between, drawLink, drawMessages, drawPeer, drawPlaceNames, drawPlaces, drawWalls, latencyText, layoutRing,
+} from "./ring_drawing.js";
+import { linkText, peerText } from "./ring_texts.js";
+import { cutDirections, isChanging, isOdd, sidesOf, splitByPlace, votersOf } from "./state.js";
+
+export class RingPanel extends CanvasPanel {
   constructor(store, requestDraw) {
     super(store, requestDraw, { class: "gk-ring", role: "group", tabindex: "-1", "aria-label": "The peers of the group, their links and messages" });
     this.element = this.box;
@@ -236,8 +245,6 @@ class RingPanel extends CanvasPanel {
   }
 }
 
-PANELS.topology = RingPanel;
-
 // Which part of the leader's log a peer has received.
 const heldPart = (peer, leader) => (leader?.last ? clamp(peer.last / leader.last, 0, 1) : 1);
 
@@ -263,31 +270,6 @@ function factsOf(peer, narrow) {
   const drawn = ["role", "term"];
   const shown = (peer.values ?? []).filter(([name, text]) => !drawn.includes(name) || String(peer[name]) !== text);
   return [...machine, ...role, ...shown].slice(0, 4);
-}
-
-// "link a – c, 40 ms"
-function linkText(cluster, meta, a, b) {
-  const latency = latencyText(cluster, meta, [a], [b]);
-  return `link ${a} – ${b}${latency && `, ${latency}`}`;
-}
-
-// "b: follower of a, term 2, committed 5". Leaves out what the protocol does not have.
-function peerText({ name, place, role, leader, term, committed, frozen, ballot, machine = [], values = [] }) {
-  if (role === "down") return `${name}: down`;
-  const follows = role === "follower" ? (leader ? ` of ${leader}` : " without a leader") : "";
-  const facts = [`${!role || role === "peer" ? "up" : role}${follows}${ballot ? ` (${votesText(ballot)})` : ""}`];
-  if (hasValue(term)) facts.push(`term ${term}`);
-  if (hasValue(committed)) facts.push(`committed ${committed}`);
-  for (const [attribute, text] of machine) facts.push(`${attribute || "value"} ${text}`);
-  if (frozen) facts.push("frozen");
-  if (place) facts.push(`in ${place}`);
-  for (const [attribute, text] of values) if (attribute !== "role" && attribute !== "term") facts.push(`${attribute} ${text}`);
-  return `${name}: ${facts.join(", ")}`;
-}
-
-// "votes of a, b; refused by c"
-function votesText([pre, granted, refused]) {
-  return `${pre ? "pre-votes" : "votes"} of ${listNames(granted)}${refused.length ? `; refused by ${listNames(refused)}` : ""}`;
 }
 
 // The peer, message or link at a point, or null.
@@ -424,7 +406,7 @@ class RingButtons {
 }
 
 // Place and facts of the element that stands for a peer, in the live ring and in a replay.
-function updatePeerElement(element, peer, { x, y }, radius) {
+export function updatePeerElement(element, peer, { x, y }, radius) {
   const size = Math.max(14, radius * 2 + 8);
   setAttribute(element, "style", `left:${x.toFixed(1)}px;top:${y.toFixed(1)}px;width:${size}px;height:${size}px`);
   for (const fact of ["role", "term", "committed", "leader"]) setAttribute(element, `data-${fact}`, peer[fact]);

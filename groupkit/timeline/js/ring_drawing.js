@@ -1,11 +1,19 @@
+// @ts-nocheck
 // Draws the ring: where peers stand, links, peers and messages. `ring.js` has the panel and its gestures.
+
+import {
+  TAU, clamp, drawArrow, drawCircle, drawCross, drawCrown, formatMs, hasValue, label, pairsOf, shorten, strokeLines,
+  termColour,
+} from "./drawing.js";
+import { progressOf } from "./messages.js";
+import { cutDirections, latencyOf } from "./state.js";
 
 // -- Places --------------------------------------------------------------------------------------------------------
 
 // Peers stand on a circle in the order of their names. Those of one group stand together, with a gap to the next group.
 // Lengths are CSS pixels. `groups`: lists of names; `lines`: how many lines of text stand beside a peer, besides its name;
 // `widest`: the width of the longest; `bottom`: whether a peer can stand at the very bottom.
-function layoutRing({ width, height, names, groups, lines = 0, widest = 0, bottom = names.length % 2 === 0 }) {
+export function layoutRing({ width, height, names, groups, lines = 0, widest = 0, bottom = names.length % 2 === 0 }) {
   const count = names.length;
   const order = contiguous(names, groups) ? rotated(names, groups) : groups.flat();
   const gap = groups.length > 1 ? Math.min(0.8, 2.4 / count) : 0; // as a part of one peer's place
@@ -60,7 +68,7 @@ function rotated(names, groups) {
 }
 
 // A common background behind the peers of each place. `places`: lists of names.
-function drawPlaces(context, ring, theme, places) {
+export function drawPlaces(context, ring, theme, places) {
   context.save();
   context.strokeStyle = theme.ink;
   context.globalAlpha = 0.07;
@@ -80,7 +88,7 @@ const MOST_PLACES = 5; // with more, the latencies between them would cover each
 
 // The name of each place on the inner side of its peers, and between two places the latency: on the shortest line between
 // their peers, or between their names where peers stand too close.
-function drawPlaceNames(context, ring, theme, cluster, meta, places) {
+export function drawPlaceNames(context, ring, theme, cluster, meta, places) {
   const font = (context.font = `600 12px ${theme.font}`);
   const marks = places.map((names) => {
     const text = shorten(context, cluster.peers.get(names[0]).place, ring.rx * 0.8);
@@ -106,10 +114,10 @@ function shortestLine(ring, one, other) {
   return lines.reduce((best, line) => (lengthOf(line) < lengthOf(best) ? line : best));
 }
 
-const between = (from, to, part) => ({ x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part });
+export const between = (from, to, part) => ({ x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part });
 
 // The latency of the links between two lists of peers, in both directions: "40 ms" or "10–15 ms". Empty if all of them are cut.
-function latencyText(cluster, meta, one, other) {
+export function latencyText(cluster, meta, one, other) {
   const ways = one.flatMap((a) => other.flatMap((b) => [[a, b], [b, a]])).filter((ends) => !cluster.cut(...ends));
   if (!ways.length) return "";
   const latencies = ways.map((ends) => latencyOf(cluster, meta, ...ends));
@@ -119,7 +127,7 @@ function latencyText(cluster, meta, one, other) {
 }
 
 // A red wall between the sides of a partition.
-function drawWalls(context, ring, theme, sides) {
+export function drawWalls(context, ring, theme, sides) {
   const walls = ring.gaps.filter(({ between: [one, other] }) => groupOf(sides, one) !== groupOf(sides, other));
   if (walls.length < 2) return;
   const ends = walls.map(({ angle }) => [ring.cx + (ring.rx + 26) * Math.cos(angle), ring.cy + (ring.ry + 26) * Math.sin(angle)]);
@@ -150,7 +158,7 @@ function drawWalls(context, ring, theme, sides) {
 
 // A thin line; dashed if its settings are unusual. A cut one has a gap; one that is cut one way is half faded, with an
 // arrowhead in the direction that still works.
-function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, odd }) {
+export function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, odd }) {
   const [from, to] = [ring.spots.get(a), ring.spots.get(b)];
   const cuts = cutDirections(cluster, a, b);
   const up = cluster.bonded(a, b);
@@ -181,7 +189,7 @@ function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, odd }) 
 }
 
 // A short line across one that runs at this angle.
-const tickAt = ([x, y], angle) => [4, -4].map((side) => [x - side * Math.sin(angle), y + side * Math.cos(angle)]);
+export const tickAt = ([x, y], angle) => [4, -4].map((side) => [x - side * Math.sin(angle), y + side * Math.cos(angle)]);
 
 // -- Peers ---------------------------------------------------------------------------------------------------------
 
@@ -191,7 +199,7 @@ const PEER_SIGNS = [drawHighlight, drawBody, drawOutline, drawTimer, drawLeader,
 
 // `facts`: lines of text beside the peer, as [name, text]. `votes`: of a candidate {voters, open}, see `drawVotes`.
 // `held`: which part of the leader's log a newcomer has received.
-function drawPeer(context, ring, theme, peer, { time, highlighted = false, facts = [], votes = null, held = 1 }) {
+export function drawPeer(context, ring, theme, peer, { time, highlighted = false, facts = [], votes = null, held = 1 }) {
   const { x, y, angle } = ring.spots.get(peer.name);
   const down = peer.role === "down";
   const one = { ring, peer, x, y, angle, r: ring.radius, down, time, highlighted, facts, votes, held };
@@ -368,7 +376,7 @@ const TRACE = 0.35; // how long a trace takes to fade
 const BURST = 0.45; // how long the burst of a lost message is seen
 
 // Returns where dots were drawn: {x, y, message}.
-function drawMessages(context, ring, theme, store, time, reducedMotion) {
+export function drawMessages(context, ring, theme, store, time, reducedMotion) {
   const messages = store.inFlight(time, Math.max(TRACE, BURST) * store.rate);
   const dense = messages.length > 400;
   const pace = store.rate || 1;
@@ -416,7 +424,7 @@ function laneOf(from, to, radius) {
 const isReply = ({ kind, good }) => typeof good === "boolean" || /_reply$|^fetched$|^welcome$/.test(kind);
 
 // Filled: a request; hollow: a reply, with + or − for yes or no; a small ring: a heartbeat; beads: log entries.
-function drawMessage(context, theme, message, x, y, colour, angle) {
+export function drawMessage(context, theme, message, x, y, colour, angle) {
   const rim = theme.dark ? "rgba(0,0,0,.5)" : "rgba(0,0,0,.4)";
   if (message.kind === "heartbeat") {
     drawCircle(context, x, y, 3, null, colour, 1.6);

@@ -1,9 +1,17 @@
+// @ts-nocheck
 // The space-time diagram: a line for each peer, and messages as arrows between them.
 
-const MOST_ARROWS = 150; // more messages are pale lines
-const MOST_NAMED = 40; // of more messages the kinds are not written
+import {
+  clamp, drawArrow, drawCircle, drawCross, firstAfter, h, label, plural, setAttribute, setText, shorten, strokeLines,
+  termColour,
+} from "./drawing.js";
+import { progressOf } from "./messages.js";
+import { TimePanel, drawCursor, niceStep, zoomButtons } from "./time_axis.js";
 
-class SpaceTimePanel extends TimePanel {
+const MOST_ARROWS = 150; // more messages are pale lines
+export const MOST_NAMED = 40; // of more messages the kinds are not written
+
+export class SpaceTimePanel extends TimePanel {
   constructor(store, requestDraw, axis) {
     super(store, requestDraw, axis, { class: "gk-spacetime", role: "img", tabindex: "0", "aria-label": "Messages over time" });
     this.note = h("span", {});
@@ -128,5 +136,3 @@ class SpaceTimePanel extends TimePanel {
     label(context, shown, x, y, context.font, colour, "left", theme.paper);
   }
 }
-
-PANELS.spacetime = SpaceTimePanel;

@@ -1,10 +1,13 @@
+// @ts-nocheck
 // The time axis of the plots, and what all plots over time share.
 
-const LEFT = 38;
+import { CanvasPanel, clamp, h, pointIn, prefersReducedMotion, strokeLines } from "./drawing.js";
+
+export const LEFT = 38;
 const RIGHT = 78;
 
 // The plots of a widget share one axis, so that the same time has the same place in all of them.
-class TimeAxis {
+export class TimeAxis {
   constructor(store) {
     this.store = store;
     this.span = 20; // virtual seconds shown
@@ -81,13 +84,13 @@ class TimeAxis {
   }
 }
 
-function niceStep(rough) {
+export function niceStep(rough) {
   const ten = 10 ** Math.floor(Math.log10(rough));
   return ten * ([1, 2, 5, 10].find((one) => one * ten >= rough) ?? 10);
 }
 
 // A plot over time. A click or a drag shows the cluster as it was at that time.
-class TimePanel extends CanvasPanel {
+export class TimePanel extends CanvasPanel {
   constructor(store, requestDraw, axis, attributes) {
     super(store, requestDraw, attributes);
     this.axis = axis;
@@ -122,7 +125,7 @@ class TimePanel extends CanvasPanel {
 }
 
 // Buttons and keys that show more or less time.
-function zoomButtons(element, axis) {
+export function zoomButtons(element, axis) {
   const button = (text, label, key, factor) =>
     h("button", { type: "button", title: `${label} (${key})`, "aria-label": label, onclick: () => axis.zoom(factor) }, text);
   element.addEventListener("keydown", ({ key }) => {
@@ -133,7 +136,7 @@ function zoomButtons(element, axis) {
 }
 
 // A thin line at the past time that is shown.
-function drawCursor(context, axis, theme, height) {
+export function drawCursor(context, axis, theme, height) {
   if (axis.store.viewTime === null) return;
   const x = axis.x(axis.store.viewTime);
   strokeLines(context, theme.accent, 2, [[x, 0], [x, height]]);

@@ -1,5 +1,8 @@
 // The replay widget in a notebook. Each place that shows it has a playhead of its own.
 
+import { startReplay } from "../../groupkit/timeline/js/replay.js";
+import { hideStill } from "./saved.js";
+
 const SETTLING = 4000; // milliseconds until the notebook has its layout: the panel beside the text may close first
 
 /**
@@ -23,6 +26,7 @@ function keepInView(element) {
 }
 
 export default {
+  /** @param {{model: any, el: HTMLElement}} view */
   render({ model, el }) {
     const close = startReplay(el, JSON.parse(model.get("_run")));
     const still = hideStill(model.get("_uid"));
@@ -34,3 +38,5 @@ export default {
     };
   },
 };
+
+export { startReplay }; // for the documentation site

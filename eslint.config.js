@@ -1,0 +1,16 @@
+// Files that begin with `// @ts-nocheck` have no types. They are only checked for names that they have not imported.
+
+import { readdirSync, readFileSync } from "node:fs";
+import js from "@eslint/js";
+import globals from "globals";
+
+const untyped = ["groupkit/timeline/js", "widgets/groupkit_widgets"]
+  .flatMap((folder) => readdirSync(folder).map((name) => `${folder}/${name}`))
+  .filter((path) => path.endsWith(".js") && readFileSync(path, "utf-8").startsWith("// @ts-nocheck"));
+
+export default [
+  { ignores: ["**/bundles/"] },
+  { files: ["*.js"], languageOptions: { globals: globals.node } },
+  { files: ["*/**/*.js"], languageOptions: { globals: globals.browser }, rules: { "no-undef": "error" } },
+  { ignores: untyped, rules: { ...js.configs.recommended.rules, eqeqeq: "error", "no-var": "error", "prefer-const": "error" } },
+];

@@ -1,0 +1,183 @@
+// @ts-nocheck
+// The run over time, for the plots, and older data that is loaded from the kernel.
+
+import { firstAfter, hasValue } from "./drawing.js";
+
+// What Python has found in the run (groupkit/timeline/periods.py), and what changed when.
+export class History {
+  constructor(found = new Map()) {
+    this.start = 0; // complete from here on
+    this.found = found; // number -> {kind, peer, start, end, details}; `end` is Infinity while it lasts
+    this.lists = new Map(); // kind -> those of this kind, until there are new ones
+    this.steps = new Map(); // peer -> [[time, committed index]]
+    this.stalls = []; // {time, wall}
+    this.violations = []; // {time, property}
+    this.changes = []; // {peer, time, text}: new values of the attributes that a user's node shows
+  }
+
+  // `cluster` is the state before the first row.
+  begin(time, cluster) {
+    this.start = time;
+    for (const peer of cluster.peers.values()) if (hasValue(peer.committed)) this.steps.set(peer.name, [[time, peer.committed]]);
+  }
+
+  // `cluster` is the state just before the row.
+  add([time, kind, name, ...details], cluster) {
+    if (kind === "committed") this.addCommitted(time, name, details[0]);
+    else if (kind === "stall") this.stalls.push({ time, wall: details[0] });
+    else if (kind === "violation") this.violations.push({ time, property: details[0] });
+    else if (kind === "values") this.addChanges(time, cluster.peers.get(name), details[0]);
+  }
+
+  // A finding is new, or has ended.
+  addFinding([number, kind, peer, start, end, ...details]) {
+    this.found.set(number, { kind, peer, start, end: end ?? Infinity, details });
+    this.lists.clear();
+  }
+
+  listOf(kind) {
+    if (!this.lists.has(kind)) {
+      const list = [...this.found.values()].filter((one) => one.kind === kind && one.end >= this.start);
+      this.lists.set(kind, list.map(({ details: [first, second], ...one }) => ({ ...one, term: first, from: first, to: second, time: one.start })));
+    }
+    return this.lists.get(kind);
+  }
+
+  get leaderships() {
+    return this.listOf("leader");
+  }
+
+  get downtimes() {
+    return this.listOf("down");
+  }
+
+  // At least one link is cut.
+  get cuts() {
+    return this.listOf("cut");
+  }
+
+  // Elections without a winner.
+  get failedElections() {
+    return this.listOf("failed").filter(({ start, end }) => start < end);
+  }
+
+  // Committed indexes that went back.
+  get reverted() {
+    return this.listOf("reverted");
+  }
+
+  addCommitted(time, name, index) {
+    if (!this.steps.has(name)) this.steps.set(name, [[this.start, 0]]);
+    const steps = this.steps.get(name);
+    if (steps.at(-1)[1] === index) return;
+    if (steps.at(-1)[0] === time && steps.length > 1) steps[steps.length - 1] = [time, index];
+    else steps.push([time, index]);
+  }
+
+  addChanges(time, { name, values }, now) {
+    const before = new Map(values);
+    const changed = now.filter(([attribute, text]) => before.has(attribute) && before.get(attribute) !== text);
+    if (changed.length) this.changes.push({ peer: name, time, text: changed.map(([, text]) => text).join(", ") });
+  }
+
+  // Removes what ended before `time`.
+  trim(time) {
+    this.start = Math.max(this.start, time);
+    for (const [number, { end }] of this.found) if (end < time) this.found.delete(number);
+    this.lists.clear();
+    for (const name of ["stalls", "violations", "changes"]) this[name] = this[name].filter((one) => one.time >= time);
+    for (const [name, steps] of this.steps) {
+      const place = firstAfter(steps, time) - 1;
+      if (place > 0) this.steps.set(name, steps.slice(place));
+    }
+  }
+
+  committedAt(name, time) {
+    const steps = this.steps.get(name) ?? [];
+    return steps[firstAfter(steps, time) - 1]?.[1] ?? 0;
+  }
+}
+
+// Data from before what the page holds. It is loaded from the kernel when somebody looks there.
+export class OlderData {
+  constructor(store) {
+    this.store = store;
+    this.oldest = Infinity; // how far back the recorder remembers
+    this.wantedTime = null; // shown as soon as its rows are here
+    this.pieces = [];
+    this.loading = false;
+    this.messagesSince = 0; // from here on the store's own messages are complete
+    this.messages = null; // {low, high, messages} of a part of the past
+    this.messagesFor = null; // the time for which messages are being loaded
+    this.votes = null; // {low, high, rows}: votes that candidates had received, in a part of the past
+    this.loadingVotes = false;
+  }
+
+  loadRows(time) {
+    const { store } = this;
+    this.wantedTime = time;
+    if (this.loading) return;
+    this.loading = true;
+    this.pieces = [];
+    const until = store.rows.length ? store.rows[0][0] : store.history.start;
+    store.query({ do: "past", time, until }, (piece) => this.addRows(piece));
+  }
+
+  addRows(piece) {
+    const { store } = this;
+    if (store.older !== this) return; // everything was sent again meanwhile
+    this.pieces.push(piece);
+    if (!piece.last) return;
+    this.loading = false;
+    store.prepend(this.pieces[0], this.pieces.flatMap(({ rows }) => rows));
+    const { wantedTime } = this;
+    this.wantedTime = null;
+    if (store.viewTime !== null && wantedTime !== null) store.lookAt(wantedTime);
+  }
+
+  messagesAt(time) {
+    const { store, messages } = this;
+    if (time >= this.messagesSince + store.longestFlight) return store.messages;
+    if (messages && time >= messages.low && time < messages.high) return messages.messages;
+    if (this.messagesFor === null) {
+      this.messagesFor = time;
+      store.query({ do: "mail", time }, (answer) => this.addMessages(answer));
+    }
+    return messages?.messages ?? [];
+  }
+
+  addMessages({ from, to, ...sent }) {
+    const { store, messagesFor } = this;
+    if (store.older !== this) return;
+    const firstKept = store.messages[0]?.number ?? 0;
+    for (const { number } of this.messages?.messages ?? []) if (number < firstKept) store.fates.delete(number);
+    const messages = [];
+    store.addMessages(sent, messages);
+    const low = from ? Math.min(messagesFor, from + store.longestFlight) : 0;
+    this.messages = { low, high: Math.max(to ?? Infinity, messagesFor + 1e-9), messages };
+    this.messagesFor = null;
+    store.version += 1;
+  }
+
+  // Adds to each candidate of a past state the votes that it had received by then.
+  addVotes(cluster, time) {
+    const { votes, store } = this;
+    const inside = votes && time >= votes.low && time <= votes.high;
+    const place = inside ? firstAfter(votes.rows, time) : 0;
+    const unknown = [];
+    for (const peer of cluster.peers.values()) {
+      if (peer.role !== "candidate") continue;
+      const row = inside && votes.rows.findLast((one, at) => at < place && one[2] === peer.name);
+      if (row) cluster.apply(row);
+      else unknown.push(peer.name);
+    }
+    if (!unknown.length || this.loadingVotes) return;
+    this.loadingVotes = true;
+    store.query({ do: "ballots", time, peers: unknown }, ({ from, to, rows }) => {
+      if (store.older !== this) return;
+      this.loadingVotes = false;
+      this.votes = { low: from, high: to, rows };
+      store.version += 1;
+    });
+  }
+}

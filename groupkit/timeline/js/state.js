@@ -1,0 +1,219 @@
+// @ts-nocheck
+// The state of the cluster at one time.
+
+import { hasValue } from "./drawing.js";
+
+const ENTRIES_KEPT = 200; // of each log: as many as a screen can show
+
+// A peer has `name`, `place` (or null), `frozen` and `lost` (the peers it has no bond with), and what its protocol defines:
+// role, term, leader, committed, timer, ballot, progress, machine (see APPLY_ROW), `values` (the attributes that a user's
+// node shows, as [name, text]), `voters` and `before` (see `votersOf`), and its log: entries as [term, text] from index `base` + 1 on, and `last`, the index of the
+// newest one.
+export class ClusterState {
+  constructor(names, { has, places } = { has: [], places: [] }) {
+    this.namesLeaders = has.includes("leader"); // whether each peer says whom it follows
+    this.peers = new Map(names.map((name, number) => [name, { name, place: places[number] ?? null, frozen: false, lost: new Set() }]));
+    this.links = new Map(); // "a>b" -> {cut, latency, loss, duplicate, reorder}: the directions that were changed
+  }
+
+  clone() {
+    const copy = new ClusterState([]);
+    for (const [name, peer] of this.peers) copy.peers.set(name, { ...peer, lost: new Set(peer.lost) });
+    copy.links = this.links;
+    copy.namesLeaders = this.namesLeaders;
+    return copy;
+  }
+
+  apply(row) {
+    APPLY_ROW[row[1]]?.(this, this.peers.get(row[2]), row);
+  }
+
+  // The leader of the highest term that a majority of the live peers follows, as in cluster.leader(). Where peers do not
+  // name whom they follow, it needs no majority.
+  leader() {
+    const live = [...this.peers.values()].filter((peer) => peer.role !== "down");
+    const followers = new Map();
+    for (const { leader, term } of live) {
+      if (leader) followers.set(`${term}>${leader}`, (followers.get(`${term}>${leader}`) ?? 0) + 1);
+    }
+    let best = null;
+    for (const peer of live) {
+      const count = this.namesLeaders ? followers.get(`${peer.term}>${peer.name}`) ?? 0 : live.length;
+      if (peer.role === "leader" && count * 2 > live.length && (!best || peer.term > best.term)) best = peer;
+    }
+    return best;
+  }
+
+  // Whether the protocol has leaders at all.
+  hasLeaders() {
+    return this.namesLeaders || [...this.peers.values()].some((peer) => peer.role === "leader");
+  }
+
+  // The leaders in a few words, those without a majority included.
+  leaderText() {
+    if (!this.hasLeaders()) return "";
+    const leader = this.leader();
+    const others = [...this.peers.values()].filter((peer) => peer.role === "leader" && peer !== leader);
+    const all = leader ? [leader, ...others] : others;
+    if (!all.length) return "no leader";
+    const text = all.map(({ name, term }) => (hasValue(term) ? `${name} · term ${term}` : name)).join(" and ");
+    return leader ? `♛ ${text}` : `♛ ${text}, without a majority`;
+  }
+
+  // "a leads term 3"
+  leaderSentence() {
+    const leader = this.leader();
+    if (leader) return leadsText(leader.name, leader.term);
+    return this.hasLeaders() ? "no leader" : "";
+  }
+
+  bonded(a, b) {
+    return !this.peers.get(a).lost.has(b) && !this.peers.get(b).lost.has(a);
+  }
+
+  cut(src, dst) {
+    return this.links.get(`${src}>${dst}`)?.cut ?? null;
+  }
+}
+
+// The voters in which a peer believes, and during a joint change also the old ones, as two lists of names.
+export const votersOf = (peer, meta) => [peer.voters ?? meta.voters ?? [], peer.before ?? []];
+
+// Whether the voters are being changed: a joint change is on, or peers believe in different sets.
+export function isChanging(cluster, meta) {
+  const sets = new Set([...cluster.peers.values()].filter(({ role }) => role !== "down").map((peer) => JSON.stringify(votersOf(peer, meta))));
+  return sets.size > 1 || [...sets].some((set) => JSON.parse(set)[1].length > 0);
+}
+
+export const leadsText = (name, term) => (hasValue(term) ? `${name} leads term ${term}` : `${name} leads`);
+
+const setFact = (cluster, peer, [, kind, , value]) => (peer[kind] = value);
+
+const APPLY_ROW = {
+  state(cluster, peer, [, , , role, term, leader]) {
+    Object.assign(peer, { role, term, leader });
+    if (role !== "candidate") peer.ballot = null;
+    if (role !== "leader") peer.progress = null;
+    if (role === "leader" || role === "down" || role === "observer") peer.timer = null;
+    if (role !== "down") return;
+    peer.frozen = false;
+    peer.machine = [];
+    if (hasValue(peer.committed)) peer.committed = 0;
+  },
+  // The log was cut before `start`; `skipped` new entries are left out, then come `entries`; the last one has index `last`.
+  log(cluster, peer, [, , , start, skipped, entries, , last]) {
+    const first = start + skipped;
+    let kept = start > peer.base && !skipped ? peer.entries.slice(0, start - 1 - peer.base) : [];
+    let base = kept.length ? peer.base : first - 1;
+    kept = kept.concat(entries);
+    if (kept.length > ENTRIES_KEPT) {
+      base += kept.length - ENTRIES_KEPT;
+      kept = kept.slice(-ENTRIES_KEPT);
+    }
+    Object.assign(peer, { base, entries: kept, last });
+  },
+  bond(cluster, peer, [, , , other, up]) {
+    if (up) peer.lost.delete(other);
+    else peer.lost.add(other);
+  },
+  fault(cluster, peer, [, , , verb, rate]) {
+    if (!peer) return; // of the whole network
+    if (verb === "drift") peer.rate = rate;
+    if (verb === "freeze") peer.frozen = true;
+    if (verb === "thaw" || verb === "kill") peer.frozen = false;
+  },
+  voters(cluster, peer, row) {
+    [peer.voters, peer.before] = row.slice(3);
+  },
+  committed: setFact,
+  values: setFact,
+  timer: setFact, // [since, due, longest possible]
+  ballot: setFact, // [is it a pre-vote?, who granted its vote, who refused]
+  machine: setFact, // the state of its machine, as [name, text]; of a single value without a name
+  progress: setFact, // of a leader: follower -> [next index to send, last index known to match]
+  wires(cluster, peer, [, , , links]) {
+    cluster.links = new Map(
+      links.map(([src, dst, cut, latency = null, loss = 0, duplicate = 0, reorder = 0]) => [
+        `${src}>${dst}`, { src, dst, cut, latency, loss, duplicate, reorder },
+      ]),
+    );
+  },
+};
+
+// An entry of a peer's log as [term, text], or null if the page does not hold it.
+export function entryAt(peer, index) {
+  return index > peer.base && index <= peer.base + peer.entries.length ? peer.entries[index - peer.base - 1] : null;
+}
+
+// In how many directions the link between two peers is cut: 0, 1 or 2.
+export function cutDirections(cluster, a, b) {
+  return (cluster.cut(a, b) ? 1 : 0) + (cluster.cut(b, a) ? 1 : 0);
+}
+
+// The latency of one direction, [low, high]: as it was built, and as it is.
+export const builtLatency = (meta, src, dst) => meta.latencies[`${src}>${dst}`] ?? meta.latency;
+export const latencyOf = ({ links }, meta, src, dst) => links.get(`${src}>${dst}`)?.latency ?? builtLatency(meta, src, dst);
+
+// Whether one direction has other settings than it was built with: only then the kernel has sent them.
+const isChanged = ({ links }, src, dst) => hasValue(links.get(`${src}>${dst}`)?.latency);
+
+// The settings of one direction as text that can be compared.
+function settingsOf(cluster, meta, src, dst) {
+  const { loss = 0, duplicate = 0, reorder = 0 } = cluster.links.get(`${src}>${dst}`) ?? {};
+  return JSON.stringify([latencyOf(cluster, meta, src, dst), loss, duplicate, reorder]);
+}
+
+const usualSettingsCache = new WeakMap(); // links -> settings
+
+// The settings that most directions have, or null if more of them are as they were built. After a new latency for all links,
+// no link is unusual.
+export function usualSettings(cluster, meta) {
+  const { links, peers } = cluster;
+  if (!usualSettingsCache.has(links)) {
+    const ways = [...peers.keys()].flatMap((src) => [...peers.keys()].filter((dst) => dst !== src).map((dst) => [src, dst]));
+    const changed = ways.filter((ends) => isChanged(cluster, ...ends)).length;
+    const count = new Map([[null, ways.length - changed]]);
+    for (const ends of changed ? ways : []) {
+      const settings = settingsOf(cluster, meta, ...ends);
+      count.set(settings, (count.get(settings) ?? 0) + 1);
+    }
+    usualSettingsCache.set(links, [...count].reduce((best, one) => (one[1] > best[1] ? one : best))[0]);
+  }
+  return usualSettingsCache.get(links);
+}
+
+// The latency that a link has if it is not unusual: [low, high].
+export function usualLatency(cluster, meta, src, dst) {
+  const usual = usualSettings(cluster, meta);
+  return usual ? JSON.parse(usual)[0] : builtLatency(meta, src, dst);
+}
+
+// Whether the link between two peers is unusual, in either direction.
+export function isOdd(cluster, meta, a, b) {
+  const usual = usualSettings(cluster, meta);
+  return [[a, b], [b, a]].some((ends) => (usual ? settingsOf(cluster, meta, ...ends) !== usual : isChanged(cluster, ...ends)));
+}
+
+// The sides of a partition, each a list of names. Without a partition there is one side.
+export function sidesOf(cluster) {
+  const cuts = [...cluster.links.values()].filter((link) => link.cut === "partition");
+  if (!cuts.length) return [[...cluster.peers.keys()]];
+  const apart = new Set(cuts.map((link) => `${link.src}>${link.dst}`));
+  const sides = [];
+  for (const name of cluster.peers.keys()) {
+    const side = sides.find((names) => !apart.has(`${names[0]}>${name}`));
+    if (side) side.push(name);
+    else sides.push([name]);
+  }
+  return sides;
+}
+
+// `names` in one list for each place. Without places there is one list.
+export function splitByPlace(cluster, names) {
+  const places = new Map();
+  for (const name of names) {
+    const { place } = cluster.peers.get(name);
+    places.set(place, [...(places.get(place) ?? []), name]);
+  }
+  return [...places.values()];
+}

@@ -1,0 +1,51 @@
+// The picture that a saved notebook has of a widget. `saved.py` is the kernel's part.
+
+/** @param {any} model */
+const cellsOf = (model) => model.widget_manager?.context?.model?.cells;
+
+/** @param {string} id */
+const markOf = (id) => `data-gk-still="${id}"`;
+
+/**
+ * Hides the picture, in whichever output it stands, until the returned element is removed.
+ * @param {string} id
+ */
+export function hideStill(id) {
+  const style = document.createElement("style");
+  style.textContent = `[${markOf(id)}] { display: none !important; }`;
+  document.head.append(style);
+  return style;
+}
+
+/**
+ * Whether the page has to write the picture, because the kernel cannot: JupyterLab does not update the outputs of earlier
+ * cells after a page was loaded again, and a widget in a box has no output of its own.
+ * @param {any} model
+ */
+export function pageSaves(model) {
+  return Boolean(cellsOf(model)) && model.get("_shown") * 1000 < performance.timeOrigin;
+}
+
+/**
+ * Replaces the picture wherever the notebook has it, or else adds it to the cell that shows `home`.
+ * @param {any} model
+ * @param {HTMLElement} home
+ * @param {Record<string, unknown>} data the picture by MIME type
+ */
+export function saveStill(model, home, data) {
+  const cells = cellsOf(model);
+  const mark = markOf(model.get("_uid"));
+  let found = false;
+  for (const { outputs } of cells) {
+    for (let place = 0; place < (outputs?.length ?? 0); place++) {
+      const output = outputs.get(place);
+      if (!String(output.data["text/html"]).includes(mark)) continue;
+      outputs.set(place, { ...output.toJSON(), data });
+      found = true;
+    }
+  }
+  const cell = home.closest(".jp-Cell");
+  if (found || !(cell instanceof HTMLElement)) return;
+  const place = cell.dataset.windowedListIndex ?? [...(cell.parentElement?.children ?? [])].indexOf(cell);
+  cells.get(Number(place))?.outputs?.add({ output_type: "display_data", data, metadata: {} });
+}
