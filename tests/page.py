@@ -12,7 +12,11 @@ from groupkit.timeline import html
 JS = Path(html.__file__).with_name("js")
 READ = """
 import { createInterface } from "node:readline";
+import { faultItems } from "$JS/faults.js";
+import { Store } from "$JS/store.js";
 const stores = [];
+const menuOf = ({ meta }, peer) =>
+  Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
@@ -21,12 +25,13 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   const { latest, history, time } = store;
   console.log(JSON.stringify({
     time, peers: Object.fromEntries(latest.peers), links: [...latest.links.values()],
+    menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
     led: periods(history.leaderships), down: periods(history.downtimes), failed: periods(history.failedElections),
   }));
 });
 """
 NOTHING = {name: [] for name in ("rows", "found", "msgs", "late", "fates", "says", "wires")}
-META = {"has": ["leader"], "latency": [0.01, 0.01], "latencies": {}, "places": []}
+META = {"has": ["leader"], "latency": [0.01, 0.01], "latencies": {}, "places": [], "menu": []}
 
 
 def modules(page):
@@ -48,7 +53,7 @@ def node():
 
     folder = tempfile.TemporaryDirectory()
     script = Path(folder.name, "read.mjs")
-    script.write_text(f'import {{ Store }} from "{(JS / "store.js").as_uri()}";{READ}', encoding="utf-8")
+    script.write_text(READ.replace("$JS", JS.as_uri()), encoding="utf-8")
     command = [compute_driver_executable()[0], script]
     process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
 
@@ -62,7 +67,7 @@ def node():
 
 class Page:
     """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
-    ``failed``, the last three as (peer, start, end)."""
+    ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault."""
 
     opened = 0
 

@@ -10,6 +10,7 @@ from groupkit.cluster.group import Group
 from groupkit.cluster.invariants import ReadOnly
 from groupkit.plain import PeerId
 from groupkit.runtime.handles import HelpfulHandle
+from groupkit.timeline.verbs import PEER_VERBS
 
 if TYPE_CHECKING:
     from groupkit.cluster.group_builder import GroupBuilder
@@ -19,7 +20,6 @@ if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait
 
 MOST_PEERS: Final = 100
-PEER_VERBS: Final = ("kill", "restart", "freeze", "thaw", "fail_disk", "mend_disk", "isolate", "drift", "timeout_now")
 
 
 class Peer(HelpfulHandle):

@@ -20,13 +20,15 @@ from matplotlib.transforms import ScaledTranslation
 from groupkit.arguments import is_number
 from groupkit.sim.places import Latencies
 from groupkit.timeline.colours import Theme, theme
+from groupkit.timeline.faults import Fault, faults
 from groupkit.timeline.periods import DOWN, Band, Leadership, history_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note
 from groupkit.timeline.spans import RoleSpan, role_spans
-from groupkit.timeline.state import CUTTING, Fault, Steps, faults, shown_role
+from groupkit.timeline.state import Steps, shown_role
 from groupkit.timeline.timeline import Timeline
 from groupkit.timeline.timers import election_timeouts
+from groupkit.timeline.verbs import CUTTING
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row

@@ -30,11 +30,11 @@ from groupkit.plot.axes import (
     window,
 )
 from groupkit.timeline.colours import term_colour
+from groupkit.timeline.faults import faults
 from groupkit.timeline.feed import only_changes
 from groupkit.timeline.periods import DOWN
 from groupkit.timeline.protocols import carried, kind_of, recorded
 from groupkit.timeline.sentences import value_text
-from groupkit.timeline.state import faults
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

@@ -7,7 +7,7 @@ get frames with what is new. Times are virtual seconds.
 |---|---|
 | ``meta`` | facts about the run, see ``run_facts`` |
 | ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
-| ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json``; one of kind ``wires`` has all links that were changed |
+| ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
 | ``found`` | who led, who was down, and more: see ``Finding`` in ``periods.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
@@ -23,6 +23,7 @@ from typing import Any
 
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
+from groupkit.sim.verbs import Description
 from groupkit.timeline import still
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.feed import FeedWriter
@@ -30,8 +31,9 @@ from groupkit.timeline.periods import history_of
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.sentences import entry_of, value_text
-from groupkit.timeline.state import Links, PeerState, RunState, shown_role
+from groupkit.timeline.state import PeerState, RunState, shown_role
 from groupkit.timeline.timers import election_timeouts, newest_timers_from, with_timers
+from groupkit.timeline.verbs import PeerFaults, faults_after, label_of, undo
 
 Frame = dict[str, Any]
 
@@ -84,7 +86,7 @@ def whole_run(timeline: Recording) -> Frame:
         "meta": run_facts(recorder, peers),
         **beginning(state, recorder, start),
         "since": round(start, 6),
-        "rows": list(rows_as_json([row for row in shown if row[1] != "timer" or row[0] >= timed], state.links)),
+        "rows": list(RowWriter(state).as_json([row for row in shown if row[1] != "timer" or row[0] >= timed])),
         **messages_as_json(sent, recorder, brief=True),
         "says": FeedWriter({}).sentences(rows, inputs, SENTENCES),
     }
@@ -114,6 +116,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "has": [name for name in ATTRIBUTES if name in has],
         "records": list(protocol.rows),
         "messages": list(protocol.messages),
+        "menu": [_menu_item(verb, one) for verb, one in protocol.verbs.items() if one.menu],
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(rules_off(meta)),
         "seed": meta.get("seed"),
@@ -124,6 +127,16 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "timeouts": election_timeouts(meta) or None,
         "config": {name: value for name, value in config.items() if isinstance(value, int | float)},
     }
+
+
+def _menu_item(verb: str, described: Description) -> Frame:
+    """A fault in the menu of a peer. ``cause`` and ``undo`` are [text, verb, arguments after the peer]."""
+    text, *arguments = described.menu
+    item: Frame = {"verb": verb, "cause": [text, verb, *arguments]}
+    if described.undo_menu:
+        end, _, *normal = undo(verb, None)[0]
+        item["undo"] = [described.undo_menu, end, *normal]
+    return item
 
 
 # Peers
@@ -148,12 +161,10 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
         "role": role,
         "term": peer.term if "term" in has else None,
         "leader": peer.leader,
-        "frozen": peer.frozen,
+        "faults": _faults_as_json(peer.faults),
         "lost": sorted(others - peer.bonds),
         "values": values_as_json(peer.values),
     }
-    if peer.rate != 1.0:
-        found["rate"] = peer.rate
     if peer.voters is not None:
         found["voters"], found["before"] = peer.voters
     if "committed" in has:
@@ -172,13 +183,27 @@ def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
 # Rows
 
 
-def rows_as_json(rows: Iterable[Row], links: Links) -> Iterator[list[Any]]:
-    """The rows that pictures use; ``links`` follows them."""
-    for row in rows:
-        if row[1] in SENT or row[1] in ("timer", "ballot"):
-            yield row_as_json(row)
-        if links.take(row):
-            yield [round(row[0], 6), "wires", None, links.as_lists()]
+class RowWriter:
+    """Writes the rows that follow ``state``, and adds rows with the links and the faults of a peer as they change."""
+
+    def __init__(self, state: RunState) -> None:
+        self._links = state.links.copy()
+        self._faults = {name: peer.faults for name, peer in state.peers.items()}
+
+    def as_json(self, rows: Iterable[Row]) -> Iterator[list[Any]]:
+        """Of the next rows, those that pictures use."""
+        for row in rows:
+            if row[1] in SENT or row[1] in ("timer", "ballot"):
+                yield row_as_json(row)
+            if self._links.take(row):
+                yield [round(row[0], 6), "wires", None, self._links.as_lists()]
+            elif row[1] == "fault" and row[2] in self._faults:
+                faults = self._faults[row[2]] = faults_after(self._faults[row[2]], row[3], row[4])
+                yield [round(row[0], 6), "faults", row[2], _faults_as_json(faults)]
+
+
+def _faults_as_json(faults: PeerFaults) -> dict[str, str]:
+    return {verb: label_of(verb, args) for verb, args in faults.items()}
 
 
 def row_as_json(row: Row) -> list[Any]:
@@ -190,8 +215,6 @@ def row_as_json(row: Row) -> list[Any]:
     if kind == "state":
         role, term, leader = details
         return [round(time, 6), kind, peer, shown_role(peer, role, leader), term, leader]
-    if kind == "fault" and details[0] == "drift":
-        return [round(time, 6), kind, peer, "drift", details[1][0]]
     if kind == "values":
         return [round(time, 6), kind, peer, values_as_json(details[0])]
     if kind == "log":

@@ -57,9 +57,9 @@ from groupkit.plain import decode, encode
 from groupkit.sim.recorder import Recorder, SavedMessage, Waits
 from groupkit.timeline import schema
 from groupkit.timeline.compare import digest, in_pieces
+from groupkit.timeline.links import SETTINGS
 from groupkit.timeline.old_versions import translate
 from groupkit.timeline.protocols import recorded
-from groupkit.timeline.state import SETTINGS
 from groupkit.timeline.timers import election_timeouts
 
 FORMAT = "groupkit timeline"

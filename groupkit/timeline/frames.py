@@ -16,7 +16,8 @@ import pandas as pd
 from groupkit.arguments import seconds
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
-from groupkit.timeline import schema, spans, state, wide
+from groupkit.timeline import schema, spans, wide
+from groupkit.timeline.faults import faults as recorded_faults
 from groupkit.timeline.periods import ELECTION_OUTCOMES, Election, Leadership, history_of
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.sentences import SAY, reason_code, reason_text, sentence, split
@@ -116,7 +117,7 @@ def bonds(run: Recording) -> pd.DataFrame:
 
 
 def faults(run: Recording) -> pd.DataFrame:
-    found = state.faults(run.recorder.rows, run.peers, run.end)
+    found = recorded_faults(run.recorder.rows, run.peers, run.end)
     verb, peer, args, start, end, still = columns(found, "verb", "peer", "args", "start", "end", "open")
     named = {"time": floats(start), "verb": texts(verb), "peer": category(peer, run.peers)}
     args_text = texts([split(a) if v == "partition" else ", ".join(map(short_repr, a)) for v, a in zip(verb, args)])

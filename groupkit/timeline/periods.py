@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
+from groupkit.timeline.links import UNKNOWN, Links
 from groupkit.timeline.reading import Reading
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.state import UNKNOWN, Links, shown_role
+from groupkit.timeline.state import shown_role
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason

@@ -6,9 +6,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from groupkit.sim.recorder import Recorder, SavedMessage
+from groupkit.sim.verbs import WORLD_VERBS
 from groupkit.timeline import schema
 from groupkit.timeline.reading import seen_in
 from groupkit.timeline.sentences import reason_code, reason_text
+from groupkit.timeline.verbs import DESCRIPTIONS
 
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")  # "election": there are rows about elections
 CARRYING = {"append": "entries", "fetched": "entries", "forward": "commands"}
@@ -26,6 +28,7 @@ class RecordedNodes:
     first_role = "peer"
     carrying: Mapping[str, str] = {}  # kind of a message -> its field with entries or commands
     messages: tuple[str, ...] = ()  # the kinds that legends explain; pictures write other kinds beside the message
+    verbs = WORLD_VERBS  # its faults
     rows = schema.NODE_ROWS  # the kinds of rows that it records, and how those from a file are checked
     payload = staticmethod(schema.node_payload)  # checks the fields of a message from a file
 
@@ -51,6 +54,7 @@ class RecordedRaft:
     first_role = "follower"
     carrying = CARRYING
     messages = RAFT_MESSAGES
+    verbs = DESCRIPTIONS
     rows = schema.ROWS
     payload = staticmethod(schema.raft_payload)
 

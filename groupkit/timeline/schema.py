@@ -10,7 +10,8 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.plain import Stamp, cut, decode, packed
-from groupkit.timeline.state import SETTINGS
+from groupkit.timeline.links import SETTINGS
+from groupkit.timeline.verbs import DESCRIPTIONS
 
 Check = Callable[[Any], Any]
 MOST = 2**53  # up to here JavaScript, which plays pages, has exact whole numbers
@@ -190,7 +191,6 @@ def commands(value: Any) -> tuple[Any, ...]:
 
 
 names = several(name)
-due_times = several(fields(name, seconds), least=1)
 range_of_seconds = fields(seconds, seconds)
 place = fields(term, whole, whole)  # term, first index, count
 
@@ -243,33 +243,28 @@ COMMANDS: dict[str, Check] = {
     "committed": place,
     **dict.fromkeys(("lost", "unknown", "offline", "reverted"), optional(reason)),
 }
-nothing = fields()
-FAULTS: dict[str, Check] = {
-    "kill": fields(reason, least=0),
-    "restart": fields(one_of("wipe"), least=0),
-    **dict.fromkeys(("freeze", "thaw", "isolate", "timeout_now"), nothing),
-    "cut": fields(name, one_of("one way"), least=1),
-    "heal": fields(name),
-    "link": link_setting,
-    "drift": fields(rate),
-    "add_peer": several(name),
-    "fail_disk": fields(whole),
-    "mend_disk": nothing,
-    "drop_message": fields(name, text, whole),
-    "delay_message": fields(name, text, whole, seconds, seconds, seconds),
-    "duplicate_message": fields(name, text, whole, whole, seconds),
+ARGUMENTS: dict[str, Check] = {  # of faults, by the words of a ``Description``
+    **{check.__name__: check for check in (name, text, whole, integer, seconds, rate, reason, link_setting)},
+    "wipe": one_of("wipe"),
+    "one_way": one_of("one way"),
+    "side": several(name, least=1),
+    "due": fields(name, seconds),
+    "latency": lambda value: () if value == [] else range_of_seconds(value),
+    "repair": fields(one_of("restart", "thaw", "heal"), names),
 }
-WORLD_FAULTS: dict[str, Check] = {  # of no single peer
-    "heal": nothing,
-    "partition": several(several(name, least=1)),
-    "drop": fields(text, whole),
-    "undrop": fields(text, whole),
-    "align_timers": due_times,
-    "spread_timers": due_times,
-    "set_latency": lambda value: range_of_seconds(value) if value else nothing(value),
-    "random_faults": fields(integer),
-    "end_random_faults": several(fields(one_of("restart", "thaw", "heal"), names)),
-}
+
+
+def arguments(words: str) -> Check:
+    """The check of a fault's arguments, as its ``Description`` gives them."""
+    checks = [ARGUMENTS[word.rstrip("?*+!")] for word in words.split()]
+    if words.endswith(("*", "+", "!")):
+        (check,) = checks
+        return check if words.endswith("!") else several(check, least=words.count("+"))
+    return fields(*checks, least=len(checks) - words.count("?"))
+
+
+FAULTS = {verb: arguments(one.peer_row) for verb, one in DESCRIPTIONS.items() if one.peer_row is not None}
+WORLD_FAULTS = {verb: arguments(one.world_row) for verb, one in DESCRIPTIONS.items() if one.world_row is not None}
 FIELDS: dict[str, Check] = {  # of messages; what is not named here may hold any value
     **dict.fromkeys(("abstains", "forced", "granted", "observer", "ok", "pre"), flag),
     **dict.fromkeys(("commit", "count", "first", "index", "last_index", "prev_index", "round", "serial"), whole),

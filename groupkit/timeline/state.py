@@ -4,20 +4,18 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
-from itertools import combinations, permutations
+from collections.abc import Callable, Iterable, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.entries import first_of
 from groupkit.sim.places import Latencies
+from groupkit.timeline.faults import Faults
+from groupkit.timeline.links import UNKNOWN
+from groupkit.timeline.verbs import DESCRIPTIONS, PeerFaults, faults_after
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
-
-Pair = tuple[str, str]  # one direction of a link: source, destination
-UNKNOWN = Latencies((0.0, 0.0))  # where only changes matter
 
 
 class RunState:
@@ -27,12 +25,12 @@ class RunState:
     named, change nothing.
     """
 
-    __slots__ = ("_lasting", "links", "peers")
+    __slots__ = ("_faults", "links", "peers")
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self.peers = {name: PeerState() for name in peers}
-        self.links = Links(self.peers, built)
-        self._lasting: list[Fault] = []  # the faults that are not undone
+        self._faults = Faults(self.peers, built)
+        self.links = self._faults.links
 
     @classmethod
     def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
@@ -48,28 +46,7 @@ class RunState:
         if peer is not None:
             peer.take(row)
         if row[1] == "fault":
-            self.take_fault(*row)
-
-    def take_fault(self, time: float, _: str, peer: str | None, verb: str, args: tuple[Any, ...]) -> Fault:
-        """Apply a row about a fault to the links. Returns the fault, which a later row may finish."""
-        fault = Fault(verb, peer, args, time, time, verb in ENDED_BY or verb in CUTTING)
-        for other in self._lasting:
-            if verb in ENDED_BY.get(other.verb, ()) and fault.subject == other.subject:
-                other.finish(time)  # only one: of two equal rules, one was removed
-                break
-        if verb in LINK_VERBS:
-            self.links.take((time, _, peer, verb, args))
-            for other in self._lasting:
-                if other.verb in CUTTING:
-                    other.pairs.intersection_update(self.links.cut)
-                    if not other.pairs or verb == other.verb == "partition":  # a partition replaces the one before
-                        other.finish(time)
-        self._lasting = [other for other in self._lasting if other.open]
-        if fault.open:
-            if verb in CUTTING:
-                fault.pairs = pairs_cut(verb, peer, args, list(self.peers))
-            self._lasting.append(fault)
-        return fault
+            self._faults.take(*row)
 
     def rows(self, time: float) -> list[Row]:
         """The state as rows of the moment ``time`` (virtual seconds). Of a log only its end is in them."""
@@ -82,8 +59,8 @@ class RunState:
         found += [(time, "voters", n, *p.voters) for n, p in peers if p.voters is not None]
         found += [(time, "online", n, True) for n, p in peers if p.online]
         found += [(time, "bond", n, other, True, "") for n, p in peers for other in sorted(p.bonds)]
-        found += [(time, "fault", n, "drift", (p.rate,)) for n, p in peers if p.rate != 1.0]
-        broken = [(time, "fault", fault.peer, fault.verb, fault.args) for fault in self._lasting]
+        found += [(time, "fault", n, *one) for n, p in peers for one in p.faults.items() if DESCRIPTIONS[one[0]].normal]
+        broken = [(time, "fault", fault.peer, fault.verb, fault.args) for fault in self._faults.lasting]
         return [*found, *broken, *((time, "fault", *verb) for verb in self.links.verbs_after(broken))]
 
 
@@ -101,10 +78,10 @@ def shown_role(peer: str, role: str, leader: str | None) -> str:
 class PeerState:
     """One peer at one time. ``role``: "" before the first row about it. ``term``: None if its protocol has none.
     ``committed`` stays while it is down and begins at 0 after a restart. ``bonds``: the peers to which its side of the
-    bond is up. ``rate``: of its clock. ``values``: (name, value) of each attribute that a user's protocol shows.
+    bond is up. ``faults``: those that last. ``values``: (name, value) of each attribute that a user's protocol shows.
     ``voters``: those in which it believes, and during a joint change the old ones; None: those of the configuration."""
 
-    __slots__ = ("bonds", "committed", "frozen", "leader", "log", "online", "rate", "role", "term", "values", "voters")
+    __slots__ = ("bonds", "committed", "faults", "leader", "log", "online", "role", "term", "values", "voters")
 
     def __init__(self) -> None:
         self.role = ""
@@ -112,9 +89,9 @@ class PeerState:
         self.leader: str | None = None
         self.committed = 0
         self.log = PeerLog()
-        self.online = self.frozen = False
+        self.online = False
         self.bonds: set[str] = set()
-        self.rate = 1.0
+        self.faults: PeerFaults = {}
         self.values: tuple[tuple[str, Any], ...] = ()
         self.voters: tuple[tuple[str, ...], tuple[str, ...]] | None = None
 
@@ -138,10 +115,13 @@ class PeerState:
             self.values = row[3]
         elif kind == "voters":
             self.voters = row[3], row[4]
-        elif kind == "fault" and row[3] in ("freeze", "thaw", "kill"):
-            self.frozen = row[3] == "freeze"
-        elif kind == "fault" and row[3] == "drift":
-            self.rate = row[4][0]
+        elif kind == "fault":
+            self.faults = faults_after(self.faults, row[3], row[4])
+
+    @property
+    def rate(self) -> float:
+        """The rate of its clock."""
+        return float(self.faults.get("drift", DESCRIPTIONS["drift"].normal)[0])
 
 
 class PeerLog:
@@ -186,164 +166,6 @@ def entries_at(rows: Iterable[Row], peers: Sequence[str], time: float) -> dict[s
     """Each peer's log at ``time`` (virtual seconds)."""
     state = RunState.after((row for row in rows if row[1] == "log" and row[0] <= time), peers)
     return {name: peer.log for name, peer in state.peers.items()}
-
-
-# Links
-
-LINK_VERBS = frozenset({"add_peer", "cut", "isolate", "partition", "heal", "link", "set_latency"})
-SETTINGS = ("latency", "loss", "duplicate", "reorder")  # what can be set for a link
-
-
-class Links:
-    """The links that differ from how the network was built. ``cut``: direction -> "cut" or "partition"; ``tuned``:
-    direction -> its settings, if any of them was changed; ``built``: the latencies at first."""
-
-    __slots__ = ("_latency", "_peers", "built", "cut", "tuned")
-
-    def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
-        self._peers = list(peers)
-        self.built = built
-        self._latency: tuple[float, float] | None = None  # of all links, if it was set since
-        self.cut: dict[Pair, str] = {}
-        self.tuned: dict[Pair, dict[str, Any]] = {}
-
-    def _plain(self, pair: Pair) -> dict[str, Any]:
-        """The settings with which one direction was built."""
-        return {"latency": list(self.built.between(*pair)), "loss": 0.0, "duplicate": 0.0, "reorder": 0.0}
-
-    def copy(self) -> Links:
-        """The same links, to go on from here."""
-        other = Links(self._peers, self.built)
-        other.cut, other.tuned = dict(self.cut), {pair: dict(tuned) for pair, tuned in self.tuned.items()}
-        return other
-
-    def take(self, row: Row) -> bool:
-        """Apply the next row; returns whether a link may have changed."""
-        if row[1] != "fault" or row[3] not in LINK_VERBS:
-            return False
-        peer, verb, args = row[2], row[3], row[4]
-        if verb == "link":
-            self._tune((peer, args[0]), args[1], args[2])
-        elif verb == "set_latency":
-            self._latency = args or None
-            for pair in permutations(self._peers, 2):
-                self._tune(pair, "latency", args or self.built.between(*pair))
-        elif verb == "partition":
-            self._partition(args)
-        elif verb == "add_peer":  # its links are whole, but to those on the other side of a partition
-            self.cut = {pair: why for pair, why in self.cut.items() if peer not in pair}
-            self.cut |= {pair: "partition" for other in args for pair in ((peer, other), (other, peer))}
-        elif verb == "heal":
-            for pair in list(self.cut) if peer is None else ((peer, args[0]), (args[0], peer)):
-                self.cut.pop(pair, None)
-        else:
-            for pair in pairs_cut(verb, peer, args, self._peers):
-                self.cut.setdefault(pair, "cut")
-        return True
-
-    def _tune(self, pair: Pair, name: str, value: Any) -> None:
-        plain = self._plain(pair)
-        tuned = self.tuned.setdefault(pair, dict(plain))
-        tuned[name] = list(value) if name == "latency" else value
-        if tuned == plain:
-            del self.tuned[pair]
-
-    def _partition(self, sides: Sequence[Sequence[str]]) -> None:
-        """A later partition replaces an earlier one; links that were cut one by one stay cut."""
-        side_of = {peer: number for number, side in enumerate(sides) for peer in side}
-        for a, b in permutations(self._peers, 2):
-            if side_of.get(a) != side_of.get(b):
-                self.cut.setdefault((a, b), "partition")
-            elif self.cut.get((a, b)) == "partition":
-                del self.cut[a, b]
-
-    def verbs_after(self, rows: Iterable[Row]) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
-        """The fault verbs (peer, verb, arguments) that lead to these links when ``rows`` were taken before."""
-        before = Links(self._peers, self.built)
-        for row in rows:
-            before.take(row)
-        for a, b in sorted({(min(pair), max(pair)) for pair in before.cut.keys() - self.cut.keys()}):
-            yield a, "heal", (b,)
-            yield from ((src, "cut", (dst, "one way")) for src, dst in ((a, b), (b, a)) if (src, dst) in self.cut)
-        if self._latency is not None:
-            before.take((0.0, "fault", None, "set_latency", self._latency))
-            yield None, "set_latency", self._latency
-        for src, dst in sorted({*before.tuned, *self.tuned}):
-            was, tuned = (links.tuned.get((src, dst)) or self._plain((src, dst)) for links in (before, self))
-            for name in SETTINGS:
-                if tuned[name] != was[name]:
-                    yield src, "link", (dst, name, tuple(tuned[name]) if name == "latency" else tuned[name])
-
-    def as_lists(self) -> list[list[Any]]:
-        """For the browser: [source, destination, cut], and the four settings if one of them was changed."""
-        found = []
-        for pair in sorted({*self.cut, *self.tuned}):
-            tuned = self.tuned.get(pair)
-            found.append([*pair, self.cut.get(pair), *([tuned[name] for name in SETTINGS] if tuned else [])])
-        return found
-
-
-# Faults
-
-CUTTING = ("cut", "partition", "isolate")
-ENDED_BY = {
-    "kill": ("restart",),
-    "freeze": ("thaw", "kill"),
-    "fail_disk": ("mend_disk",),
-    "drop": ("undrop",),
-    "random_faults": ("end_random_faults",),
-}
-
-
-@dataclass(slots=True)
-class Fault:
-    """A fault verb. ``peer``: None if it is about the whole network. ``end`` is ``start`` for a verb of an instant;
-    otherwise the moment the fault was undone: kill by restart, freeze by thaw, fail_disk by mend_disk, drop by undrop,
-    random faults by their end; cut, partition and isolate when the last link they cut was healed. ``open``: it was not
-    undone."""
-
-    verb: str
-    peer: str | None
-    args: tuple[Any, ...]
-    start: float
-    end: float
-    open: bool
-    pairs: set[Pair] = field(default_factory=set)  # what it cut and is still cut
-
-    @property
-    def subject(self) -> str | None:
-        """What it is about: a peer, or a rule that drops messages."""
-        return str(self.args[-1]) if self.verb in ("drop", "undrop") else self.peer
-
-    def finish(self, time: float) -> None:
-        """It was undone."""
-        self.end, self.open = time, False
-
-
-def faults(rows: Iterable[Row], peers: Sequence[str], end: float) -> list[Fault]:
-    """Every fault verb and every stall, in order; ``end``: when the rows end (virtual seconds)."""
-    state = RunState(peers)
-    found = []
-    for row in rows:
-        if row[1] == "fault":
-            found.append(state.take_fault(*row))
-        elif row[1] == "stall":
-            found.append(Fault("stall", None, row[3:], row[0], row[0], False))
-    for fault in found:
-        if fault.open:
-            fault.end = end
-    return found
-
-
-def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
-    """The directions that a verb cuts."""
-    if verb == "partition":
-        return {pair for one, two in combinations(args, 2) for a in one for b in two for pair in ((a, b), (b, a))}
-    if peer is None:
-        return set()
-    if verb == "isolate":
-        return {pair for other in peers if other != peer for pair in ((peer, other), (other, peer))}
-    return {(peer, args[0])} if "one way" in args[1:] else {(peer, args[0]), (args[0], peer)}
 
 
 # Indexes over time

@@ -50,7 +50,7 @@ def with_timers(
         timer, place = timers[name], bisect_right(times[::2], start)
         timer.due = times[2 * place - 1] if place else None
         if before is not None and name in before.peers:
-            timer.peer.role, timer.peer.rate = before.peers[name].role, before.peers[name].rate
+            timer.peer.role, timer.peer.faults = before.peers[name].role, before.peers[name].faults
         if timer.runs:
             yield _timer_row(recorder, start, name, timer)
     resets = [_resets(recorder, peer, start, end) for peer in recorder.waits]

@@ -14,7 +14,7 @@ from tests.page import modules
 pytestmark = pytest.mark.browser
 
 PEERS = ["boss", "x", "y"]
-PROTOCOL = {"has": [], "records": ["state", "fault"], "messages": [], "timeouts": None}
+PROTOCOL = {"has": [], "records": ["state", "fault"], "messages": [], "timeouts": None, "menu": []}
 # What the kernel sends of a cluster in which boss asks x, and y is down.
 FULL = {
     "k": "full", "n": 1, "t": 1.0, "pace": 1, "paused": True, "ended": "", "faults": None, "script": [],

@@ -9,8 +9,6 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Counter, GroupKey, Network, Node, UnknownPeer, replay, run
-from groupkit.cluster.network import VERBS
-from groupkit.timeline import schema
 from tests.helpers import INC, led, others, virtual
 
 
@@ -387,11 +385,6 @@ def test_verbs_of_raft_are_refused_where_another_protocol_runs(
     for call in (getattr(network, verb), partial(network.at, 1.0, verb)):
         with pytest.raises(TypeError, match=f"{verb} {purpose}; this cluster runs TokenRing"):
             call(*arguments)
-
-
-def test_every_verb_is_a_method_and_can_stand_in_a_file() -> None:
-    for name in VERBS:
-        assert callable(getattr(Cluster, name)) and name in {**schema.FAULTS, **schema.WORLD_FAULTS}
 
 
 @virtual

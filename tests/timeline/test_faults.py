@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.state import faults, pairs_cut
+from groupkit.timeline.faults import faults
+from groupkit.timeline.links import pairs_cut
 
 Make = Callable[..., Any]
 

@@ -12,12 +12,9 @@ from groupkit import Cluster, Counter, KeyValue, Network, NoOp, Register
 from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import as_python
 from groupkit.sim.places import Latencies
+from groupkit.timeline.verbs import DESCRIPTIONS
 
-MESSAGE_VERBS = frozenset({"drop_message", "delay_message", "duplicate_message"})
-VERBS = MESSAGE_VERBS | {
-    "kill", "restart", "freeze", "thaw", "drift", "cut", "partition", "isolate", "heal", "timeout_now",
-    "align_timers", "spread_timers", "set_latency", "random_faults", "end_random_faults",
-}  # fmt: skip
+VERBS = frozenset(verb for verb, one in DESCRIPTIONS.items() if one.widget)
 MACHINES = frozenset(machine.__name__ for machine in (Counter, KeyValue, NoOp, Register))  # with an example command
 
 
@@ -58,7 +55,7 @@ class Actions:
             raise ValueError(f"a widget can call {', '.join(sorted(VERBS))}, not {verb!r}")
         several = set if verb == "partition" else tuple  # JSON has neither
         args = [several(arg) if isinstance(arg, list) else arg for arg in args]
-        comment = _message_comment(network, args[0]) if verb in MESSAGE_VERBS else ""
+        comment = _message_comment(network, args[0]) if DESCRIPTIONS[verb].acts_on == "message" else ""
         return self._done(network, verb, *args) + comment
 
     def _done(self, network: Network, *action: Any) -> str:

@@ -4,6 +4,7 @@
 import {
   clamp, formatDuration, formatMs, formatPace, h, listNames, pairsOf, setAttribute, setText,
 } from "../../groupkit/timeline/js/drawing.js";
+import { isFrozen } from "../../groupkit/timeline/js/faults.js";
 import { cutDirections, latencyOf, usualLatency, usualSettings, votersOf } from "../../groupkit/timeline/js/state.js";
 
 const PACES = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, Infinity];
@@ -110,8 +111,8 @@ function whyWritesWait(cluster, meta) {
   const leader = cluster.leader();
   if (!leader) return "no leader";
   const reaches = (name) => {
-    const { role, frozen } = cluster.peers.get(name) ?? { role: "down" };
-    return role !== "down" && !frozen && (name === leader.name || !cutDirections(cluster, leader.name, name));
+    const { role, faults } = cluster.peers.get(name) ?? { role: "down" };
+    return role !== "down" && !isFrozen({ faults }) && (name === leader.name || !cutDirections(cluster, leader.name, name));
   };
   const majorities = votersOf(leader, meta).map((voters) => [voters.filter(reaches).length, voters.length]);
   const missing = majorities.find(([reached, all]) => all && reached * 2 <= all);

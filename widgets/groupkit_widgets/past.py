@@ -11,9 +11,9 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.ballots import with_ballots
 from groupkit.timeline.data import (
     Frame,
+    RowWriter,
     beginning,
     messages_as_json,
-    rows_as_json,
 )
 from groupkit.timeline.state import RunState
 from groupkit.timeline.timers import with_timers
@@ -43,11 +43,11 @@ def past_rows(network: Network, wanted: float, until: float) -> Iterator[Frame]:
     chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
     since = chosen[0][0] if chosen else until
     timed = with_timers(chosen, recorder, since, until + 5e-7, state)  # ``until`` was rounded
-    last = False
+    writer, last = RowWriter(state), False
     while not last:
         rows = list(islice(timed, ROWS_A_PIECE))
         last = len(rows) < ROWS_A_PIECE
-        yield {"k": "past", **piece, "rows": list(rows_as_json(rows, state.links)), "last": last}
+        yield {"k": "past", **piece, "rows": list(writer.as_json(rows)), "last": last}
         piece = {}
 
 

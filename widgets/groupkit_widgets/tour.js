@@ -2,10 +2,11 @@
 // The tour of a first visit: four sentences, each of which waits until there is something to explain.
 
 import { h, remember, remembered, setAttribute, setText } from "../../groupkit/timeline/js/drawing.js";
+import { isFrozen } from "../../groupkit/timeline/js/faults.js";
 import { highestCommitted } from "./controls.js";
 
 const followerOf = (cluster, usual) => {
-  const followers = [...cluster.peers.values()].filter(({ role, timer, frozen }) => role === "follower" && timer && !frozen);
+  const followers = [...cluster.peers.values()].filter(({ role, timer, faults }) => role === "follower" && timer && !isFrozen({ faults }));
   return (followers.find(({ name }) => name === usual) ?? followers[0])?.name;
 };
 

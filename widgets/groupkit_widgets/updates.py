@@ -12,17 +12,17 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.data import (
     SENT,
     Frame,
+    RowWriter,
     beginning,
     fate_as_json,
     late_as_json,
     message_as_json,
-    rows_as_json,
     run_facts,
 )
 from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.periods import History, history_of
 from groupkit.timeline.reading import Reading
-from groupkit.timeline.state import Links, RunState
+from groupkit.timeline.state import RunState
 from groupkit.timeline.timers import newest_timers_from, with_timers
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ class FrameWriter:
         self._mark = self._message_mark = self._input_mark = self._found_mark = 0
         self._history = History()  # what was found in the run when the last frame was made
         self._peers: set[str] = set()  # of the last full frame
-        self._links = Links(())  # now
+        self._rows = RowWriter(RunState(()))
         self._flying: dict[int, float] = {}  # number -> arrival, of messages on their way
         self._copies: set[int] = set()  # those of them that were sent as extra copies
         self._live: dict[str, tuple[Any, ...]] = {}
@@ -67,7 +67,7 @@ class FrameWriter:
         view, recorder = network.view(), network.recorder
         first = _first_shown(recorder, ROWS_AT_START)
         base, kept = _BASES.of(recorder, first), recorder.rows[first:]
-        self._peers, self._links = set(view["peers"]), base.links.copy()
+        self._peers, self._rows = set(view["peers"]), RowWriter(base)
         self._mark = recorder.count
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
         self._found_mark = len(history_of(recorder).changes)
@@ -142,7 +142,7 @@ class FrameWriter:
             "ended": view["ended"],
             "faults": view["random_faults"],
             "writing": self._writing(),
-            "rows": [*rows_as_json(rows, self._links), *self._live_rows(view)],
+            "rows": [*self._rows.as_json(rows), *self._live_rows(view)],
             "found": [history.found[number].as_json(number) for number in found],
             "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._messages else [],
             "late": self._late(rows) if self._messages else [],

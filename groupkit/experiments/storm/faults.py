@@ -8,8 +8,9 @@ from itertools import combinations, permutations
 from random import Random
 from typing import Any, Final
 
-from groupkit.cluster.actions import EVERYBODY, LEADER, Someone
+from groupkit.cluster.actions import EVERYBODY, LEADER
 from groupkit.machines import KeyValue
+from groupkit.timeline.verbs import DESCRIPTIONS, undo
 
 KEYS: Final = ("k0", "k1", "k2")  # that clients read and write
 OF_CLIENTS: Final = ("submit", "query", "request")  # verbs
@@ -108,9 +109,7 @@ def _drift(random: Random, names: list[str], span: Span) -> list[Action]:
 
 
 OF_LEADERS: Final[dict[Action, Action]] = {  # without times: the fault, and what ends it
-    ("isolate", LEADER): ("heal",),
-    ("kill", LEADER): ("restart", EVERYBODY),
-    ("freeze", LEADER): ("thaw", EVERYBODY),
+    (verb, LEADER): undo(verb, EVERYBODY)[0] for verb in ("isolate", "kill", "freeze")
 }
 
 
@@ -436,20 +435,10 @@ def named_peers(action: Action) -> set[str]:
 def ends_of(action: Action, latency: tuple[float, float]) -> list[Action]:
     """What ends the fault of ``action``, without times. ``latency``: the usual one."""
     match action[1:]:
-        case (_, Someone.LEADER) as fault:
-            return [OF_LEADERS[fault]]
         case ("link", a, b, name, _):
             return [("link", a, b, name, latency if name == "latency" else 0.0)]
-        case ("kill", peer):
-            return [("restart", peer)]
-        case ("freeze", peer):
-            return [("thaw", peer)]
-        case ("drift", peer, _):
-            return [("drift", peer, 1.0)]
-        case ("fail_disk", peer, _):
-            return [("mend_disk", peer), ("restart", peer)]
-        case ("cut" | "partition" | "isolate", *_):
-            return [("heal",)]
+        case (verb, peer, *_) if verb in DESCRIPTIONS:
+            return undo(verb, EVERYBODY if peer is LEADER else peer)
     return []
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check import KeyValueModel, linearizable
+from groupkit.cluster.actions import do
 from groupkit.cluster.errors import CommandError, QueryError
 from groupkit.cluster.network import protocol_of, raft_of
 from groupkit.experiments.storm.faults import KEYS, MEMBERS, OF_CLIENTS
@@ -14,6 +15,7 @@ from groupkit.plain import Names, short_repr
 from groupkit.raft.fingerprints import same
 from groupkit.raft.types import Quorum
 from groupkit.timeline.state import entries_at
+from groupkit.timeline.verbs import undo_all
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -70,10 +72,8 @@ async def _converge(cluster: Cluster, timeout: float) -> str:
 def _end_faults(cluster: Cluster, plan: Plan) -> None:
     cluster.heal()
     for peer in cluster:
-        cluster.thaw(peer)
-        cluster.mend_disk(peer)
-        cluster.restart(peer)
-        cluster.drift(peer, 1.0)
+        for call in undo_all(peer.id):
+            do(cluster, *call)
         for other in cluster:
             if other != peer:
                 link = cluster.link(peer, other)

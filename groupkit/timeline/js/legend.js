@@ -137,6 +137,7 @@ const SIGNS = [
   ["topology", samplePeer({ role: "down" }), "A peer that is down. Click on a peer to stop it or to restart it."],
   ["topology", sampleMessages({ kind: "request" }, { kind: "reply", good: true }, { kind: "reply", good: false }), "Messages: a request, a yes, a no. One that is lost turns red."],
   ["topology", sampleMessages({ kind: "heartbeat" }, { kind: "append", entries: 2 }), "The leader's messages: a heartbeat, and log entries.", sends("heartbeat")],
+  ["topology", samplePeer({ faults: { drift: "slow" } }), "A peer with a faulty disk or clock."],
   ["topology", sampleCut, "A link that is cut. Click on a link to cut it or to repair it."],
   ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", (store) => store.meta.places.length],
   ["logs", sampleEntry([]), "A log entry that is committed, as far as this peer knows. Its colour is its term."],

@@ -2,6 +2,7 @@
 // The menus of peers, links and messages, and the pause while the menu of a message is open.
 
 import { clamp, formatDuration, formatTime, h, hasValue, setAttribute, setText } from "./drawing.js";
+import { faultItems } from "./faults.js";
 import { linkText, peerText } from "./ring_texts.js";
 import { cutDirections, isOdd, usualLatency, votersOf } from "./state.js";
 
@@ -130,18 +131,13 @@ export function peerItems(panel, name) {
   const { store } = panel;
   const peer = store.latest.peers.get(name);
   const call = (text, ...args) => [text, () => store.call(...args)];
-  const { rate = 1 } = peer;
   const pick = [store.picked.has(name) ? "Unpick" : "Pick, to split off", () => panel.togglePicked(name)];
   if (peer.role === "down") {
     return [call("Restart", "restart", name), call("Restart with an empty disk", "restart", name, true), null, pick];
   }
   return [
-    call("Kill", "kill", name),
-    peer.frozen ? call("Thaw", "thaw", name) : call("Freeze", "freeze", name),
-    ...(store.meta.records.includes("election") ? [call("Let its election timer run out", "timeout_now", name)] : []),
-    rate === 1 ? call("Slow its clock to half the speed", "drift", name, 0.5) : call("Let its clock run at normal speed", "drift", name, 1),
+    ...faultItems(store, peer),
     null,
-    call("Isolate", "isolate", name),
     pick,
     ...memberItems(store, peer),
     ...(store.meta.writes ? [["Write a command here", () => store.sendAction({ do: "write", peer: name })]] : []),

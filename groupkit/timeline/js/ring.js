@@ -2,6 +2,7 @@
 // The ring of peers with their links and messages. A click kills or restarts a peer, and cuts or heals a link.
 
 import { CanvasPanel, clamp, drawCircle, h, label, pairsOf, pointIn, setAttribute, setData, setText } from "./drawing.js";
+import { faultLabels } from "./faults.js";
 import { Menu, cutItem, linkItems, messageTitle, openMessageMenu, pastItems, pastText, peerItems } from "./menu.js";
 import {
   between, drawLink, drawMessages, drawPeer, drawPlaceNames, drawPlaces, drawWalls, latencyText, layoutRing,
@@ -236,7 +237,7 @@ export class RingPanel extends CanvasPanel {
     if (crossing) return "links cross here: click to choose one";
     if (viewTime !== null) return peer ? peerText(this.store.cluster().peers.get(peer)) : linkText(this.store.cluster(), meta, ...bond);
     if (bond) return `${linkText(latest, meta, ...bond)}: click to ${cutDirections(latest, ...bond) ? "heal" : "cut"} · right click: more`;
-    return `${peer}: click to ${latest.peers.get(peer)?.role === "down" ? "restart" : "kill"} · right click: more`;
+    return `${[peer, ...faultLabels(latest.peers.get(peer) ?? {})].join(", ")}: click to ${latest.peers.get(peer)?.role === "down" ? "restart" : "kill"} · right click: more`;
   }
 
   close() {
@@ -269,7 +270,7 @@ function factsOf(peer, narrow) {
   const machine = (peer.machine ?? []).map(([name, text]) => [name || (narrow ? "=" : "value"), text]);
   const drawn = ["role", "term"];
   const shown = (peer.values ?? []).filter(([name, text]) => !drawn.includes(name) || String(peer[name]) !== text);
-  return [...machine, ...role, ...shown].slice(0, 4);
+  return [...faultLabels(peer).map((text) => ["", text]), ...machine, ...role, ...shown].slice(0, 4);
 }
 
 // The peer, message or link at a point, or null.

@@ -5,6 +5,7 @@ import {
   TAU, clamp, drawArrow, drawCircle, drawCross, drawCrown, formatMs, hasValue, label, pairsOf, shorten, strokeLines,
   termColour,
 } from "./drawing.js";
+import { drawFaults, isFrozen } from "./faults.js";
 import { progressOf } from "./messages.js";
 import { cutDirections, latencyOf } from "./state.js";
 
@@ -195,7 +196,7 @@ export const tickAt = ([x, y], angle) => [4, -4].map((side) => [x - side * Math.
 
 // The signs of a peer, in the order in which they are drawn. Each function gets (context, theme, one): what `drawPeer` makes
 // of a peer. The shape shows the role and the colour the term, whose number is written too.
-const PEER_SIGNS = [drawHighlight, drawBody, drawOutline, drawTimer, drawLeader, drawDown, drawTerm, drawFrozen, drawVotes, drawLabels];
+const PEER_SIGNS = [drawHighlight, drawBody, drawOutline, drawTimer, drawLeader, drawDown, drawTerm, drawFrozen, drawFaults, drawVotes, drawLabels];
 
 // `facts`: lines of text beside the peer, as [name, text]. `votes`: of a candidate {voters, open}, see `drawVotes`.
 // `held`: which part of the leader's log a newcomer has received.
@@ -249,7 +250,7 @@ function drawTerm(context, theme, { peer, x, y, r, down }) {
 }
 
 function drawFrozen(context, theme, { peer, x, y, r }) {
-  if (peer.frozen) drawPause(context, theme, x + r * 0.8, y - r * 0.8, Math.max(6, r * 0.42));
+  if (isFrozen(peer)) drawPause(context, theme, x + r * 0.8, y - r * 0.8, Math.max(6, r * 0.42));
 }
 
 // The name, and facts if there are any.

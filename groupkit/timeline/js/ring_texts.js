@@ -2,6 +2,7 @@
 // Peers and links in words, for hints, menus and screen readers.
 
 import { hasValue, listNames } from "./drawing.js";
+import { faultLabels, isFrozen } from "./faults.js";
 import { latencyText } from "./ring_drawing.js";
 
 // "link a – c, 40 ms"
@@ -11,14 +12,15 @@ export function linkText(cluster, meta, a, b) {
 }
 
 // "b: follower of a, term 2, committed 5". Leaves out what the protocol does not have.
-export function peerText({ name, place, role, leader, term, committed, frozen, ballot, machine = [], values = [] }) {
+export function peerText({ name, place, role, leader, term, committed, faults, ballot, machine = [], values = [] }) {
   if (role === "down") return `${name}: down`;
   const follows = role === "follower" ? (leader ? ` of ${leader}` : " without a leader") : "";
   const facts = [`${!role || role === "peer" ? "up" : role}${follows}${ballot ? ` (${votesText(ballot)})` : ""}`];
   if (hasValue(term)) facts.push(`term ${term}`);
   if (hasValue(committed)) facts.push(`committed ${committed}`);
   for (const [attribute, text] of machine) facts.push(`${attribute || "value"} ${text}`);
-  if (frozen) facts.push("frozen");
+  if (isFrozen({ faults })) facts.push("frozen");
+  facts.push(...faultLabels({ faults }));
   if (place) facts.push(`in ${place}`);
   for (const [attribute, text] of values) if (attribute !== "role" && attribute !== "term") facts.push(`${attribute} ${text}`);
   return `${name}: ${facts.join(", ")}`;

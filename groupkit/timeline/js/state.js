@@ -5,14 +5,14 @@ import { hasValue } from "./drawing.js";
 
 const ENTRIES_KEPT = 200; // of each log: as many as a screen can show
 
-// A peer has `name`, `place` (or null), `frozen` and `lost` (the peers it has no bond with), and what its protocol defines:
+// A peer has `name`, `place` (or null), `faults` and `lost` (the peers it has no bond with), and what its protocol defines:
 // role, term, leader, committed, timer, ballot, progress, machine (see APPLY_ROW), `values` (the attributes that a user's
 // node shows, as [name, text]), `voters` and `before` (see `votersOf`), and its log: entries as [term, text] from index `base` + 1 on, and `last`, the index of the
 // newest one.
 export class ClusterState {
   constructor(names, { has, places } = { has: [], places: [] }) {
     this.namesLeaders = has.includes("leader"); // whether each peer says whom it follows
-    this.peers = new Map(names.map((name, number) => [name, { name, place: places[number] ?? null, frozen: false, lost: new Set() }]));
+    this.peers = new Map(names.map((name, number) => [name, { name, place: places[number] ?? null, faults: {}, lost: new Set() }]));
     this.links = new Map(); // "a>b" -> {cut, latency, loss, duplicate, reorder}: the directions that were changed
   }
 
@@ -96,7 +96,6 @@ const APPLY_ROW = {
     if (role !== "leader") peer.progress = null;
     if (role === "leader" || role === "down" || role === "observer") peer.timer = null;
     if (role !== "down") return;
-    peer.frozen = false;
     peer.machine = [];
     if (hasValue(peer.committed)) peer.committed = 0;
   },
@@ -116,12 +115,7 @@ const APPLY_ROW = {
     if (up) peer.lost.delete(other);
     else peer.lost.add(other);
   },
-  fault(cluster, peer, [, , , verb, rate]) {
-    if (!peer) return; // of the whole network
-    if (verb === "drift") peer.rate = rate;
-    if (verb === "freeze") peer.frozen = true;
-    if (verb === "thaw" || verb === "kill") peer.frozen = false;
-  },
+  faults: setFact, // those that last: verb -> label
   voters(cluster, peer, row) {
     [peer.voters, peer.before] = row.slice(3);
   },

@@ -1,0 +1,118 @@
+"""Every fault verb through cause, sentence, file, replay, trimmed recording, page and undo."""
+
+import inspect
+
+import pytest
+
+from groupkit import Cluster, Timeline, replay, textbook
+from groupkit.cluster.actions import do
+from groupkit.cluster.network import run_of
+from groupkit.cluster.run import VERBS
+from groupkit.sim.verbs import WORLD_VERBS
+from groupkit.timeline.data import beginning, whole_run
+from groupkit.timeline.sentences import sentence
+from groupkit.timeline.state import RunState, summarise
+from groupkit.timeline.verbs import DESCRIPTIONS, label_of, undo, undo_all
+from groupkit_widgets.actions import Actions
+from groupkit_widgets.updates import FrameWriter
+from tests.helpers import virtual
+from tests.page import Page
+
+# An example for each name of an argument. A verb with known names needs no line in this file.
+EXAMPLES = {
+    "peer": "a", "a": "a", "b": "b", "sides": ["a"], "rate": 2.0, "seconds": 0.25, "name": "loss", "value": 0.5,
+    "latency": 0.02, "predicate": lambda message: False,
+}  # fmt: skip
+ONLY_ROWS = {"undrop", "add_peer"}
+CASES = [pytest.param(verb, {}, id=verb) for verb in VERBS]
+CASES += [pytest.param(verb, {"node": textbook.Raft}, id=f"{verb}-nodes") for verb in VERBS if verb in WORLD_VERBS]
+
+
+def cause(cluster, verb):
+    examples = {**EXAMPLES, "message": next(iter(cluster.in_flight()), None)}
+    _, *parameters = inspect.signature(VERBS[verb].check).parameters.values()
+    return do(cluster, verb, *[examples[one.name] for one in parameters if one.default is one.empty])
+
+
+def simulated(cluster):
+    """The settings of the simulation itself, to hold the descriptions against."""
+    process = run_of(cluster).world.processes["a"]
+    settings = {name: getattr(process, name) for name in process.__slots__ if name not in ("boots", "lives", "held")}
+    return settings, [ends for ends, link in cluster.view()["wires"].items() if link["cut"]]
+
+
+def pages(cluster, live, writer):
+    """A page that has followed the run, one of the whole run, and one that begins with a trimmed recording."""
+    live.take(writer.delta(cluster))
+    whole, now = whole_run(cluster.timeline), cluster.clock.now
+    state = RunState.after(summarise(cluster.recorder.rows, "abc", now), "abc")
+    return live, Page(whole), Page({**whole, **beginning(state, cluster.recorder, now), "rows": []})
+
+
+def test_each_verb_has_a_description_and_a_public_method():
+    assert DESCRIPTIONS.keys() == VERBS.keys() | ONLY_ROWS
+    for name, verb in VERBS.items():
+        assert getattr(Cluster, name).__doc__
+        assert (name in WORLD_VERBS) == (verb.host is object)
+        assert set(DESCRIPTIONS[name].ended_by) <= DESCRIPTIONS.keys()
+
+
+@pytest.mark.parametrize("verb, protocol", CASES)
+@virtual
+async def test_a_verb_from_its_cause_to_its_undo(verb, protocol, tmp_path):
+    cluster, described = Cluster(3, **protocol), DESCRIPTIONS[verb]
+    while not cluster.in_flight():
+        await cluster.clock.advance(0.005)
+    writer = FrameWriter(cluster, says=True, messages=True)
+    live, healthy = Page(writer.full(cluster)), simulated(cluster)
+    undone = [
+        name for name, one in DESCRIPTIONS.items() if one.ended_by[:1] == (verb,) or (one.cuts and verb == "heal")
+    ]
+    for name in [*undone[:1], verb]:
+        result = cause(cluster, name)
+    await cluster.clock.advance(0.001)
+
+    (row,) = [row for row in cluster.recorder.rows if row[1:4:2] == ("fault", verb)]
+    assert not sentence(row).startswith(verb), "it needs a sentence in sentences.py"
+    lasts = row[2] == "a" and (described.ended_by or described.normal)
+    for page in pages(cluster, live, writer):
+        assert page.peers["a"]["faults"] == ({verb: label_of(verb, row[4])} if lasts else {})
+        assert any(link["cut"] for link in page.links) == described.cuts
+
+    await cluster.clock.advance(3)
+    if verb == "drop":
+        result.remove()
+    elif described.acts_on == "network" and described.ended_by:
+        do(cluster, described.ended_by[0])
+    for call in undo(verb, "a"):
+        assert described.cuts or call in undo_all("a")
+        do(cluster, *call)
+    await cluster.clock.advance(1)
+    assert simulated(cluster) == healthy, "its description must say what ends it"
+    assert not any(page.peers["a"]["faults"] for page in pages(cluster, live, writer))
+
+    cluster.timeline.save(tmp_path / "run.jsonl")
+    loaded = Timeline.load(tmp_path / "run.jsonl")
+    assert row in loaded.recorder.rows and not loaded.faults()["open"].any()
+    if verb == "drop":
+        with pytest.raises(ValueError, match="its predicate is code"):
+            replay(loaded, **protocol)
+    else:
+        assert replay(loaded, **protocol).timeline.digest() == cluster.timeline.digest()
+
+
+@pytest.mark.parametrize("verb, protocol", [case for case in CASES if DESCRIPTIONS[case.values[0]].menu])
+@virtual
+async def test_the_menu_of_a_peer_causes_it_and_undoes_it(verb, protocol):
+    cluster, described = Cluster(3, **protocol), DESCRIPTIONS[verb]
+    healthy = simulated(cluster)
+
+    def choose(text):
+        called, *arguments = Page(whole_run(cluster.timeline)).menus["a"][text]
+        Actions().do(cluster, {"do": "verb", "verb": called, "args": arguments})
+
+    choose(described.menu[0])
+    assert list(cluster.timeline.faults()["verb"]) == [verb]
+    if described.undo_menu:
+        choose(described.undo_menu)
+        assert simulated(cluster) == healthy
