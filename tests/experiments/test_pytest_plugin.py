@@ -217,6 +217,7 @@ async def in_task(error):
 def test_storm(): failing()
 def test_sync(): Cluster(1).clock.advance(10)
 async def test_future():
+    if Cluster(1)["a"].group.when().is_leader(): pass
     assert Cluster(1).when().holds(lambda nodes: False)
 async def test_task(): await in_task(AssertionError)
 def test_run(): run(in_task, KeyError)
@@ -242,6 +243,6 @@ def test_what_a_test_never_looked_at_is_reported(tmp_path: Path) -> None:
     assert "...F..." in printed and "test_right" not in printed
     for text in (
         "write assert storm(...)", "advance(10) had not ended", "this assert checks nothing",
-        "in a task that the test did not await", "a task raised KeyError('wrong')",
+        "in a task that the test did not await", "a task raised KeyError('wrong')", "or ask group.status()",
     ):  # fmt: skip
         assert text in printed
