@@ -5,10 +5,9 @@ Everything is drawn before the run begins, as actions with their times. A failin
 
 from __future__ import annotations
 
-import os
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager, redirect_stdout, suppress
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
@@ -24,7 +23,7 @@ from groupkit.cluster.invariants import checked_invariants, copied_invariants, n
 from groupkit.cluster.network import run_of
 from groupkit.cluster.peer import MOST_PEERS
 from groupkit.experiments.explore.outside import Outside
-from groupkit.experiments.storm.faults import ALL_KINDS, RAFT_KINDS, Action
+from groupkit.experiments.storm.faults import ALL_KINDS, NODE_FAULTS, RAFT_KINDS, Action
 from groupkit.experiments.storm.plan import NodePlan, Plan, draw_node_plan, draw_plan, short_plan, with_repairs
 from groupkit.experiments.storm.recovery import (
     answers,
@@ -41,6 +40,7 @@ from groupkit.experiments.storm.unchecked import StormWarning, cannot_fail, unan
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.plain import short_repr
+from groupkit.printing import silence
 from groupkit.raft.host import RaftHost
 from groupkit.raft.machine import ApplyError
 from groupkit.raft.types import Quorum
@@ -104,7 +104,7 @@ class Storm:
 
     def shrunk(self) -> Storm:
         """The shortest failing storm that was found, run again. It has its own ``harm`` and ``cluster``."""
-        with _silent():
+        with silence():
             return self if self.compared else _run(self.smallest or self.plan)
 
     @property
@@ -200,7 +200,7 @@ def storm(
     )
     plan: Plan | NodePlan
     if of_nodes:
-        with _silent():
+        with silence():
             plan = draw_node_plan(seed, peers, node, seconds, kinds, checks, requests, settled)
             found = _with_answers(_result(_run_nodes(replace(plan, options=options), kinds, seconds is None), shrink))
         return _reported(found, node or peers, forgotten=invariants == () and settled is None)
@@ -243,17 +243,10 @@ def _run_raft(plan: Plan, shrink: bool) -> Storm:
         return found
     machine = found.cluster[found.cluster.leader() or "a"].node.machine
     commands = [command for action in plan.actions if action[1] == "submit" for command in action[4]]
-    with _silent():
+    with silence():
         shared = shared_state(outside.changed(), machine, plan.machine)
         harm, compared, warning = compare_replicas(plan.machine, [*commands, plan.last])
     return replace(found, harm=harm, compared=compared, doubt=shared or warning)
-
-
-@contextmanager
-def _silent() -> Iterator[None]:
-    """What nodes print is in the timeline."""
-    with open(os.devnull, "w", encoding="utf-8", errors="replace") as nowhere, redirect_stdout(nowhere):
-        yield
 
 
 def _options(**given: Any) -> str:
@@ -286,7 +279,7 @@ def _check_arguments(
 def _checked_kinds(faults: Any, of_nodes: bool) -> list[str]:
     """The kinds of faults to draw from."""
     if faults is None:
-        return list(ALL_KINDS if of_nodes else RAFT_KINDS)
+        return [kind for kind in ALL_KINDS if kind in RAFT_KINDS or (of_nodes and kind in NODE_FAULTS)]
     given = [faults] if isinstance(faults, str) else list(faults)
     for kind in given:
         if kind not in ALL_KINDS:
