@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
     from groupkit.raft.host import RaftHost
     from groupkit.runtime.futures import Wait
+    from groupkit.sim.world import World
 
 Invariant = tuple[Callable[..., Any], frozenset[str]]  # the function, and what it asks for besides ``nodes``
 
@@ -167,12 +168,30 @@ class Observer:
             more["messages"] = [UnderWay(one.src, one.dst, one.kind, one.payload) for one in on_their_way]
         if "history" in wanted:
             more["history"] = self._protocol.history()
-        why = fallen(check, nodes, more)
+        world = self._run.world
+        if world.writing and place not in self._answers:
+            why = _fallen_during_writes(check, nodes, more, world)
+            if not why:
+                return
+        else:
+            why = fallen(check, nodes, more)
         if why and place not in self._broken:
             self._broken.add(place)
             self._run.invariant_broken(name_of(check), why)
         elif not why:
             self._broken.discard(place)
+
+
+def _fallen_during_writes(check: Any, nodes: Nodes, more: dict[str, Any], world: World) -> str:
+    """As ``fallen``, while nodes wait for slow disks. A crash would undo their state, so an invariant that remembers
+    must not see it yet. One that fails without them may need all nodes, and gets them."""
+    safe = {node.id: node for node in nodes if node.id not in world.writing}
+    others = Nodes(safe.values(), world.processes.keys() - safe.keys())
+    with suppress(Exception):
+        why = fallen(check, others, more) if safe else ""
+        if not why or not fallen(check, others, more):  # one that remembers may fail only once
+            return why
+    return fallen(check, nodes, more)
 
 
 def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], nodes: Nodes) -> bool:

@@ -237,8 +237,18 @@ class Network(HelpfulHandle):
         """After so many more writes the peer's disk is full: the peer stops as it writes again, see ``DiskFailed``."""
         self._run.do("fail_disk", peer, writes)
 
+    def slow_disk(self, peer: Any, seconds: float) -> None:
+        """Each write of the peer takes so many virtual seconds, until ``mend_disk``. Meanwhile its messages, timers and
+        clients wait; what piles up is written together. A crash loses the write, which nobody has relied on."""
+        self._run.do("slow_disk", peer, seconds)
+
+    def unsynced_disk(self, peer: Any, seconds: float) -> None:
+        """The peer's disk acknowledges writes before it has synced them, until ``mend_disk``: a crash loses those of
+        the last ``seconds``, as a power cut does without fsync. Raft does not promise safety then."""
+        self._run.do("unsynced_disk", peer, seconds)
+
     def mend_disk(self, peer: Any) -> None:
-        """The peer's disk works again. If the peer has stopped, ``restart`` it."""
+        """End all faults of the peer's disk, and sync it. If the peer has stopped, ``restart`` it."""
         self._run.do("mend_disk", peer)
 
     def cut(self, a: Any, b: Any, one_way: bool = False) -> None:

@@ -28,7 +28,7 @@ def of_group(hosts: Sequence[RaftHost], outcome: str) -> str:
 
 def of_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
     """The same for what one peer of the group waits for."""
-    if not host.running:
+    if not host.awake:
         return stopped(host.process)
     able = [other for other in hosts if _can_lead(other, hosts)] if outcome else []
     if able and host not in able and all(host.world.link(other.id, host.id).cut for other in able):
@@ -53,7 +53,7 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
     """Why no peer of a Raft group can get a majority."""
     if not hosts or any(_can_lead(host, hosts) for host in hosts):
         return ""
-    node = next((host for host in hosts if host.running), hosts[0]).node
+    node = next((host for host in hosts if host.awake), hosts[0]).node
     if node.config.bonded:
         return _missing([host.process for host in hosts], 1, "peers", outcome)
     for voters in filter(None, (node.voters, node.before)):
@@ -68,7 +68,7 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
 def lost_majority(host: RaftHost) -> str:
     """For the error of a call at a running peer: why its group has no majority, after a semicolon; or ""."""
     hosts: list[Any] = [one.hosts[host.group] for one in host.world.processes.values() if host.group in one.hosts]
-    why = no_majority(hosts, NO_COMMIT) if host.running else ""
+    why = no_majority(hosts, NO_COMMIT) if host.awake else ""
     voters = " and ".join([" ".join(names) for names in (host.node.before, host.node.voters) if names])
     return f"; the majority of the voters {voters} is lost ({why})" if why and voters else ""
 
@@ -76,11 +76,11 @@ def lost_majority(host: RaftHost) -> str:
 def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     """Whether ``host`` could get a majority of the votes, if its log allows it."""
     node = host.node
-    if not host.running or node.passive:
+    if not host.awake or node.passive:
         return False
     reached = {host.id}
     for other in hosts:
-        if other is host or not other.running or other.node.passive:
+        if other is host or not other.awake or other.node.passive:
             continue
         if host.world.joined(host.id, other.id):
             reached.add(other.id)
@@ -106,7 +106,7 @@ def _missing(processes: Sequence[Process], needed: int, who: str, outcome: str) 
 
 def settled(hosts: Sequence[RaftHost]) -> str:
     """Why a healthy Raft group does not change: its leader is followed, and there is nothing left to commit."""
-    running = [host for host in hosts if host.running]
+    running = [host for host in hosts if host.awake]
     leader = next((host for host in running if host.node.role == LEADER), None)
     if leader is None or leader.world.rules or not all(_follows(host, leader) for host in running):
         return ""
@@ -129,6 +129,8 @@ def _follows(host: RaftHost, leader: RaftHost) -> bool:
         or requests.admin
         or host.replica.applied != log.last
     ):
+        return False
+    if not host.running:  # it waits for its disk
         return False
     if host is leader:
         return not (node.asked or node.before or node.transfer)

@@ -29,6 +29,7 @@ from groupkit.plot.axes import (
     check_run,
     down_sets,
     draw_cuts,
+    draw_peer_faults,
     fitting_text,
     height_of,
     lanes,
@@ -131,7 +132,7 @@ def leadership(
         wide = [(start, max(end, start + at.seconds(2))) for start, end in failed]
         bars(at, wide, y, zorder=2, **look)
         legend.append(Patch(label="election without a winner", **look))
-    legend += draw_cuts(at, label=False)
+    legend += draw_cuts(at, label=False) + draw_peer_faults(at, place)
     total = sum(b - a for a, b in gaps)
     add_title(at, f"Leadership: nobody led for {total:.3g} of {at.end - at.start:.3g} s")
     add_legend(at, legend)
@@ -166,7 +167,7 @@ def roles(
     legend: list[Entry] = [leader] if led or "election" in at.has else []
     shown = {spell.role for spell in found if at.inside(spell.start, spell.end)}
     legend += [Patch(facecolor=at.theme.none, label=role, **_look(at, role)) for role in ROLE_HIGH if role in shown]
-    legend += _downs(at, place) + _lane_wins(at, led, place) + draw_cuts(at, label=False)
+    legend += _downs(at, place) + _lane_wins(at, led, place) + draw_cuts(at, label=False) + draw_peer_faults(at, place)
     add_title(at, "Roles, in the colour of the term" if "term" in at.has else "Roles")
     add_legend(at, legend)
     return at.ax
@@ -288,7 +289,7 @@ def _background(at: Scene, led: list[Leadership]) -> list[Entry]:
     failed = _failed_elections(at)
     if failed:
         legend.append(axis_bars(at, failed, 1, at.theme.amber, "election without a winner"))
-    legend += draw_cuts(at, y=BAR * 4.5)
+    legend += draw_cuts(at, y=BAR * 4.5) + draw_peer_faults(at)
     sets = [band for band in down_sets(at) if at.inside(band.start, band.end)]
     if sets:
         legend.append(axis_bars(at, [(band.start, band.end) for band in sets], 2, at.theme.red, "peer down"))

@@ -21,6 +21,7 @@ from groupkit.plot.axes import (
     bars,
     check_run,
     draw_cuts,
+    draw_peer_faults,
     height_of,
     lanes,
     literal,
@@ -218,7 +219,7 @@ def _lifelines(at: Scene, place: dict[str, int]) -> list[Entry]:
         bars(at, [(band.start, band.end)], (place[band.label] - 0.015, 0.03), zorder=0.9, **look)
     crashes = [(b.start, place[b.label]) for b in away]
     restarts = [(b.end, place[b.label]) for b in away if b.end < at.timeline.end]
-    legend = marks(at, crashes, "crash", color=at.theme.red, marker="X", markersize=8)
+    legend = draw_peer_faults(at, place) + marks(at, crashes, "crash", color=at.theme.red, marker="X", markersize=8)
     return legend + marks(at, restarts, "restart", color=at.theme.paper, marker="o")
 
 

@@ -150,7 +150,7 @@ class Pair:
 
     def _usable(self) -> bool:
         world, a, b = self.a.world, self.a, self.b
-        return a.running and b.running and not (world.link(a.id, b.id).closed or world.link(b.id, a.id).closed)
+        return a.awake and b.awake and not (world.link(a.id, b.id).closed or world.link(b.id, a.id).closed)
 
     def _try(self, planned: int) -> None:
         if planned != self._planned or self.up or not self._usable() or self.refused:
@@ -287,7 +287,7 @@ class Pair:
             self._watching = False
             self.try_later(world.now)
             return
-        lost = [end.heard + _timeout(host) for host, end in held if host.running]
+        lost = [end.heard + _timeout(host) for host, end in held if host.awake]
         pause = self._interval()
         if lost and self._severed():  # until something changes, no heartbeat can arrive
             self._look(min(lost) + (self.a.spec.config.heartbeat_interval - pause))
@@ -297,7 +297,7 @@ class Pair:
     def _severed(self) -> bool:
         """Whether no side that still holds the bond can hear the other one."""
         for src, dst in ((self.a, self.b), (self.b, self.a)):
-            if self._end(dst, src) is not None and src.running and src.world.link(src.id, dst.id).cut is None:
+            if self._end(dst, src) is not None and src.awake and src.world.link(src.id, dst.id).cut is None:
                 return False
         return True
 
@@ -308,7 +308,7 @@ class Pair:
 
     def _hears(self, one: RaftHost, other: RaftHost) -> bool:
         """Whether ``one`` runs and holds the bond, and messages of ``other`` can reach it."""
-        return one.running and other.id in one.bonds and one.world.link(other.id, one.id).cut is None
+        return one.awake and other.id in one.bonds and one.world.link(other.id, one.id).cut is None
 
     def _beat(self, world: World, src: RaftHost, dst: RaftHost) -> bool:
         """``src`` sends a heartbeat to ``dst``. Returns whether this direction needs no watch."""
@@ -316,15 +316,15 @@ class Pair:
         if end is None:
             return True
         sender: Any = src.bonds.get(dst.id)
-        able = src.running and sender is not None and sender.serial == end.serial
+        able = src.awake and sender is not None and sender.serial == end.serial
         passes = able and link.cut is None and not world.dropped(src.id, dst.id, PING)
         if passes and (not link.loss or world.seeds.stream("bonds").random() >= link.loss):
             end.heard = world.now
-        if dst.running and world.now >= end.heard + _timeout(dst) and not (self._named and self._hears(src, dst)):
+        if dst.awake and world.now >= end.heard + _timeout(dst) and not (self._named and self._hears(src, dst)):
             self._say(dst, src, Bye(end.serial, dst.group))
             self._drop(dst, src, ("missed_heartbeats", dst.spec.config.max_missed_heartbeats, src.id))
             return True
-        return able and link.cut is None and not link.loss and not world.rules and dst.running
+        return able and link.cut is None and not link.loss and not world.rules and dst.awake
 
 
 def bond_all(hosts: Sequence[RaftHost]) -> None:
@@ -384,7 +384,7 @@ def _audit(host: RaftHost) -> None:
     if host.left or allowed is None:
         return
     world = host.world
-    if host.running:
+    if host.awake:
         for peer, pair in list(host.pairs.items()):
             if not allowed(peer):
                 pair.part(host, ("no_longer_authorized", host.id, peer))

@@ -69,9 +69,7 @@ def timeout_now(world: World, peer: str) -> None:
     process = find(world, peer)
     world.note("fault", peer, "timeout_now", ())
     for host in process.hosts.values():
-        if host.running:
-            host.node.timeout_now(("timeout_now",))
-            host.settle()
+        host.timeout_now()
 
 
 def fail_disk(world: World, peer: str, writes: int = 0) -> None:
@@ -79,6 +77,7 @@ def fail_disk(world: World, peer: str, writes: int = 0) -> None:
     specs = [host.spec for host in find(world, peer).hosts.values()]
     if not any(isinstance(spec.disk, FailingDisk) for spec in specs):
         world.note("fault", peer, "fail_disk", (writes,))
+        find(world, peer).disk_fails = bool(specs)
         for spec in specs:
             spec.disk = FailingDisk(spec.disk, writes)
 
@@ -88,22 +87,9 @@ def check_fail_disk(world: World, peer: Any, writes: Any = 0) -> tuple[str, int]
     return name_of(world, peer), whole(writes, "writes")
 
 
-def mend_disk(world: World, peer: str) -> None:
-    """The peer's disk works again. A peer that has stopped stays down until it is restarted."""
-    mended = False
-    for host in find(world, peer).hosts.values():
-        disk = host.spec.disk
-        if isinstance(disk, FailingDisk):
-            host.spec.disk = disk.disk
-            mended = True
-    if mended:
-        world.note("fault", peer, "mend_disk", ())
-
-
 VERBS: Final[dict[str, Verb]] = {
     "timeout_now": Verb(timeout_now, check_peer, "makes a Raft peer stand for election", RaftHost),
     "align_timers": Verb(align_timers, check_nothing, "sets the election timers of Raft peers", RaftHost),
     "spread_timers": Verb(spread_timers, check_spread, "sets the election timers of Raft peers", RaftHost),
     "fail_disk": Verb(fail_disk, check_fail_disk, "makes the log storage of a Raft peer fail", RaftHost),
-    "mend_disk": Verb(mend_disk, check_peer, "ends fail_disk, which only Raft peers have", RaftHost),
 }

@@ -10,6 +10,7 @@ from groupkit.plain import short_repr
 from groupkit.raft.fingerprints import fingerprint, same
 from groupkit.raft.log import Entry, Ident
 from groupkit.raft.protocol import LEADER, Raft
+from groupkit.sim.disks import with_cause
 from groupkit.sim.recorder import BrokenProperty
 
 if TYPE_CHECKING:
@@ -170,7 +171,7 @@ class Watchdog:
         self._hard[host.id] = (*self._hard.get(host.id, ((0, None),)), (host.node.term, host.node.vote))
 
     def wiped(self, host: Watched) -> None:
-        """``host`` begins with an empty disk: its former term and vote do not count."""
+        """``host`` begins with an empty disk, or its disk has lost writes: its former term and vote do not count."""
         self._hard.pop(host.id, None)
 
     def booted(self, host: Watched) -> None:
@@ -197,7 +198,8 @@ class Watchdog:
     def _add(
         self, host: Watched, property: str, peers: tuple[str, ...], index: int, code: str, *values: object
     ) -> None:
-        broken = BrokenProperty(property, peers, index, host.node.term, host.world.now, (code, host.id, *values))
+        reason = with_cause(host.world, (code, host.id, *values))
+        broken = BrokenProperty(property, peers, index, host.node.term, host.world.now, reason)
         host.record("violation", property, broken.reason, peers, index, int(broken.term))
         self.report(broken)
 

@@ -15,7 +15,7 @@ class Description(NamedTuple):
 
     peer_row: str | None = None
     world_row: str | None = None
-    acts_on: str = "peer"  # or "links", "message", "network"
+    acts_on: str = "peer"  # or "links", "message", "network", "writes"
     ended_by: tuple[str, ...] = ()  # it lasts until one of these verbs; the first one is its undo
     normal: tuple[Any, ...] = ()  # it sets a value, and these arguments undo it
     cuts: bool = False  # it lasts until the links that it cut are healed
@@ -38,6 +38,21 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         undo_menu="Let its clock run at normal speed",
         label="clock × {:g}",
     ),
+    "slow_disk": Description(
+        "seconds",
+        ended_by=("mend_disk",),
+        menu=("Slow its disk to 1 s a write", 1.0),
+        undo_menu="Mend its disk",
+        label="slow disk {:g} s",
+    ),
+    "unsynced_disk": Description(
+        "seconds",
+        ended_by=("mend_disk",),
+        menu=("Let its disk sync 30 s late", 30.0),
+        undo_menu="Mend its disk",
+        label="unsynced {:g} s",
+    ),
+    "mend_disk": Description(""),
     "isolate": Description("", cuts=True, menu=("Isolate",)),
     "cut": Description("name one_way?", acts_on="links", cuts=True),
     "partition": Description(world_row="side*", acts_on="links", cuts=True),
@@ -51,6 +66,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
     "random_faults": Description(world_row="integer", acts_on="network", ended_by=("end_random_faults",)),
     "end_random_faults": Description(world_row="repair*", acts_on="network"),
     # rows that other calls record
+    "lose_writes": Description("whole", acts_on="writes", widget=False),
     "undrop": Description(world_row="text whole", acts_on="network", widget=False),
     "add_peer": Description("name*", acts_on="links", widget=False),
 }

@@ -118,6 +118,8 @@ class World:
         self.watchers: dict[Watcher, None] = {}  # an ordered set
         self.busy = False  # an event is running: calls of users from inside are refused
         self.processes: dict[str, Process] = {}
+        self.writing: set[str] = set()  # the processes that wait for a slow disk
+        self.lost_writes: set[str] = set()  # those whose disk has lost acknowledged writes
         self.links: dict[tuple[str, str], Link] = {}
         self.rules: list[DropRule] = []
         self.random_faults: RandomFaults | None = None  # while they last

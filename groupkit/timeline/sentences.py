@@ -8,6 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.plain import Reason, cut, short_repr, stable_repr
+from groupkit.sim.disks import AFTER_LOST_WRITES
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -30,8 +31,11 @@ def reason_text(reason: Reason | str) -> str:
     if isinstance(reason, str) or not reason:
         return str(reason or "")
     code, *values = reason
+    cause = ""
+    if values[-2:-1] == [AFTER_LOST_WRITES]:
+        cause = f"; before that, {values[-1]} lost acknowledged writes that were not synced"
     try:
-        return REASONS[code].format(*values)
+        return REASONS[code].format(*values) + cause
     except (KeyError, IndexError, TypeError, ValueError):  # from a file: an unknown code, or wrong values
         return f"{code} {', '.join(map(short_repr, values))}".rstrip()
 
@@ -281,8 +285,8 @@ def _fault(peer: Any, details: Details) -> str:
         return f"{peer}'s clock runs at rate {args[0]:g} now"
     if verb == "link":
         return f"the {args[1]} from {peer} to {args[0]} is {short_repr(args[2])} now"
-    if verb in _MESSAGE_FAULTS:
-        return _MESSAGE_FAULTS[verb](peer, args)
+    if verb in _FAULTS:
+        return _FAULTS[verb](peer, args)
     if verb == "set_latency":
         return f"the latency of all links is {short_repr(args) if args else 'as it was built'} now"
     if verb in ("align_timers", "spread_timers"):
@@ -304,7 +308,10 @@ def _timers(verb: str, args: Details) -> str:
     return f"the election timers were spread: {told}"
 
 
-_MESSAGE_FAULTS: dict[str, Callable[[Any, Details], str]] = {
+_FAULTS: dict[str, Callable[[Any, Details], str]] = {
+    "slow_disk": lambda peer, a: f"{peer}'s disk takes {a[0]:g} s for a write now",
+    "unsynced_disk": lambda peer, a: f"{peer}'s disk acknowledges writes {a[0]:g} s before it syncs them now",
+    "lose_writes": lambda peer, a: f"{peer} lost {counted(a[0], 'acknowledged write')} that its disk had not synced",
     "drop_message": lambda src, a: f"the {a[1]} from {src} to {a[0]} was dropped on its way (message {a[2]})",
     "delay_message": lambda src, a: f"the {a[1]} from {src} to {a[0]} comes {a[3]:g} s later (message {a[2]})",
     "duplicate_message": lambda src, a: f"the {a[1]} from {src} to {a[0]} comes twice (message {a[2]}, copy {a[3]})",

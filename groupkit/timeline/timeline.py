@@ -145,7 +145,8 @@ class Timeline(Recording):
         whole network), ``args``, ``start``, ``end``, ``duration`` (s), ``open``.
 
         A kill lasts until the restart, a freeze until the thaw, a drop until its rule is removed; a cut, partition or
-        isolation until the last link that it cut is healed. Other verbs have duration 0.
+        isolation until the last link that it cut is healed; a fault of a disk until it is mended or gets another
+        value. Other verbs have duration 0.
         """
         return self._frame("faults")
 

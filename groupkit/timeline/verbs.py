@@ -15,7 +15,6 @@ RAFT_VERBS: Final[dict[str, Description]] = {
     "align_timers": Description(world_row="due+", acts_on="network"),
     "spread_timers": Description(world_row="due+", acts_on="network"),
     "fail_disk": Description("whole", ended_by=("mend_disk",), stops=True, widget=False, label="failing disk"),
-    "mend_disk": Description(""),
 }
 DESCRIPTIONS: Final = {**WORLD_VERBS, **RAFT_VERBS}
 CUTTING: Final = frozenset(verb for verb, one in DESCRIPTIONS.items() if one.cuts)

@@ -202,6 +202,8 @@ def _first_to_commit(rows: Sequence[Row], index: int) -> Iterator[str]:
 
 def _weight(row: Row, who: set[str], broken: BrokenProperty) -> int:
     _, kind, peer, *details = row
+    if kind == "fault" and details[0] == "lose_writes":
+        return MAIN
     if kind == "fault":
         named = {peer, *(name for name in details[1] if isinstance(name, str))}
         return CAUSE if details[0] == "partition" or named & who else 0

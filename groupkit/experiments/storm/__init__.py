@@ -47,7 +47,8 @@ from groupkit.raft.types import Quorum
 from groupkit.runtime.interrupts import in_notebook
 from groupkit.runtime.loop import run
 from groupkit.runtime.oversights import oversights
-from groupkit.timeline.sentences import sentence
+from groupkit.sim.disks import with_cause
+from groupkit.timeline.sentences import reason_text, sentence
 
 if TYPE_CHECKING:
     from groupkit.raft.config import Rules
@@ -348,6 +349,7 @@ async def _play(plan: Plan) -> Storm:
     if stopped and not cluster.violations:  # other failures follow from it
         harm, isolated = why, False
     run_of(cluster).pump.forget_interrupts()
+    harm = _with_lost_writes(cluster, harm)
     return Storm(plan, harm, _last_events(cluster, harm), isolated=isolated, stopped=stopped, cluster=cluster)
 
 
@@ -379,6 +381,7 @@ async def _play_nodes(plan: NodePlan) -> Storm:
         name, unsettled = written(plan.settled, "settled"), True
         harm = f"{name} did not become true within {SETTLING} virtual seconds after the last fault"
     run_of(cluster).pump.forget_interrupts()
+    harm = _with_lost_writes(cluster, harm)
     return Storm(plan, harm, _last_events(cluster, harm), unsettled=unsettled, cluster=cluster)
 
 
@@ -402,6 +405,13 @@ def _stopped_machine(cluster: Cluster) -> tuple[str, str]:
             if isinstance(host, RaftHost) and isinstance(host.failed, ApplyError):
                 return str(host.id), str(apply_failed(host, host.failed))
     return "", ""
+
+
+def _with_lost_writes(cluster: Cluster, harm: str) -> str:
+    """Other failures name lost writes as violations do."""
+    if not harm or cluster.violations:
+        return harm
+    return reason_text(with_cause(run_of(cluster).world, ("invariant", harm)))
 
 
 def _last_events(cluster: Cluster, harm: str) -> tuple[str, ...]:

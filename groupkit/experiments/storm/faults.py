@@ -231,6 +231,24 @@ def full_disks(random: Random, names: list[str], length: float) -> list[Action]:
     return actions
 
 
+def _slow_disks(random: Random, names: list[str], span: Span) -> list[Action]:
+    """The writes of some peers take from one to 300 latencies."""
+    actions: list[Action] = []
+    for peer in random.sample(names, random.randint(1, len(names))):
+        seconds = round(span.latency[1] * random.choice((1, 3, 10, 30, 100, 300)), 4)
+        actions += [(span.start, "slow_disk", peer, seconds), (span.end, "mend_disk", peer)]
+    return actions
+
+
+def _power_cut(random: Random, names: list[str], span: Span) -> list[Action]:
+    """The disks of some peers sync late. Then these peers crash at the same moment, and start again."""
+    peers, seconds = random.sample(names, random.randint(1, len(names))), random.choice((0.1, 1.0, 5.0, 30.0))
+    return [
+        *((span.start, "unsynced_disk", peer, seconds) for peer in peers),
+        *((span.end, verb, peer) for verb in ("kill", "mend_disk", "restart") for peer in peers),
+    ]
+
+
 class _Members(_Script):
     """Changes of the members, one after another. ``voters`` and ``others`` are as they would be if all succeeded."""
 
@@ -466,7 +484,9 @@ FAULTS: Final[dict[str, Fault]] = {
 }
 NODE_FAULTS: Final[dict[str, Fault]] = {"restarts": _restarts, **FAULTS}  # for protocols of users
 RAFT_KINDS: Final = (*FAULTS, FULL_DISK, MEMBERS)  # the default for groupkit's Raft
-ALL_KINDS: Final = (*NODE_FAULTS, FULL_DISK, MEMBERS)
+# Only when they are asked for. Each has a random stream of its own, so that all other draws of a seed stay.
+ON_REQUEST: Final[dict[str, Fault]] = {"slow disk": _slow_disks, "unsynced disk": _power_cut}
+ALL_KINDS: Final = (*NODE_FAULTS, FULL_DISK, MEMBERS, *ON_REQUEST)
 FEWEST_PEERS: Final = {"restarts": 1, "crash": 1, "freeze": 1, "drift": 1, "old entries": 3}  # all others need two
 OF_RAFT: Final = frozenset({"isolated leader", "early election", "late messages", "old entries", FULL_DISK, MEMBERS})
 OF_KEY_VALUE: Final = frozenset({"late messages", "old entries"})  # they write values of their own

@@ -23,8 +23,10 @@ from groupkit.experiments.storm.faults import (
     OF_CLIENTS,
     OF_KEY_VALUE,
     OF_RAFT,
+    ON_REQUEST,
     RAFT_KINDS,
     Action,
+    Fault,
     Span,
     changed_members,
     ends_of,
@@ -166,7 +168,7 @@ def draw_plan(
         new = NEW_PEERS[: min(members.randint(0, len(NEW_PEERS)), MOST_PEERS - count)]
         changes = changed_members(members, names, list(new), span, quorum)
         names = [*names, *new]
-    kinds, actions = _draw_faults(random, allowed, names, span)
+    kinds, actions = _draw_faults(seed, random, allowed, names, span)
     if changes:
         kinds.append(MEMBERS)
         actions += [change for change in changes if commands is None or change[1] != "submit"]
@@ -180,19 +182,29 @@ def draw_plan(
 
 
 def _draw_faults(
-    random: Random, allowed: Sequence[str], names: list[str], whole: Span
+    seed: int, random: Random, allowed: Sequence[str], names: list[str], whole: Span
 ) -> tuple[list[str], list[Action]]:
     """Some of the allowed kinds of faults, each several times within ``whole``."""
-    known, length = [kind for kind in NODE_FAULTS if kind in allowed], whole.end
+    known = [kind for kind in NODE_FAULTS if kind in allowed]
     kinds = random.sample(known, min(len(known), random.randint(1, MOST_KINDS)))
     kinds = [kind for kind in kinds if len(names) >= FEWEST_PEERS.get(kind, 2)]
     actions: list[Action] = []
     for kind in kinds:
-        for _ in range(random.randint(1, 4)):
-            start = round(random.uniform(0.0, length * 0.8), 3)
-            end = round(min(length, start + random.expovariate(1.0) * length / 5), 3)
-            actions += NODE_FAULTS[kind](random, names, replace(whole, start=start, end=end))
+        actions += _several(NODE_FAULTS[kind], random, names, whole)
+    for kind, fault in ON_REQUEST.items():
+        if kind in allowed:
+            kinds.append(kind)
+            actions += _several(fault, Seeds(seed).stream(kind), names, whole)
     return kinds, actions
+
+
+def _several(fault: Fault, random: Random, names: list[str], whole: Span) -> list[Action]:
+    actions: list[Action] = []
+    for _ in range(random.randint(1, 4)):
+        start = round(random.uniform(0.0, whole.end * 0.8), 3)
+        end = round(min(whole.end, start + random.expovariate(1.0) * whole.end / 5), 3)
+        actions += fault(random, names, replace(whole, start=start, end=end))
+    return actions
 
 
 def _requests(random: Random, names: Sequence[str], length: float, draw: Draw) -> list[Action]:
@@ -306,7 +318,7 @@ def draw_node_plan(
     low = random.choice((0.001, 0.005, 0.010))
     latency = (low, low * random.choice((1.0, 1.5)))
     allowed = [kind for kind in allowed if kind not in OF_RAFT or (kind == "isolated leader" and with_leader)]
-    kinds, actions = _draw_faults(random, allowed, names, Span(0.0, length, latency, 0.0))
+    kinds, actions = _draw_faults(seed, random, allowed, names, Span(0.0, length, latency, 0.0))
     if requests is not None:
         actions += _requests(random, asked, length, lambda random, number: ("request", requests(random)))
     actions.sort(key=lambda action: action[0])

@@ -39,13 +39,14 @@ export class Menu {
 
   // To the right of its point if there is room, else to the left, and inside the picture.
   place() {
+    this.element.style.maxHeight = `${this.box.closest(".gk").clientHeight - 8}px`;
     const { offsetWidth: width, offsetHeight: height } = this.element;
     const [box, root] = [this.box, this.box.closest(".gk")].map((one) => one.getBoundingClientRect());
     const [x, y] = this.point;
     const [least, most] = [root.left - box.left + 4, root.right - box.left - width - 4];
     const left = x + 10 <= most || x - width - 10 < least ? x + 10 : x - width - 10;
     this.element.style.left = `${clamp(left, least, Math.max(least, most))}px`;
-    this.element.style.top = `${clamp(y, root.top - box.top + 4, Math.max(4, root.bottom - box.top - height - 4))}px`;
+    this.element.style.top = `${clamp(y, root.top - box.top + 4, root.bottom - box.top - height - 4)}px`;
   }
 
   setTitle(title) {

@@ -1,0 +1,82 @@
+"""What slow and unsynced disks have in common for all protocols: the wait for a write, and the loss of writes."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.plain import Reason
+
+if TYPE_CHECKING:
+    from groupkit.sim.process import Process
+    from groupkit.sim.world import World
+
+AFTER_LOST_WRITES: Final = "after_lost_writes"  # in the reason of a violation, see ``with_cause``
+
+
+class WriteQueue:
+    """The write that one host waits for, and the events that are ``waiting`` behind it.
+
+    ``written`` is called when the write has ended. Then ``resume`` is called, in an event of its own, if
+    something waits."""
+
+    def __init__(self, world: World, process: Process, written: Callable[[], None], resume: Callable[[], None]) -> None:
+        self._world = world
+        self._process = process
+        self._written = written
+        self._resume = resume
+        self._token = 0  # an event with another token is out of date
+        self._due: float | None = None
+        self.waiting: deque[tuple[Callable[..., None], tuple[Any, ...]]] = deque()
+
+    @property
+    def writing(self) -> bool:
+        """Whether a write has begun and not ended."""
+        return self._due is not None
+
+    def write(self) -> None:
+        """Begin a write. One that has begun ends earlier if the disk has become faster."""
+        due = self._world.now + self._process.write_time
+        if self._due is None or due < self._due:
+            self._due = due
+            self._world.writing.add(self._process.id)
+            self._world.at(due, self._event, self._token, self._end)
+
+    def resume_next(self) -> None:
+        """Plan a call of ``resume``, if something waits."""
+        if self.waiting:
+            self._world.at(self._world.now, self._event, self._token, self._resume)
+
+    def clear(self) -> None:
+        """The host has stopped: the write never ends, and what waits is lost."""
+        self._stop_writing()
+        self.waiting.clear()
+
+    def _stop_writing(self) -> None:
+        self._token += 1
+        self._due = None
+        self._world.writing.discard(self._process.id)
+
+    def _end(self) -> None:
+        self._stop_writing()
+        self._written()
+        if not self.writing:
+            self.resume_next()
+
+    def _event(self, token: int, action: Callable[[], None]) -> None:
+        if self._process.frozen:
+            self._process.held.append((self._event, (token, action)))
+        elif token == self._token:
+            action()
+
+
+def lose_writes(world: World, peer: str, count: int) -> None:
+    """Record that a crash has lost so many acknowledged writes."""
+    world.lost_writes.add(peer)
+    world.note("fault", peer, "lose_writes", (count,))
+
+
+def with_cause(world: World, reason: Reason) -> Reason:
+    """The reason of a violation, followed by the peers that have lost acknowledged writes, if there are any."""
+    return (*reason, AFTER_LOST_WRITES, ", ".join(sorted(world.lost_writes))) if world.lost_writes else reason

@@ -1,0 +1,233 @@
+"""``slow_disk`` and ``unsynced_disk``, for groupkit's Raft and for users' nodes."""
+
+import asyncio
+import pickle
+
+import pytest
+from matplotlib.figure import Figure
+from pytest import approx
+
+from groupkit import (
+    Cluster,
+    ConsensusConfig,
+    MemoryLog,
+    Node,
+    OutcomeUnknown,
+    SqliteLog,
+    Timeline,
+    plot,
+    replay,
+    storm,
+    textbook,
+)
+from groupkit.experiments.storm.faults import RAFT_KINDS
+from tests.helpers import INC, led, others, virtual
+
+
+class Notes(Node):
+    durable = ("notes",)
+
+    def __init__(self):
+        self.notes = []
+
+    def on_client_request(self, request, value):
+        if value is not None:
+            self.notes.append(value)
+        self.answer(request, len(self.notes))
+
+
+def power_cut(cluster):
+    for verb in (cluster.kill, cluster.restart):
+        for peer in cluster:
+            verb(peer)
+
+
+async def duration(cluster, *waits):
+    start = cluster.clock.now
+    for wait in waits:
+        await wait
+    return cluster.clock.now - start
+
+
+@pytest.mark.parametrize("slow, cost", [([1], 0), ([1, 2], 0.3), ([0], 0.3), ([0, 1, 2], 0.6)])
+@virtual
+async def test_a_command_waits_for_the_disks_of_the_leader_and_of_a_majority(slow, cost):
+    cluster, leader = await led(latency=0.01)
+    for place in slow:
+        cluster.slow_disk([leader, *others(cluster, leader)][place], 0.3)
+    assert await duration(cluster, cluster[leader].group.execute(INC())) == approx(0.02 + cost)
+
+
+@virtual
+async def test_writes_that_pile_up_are_synced_together():
+    cluster, leader = await led()
+    for peer in cluster:
+        cluster.slow_disk(peer, 0.1)
+    waits = []
+    for _ in range(500):
+        waits += [peer.group.execute(INC()) for peer in cluster]
+        await cluster.clock.advance(0.01)
+    assert await duration(cluster, *waits) < 1
+    assert (cluster[leader].group.committed(), cluster[leader].group.term()) == (1500, 1)
+
+
+@virtual
+async def test_a_very_slow_leader_is_replaced_once_it_writes():
+    cluster, leader = await led()
+    cluster.slow_disk(leader, 20)
+    await cluster.clock.advance(30)
+    assert cluster.leader() == leader
+    write = cluster[leader].group.execute(INC())
+    await cluster.clock.advance(10)
+    assert cluster.leader() in others(cluster, leader) and not write.done()
+    write.cancel()
+
+
+@pytest.mark.parametrize("how", ["execute", "feed"])
+@virtual
+async def test_a_crash_loses_the_write_that_has_not_ended(how):
+    cluster, leader = await led(1)
+    cluster.slow_disk(leader, 1)
+    write = getattr(cluster[leader].group, how)(INC())
+    await cluster.clock.advance(0.9)
+    power_cut(cluster)
+    with pytest.raises(OutcomeUnknown):
+        await write
+    assert await cluster[leader].group.execute(INC()) == 1 and not cluster.violations
+
+
+@virtual
+async def test_a_snapshot_takes_its_time_too():
+    disk = MemoryLog()
+    cluster, leader = await led(1, storage=lambda name: disk, config=ConsensusConfig(snapshot_every=1))
+    cluster.slow_disk(leader, 1)
+    await cluster[leader].group.execute(INC())
+    assert disk.read()[4] is None
+    assert await duration(cluster, cluster[leader].group.execute(INC())) == approx(2)
+    assert disk.read()[4].index == 1
+
+
+@pytest.mark.parametrize("own", [False, True])
+@virtual
+async def test_mending_ends_a_long_write_but_not_a_freeze(own):
+    cluster = Cluster(1, node=Notes) if own else (await led(1))[0]
+    cluster.slow_disk("a", 1000)
+    write = cluster["a"].request(1) if own else cluster["a"].group.execute(INC())
+    for time, verb in enumerate(("freeze", "mend_disk", "thaw"), 1):
+        cluster.at(time, verb, "a")
+    assert await duration(cluster, write) == approx(3)
+
+
+@pytest.mark.parametrize("seconds", [0, -1, float("inf"), float("nan"), 1e300, "1", None, True])
+def test_a_wrong_time_is_refused(seconds):
+    cluster = Cluster(1)
+    for verb in (cluster.slow_disk, cluster.unsynced_disk):
+        with pytest.raises((TypeError, ValueError), match="the time of a disk"):
+            verb("a", seconds)
+    assert not cluster.recorder.inputs
+
+
+@virtual
+async def test_a_power_cut_loses_a_committed_command_and_the_violation_says_why(tmp_path):
+    cluster, leader = await led()
+    for peer in cluster:
+        cluster.unsynced_disk(peer, 5)
+    for pause in (6, 1):
+        await cluster[leader].group.execute(INC())
+        await cluster.clock.advance(pause)
+    power_cut(cluster)
+    assert [peer.group.log_position().index for peer in cluster] == [1, 1, 1]
+    await cluster.clock.advance(10)
+    first = cluster.violations[0]
+    assert first.text.endswith("entry 2; before that, a, b, c lost acknowledged writes that were not synced")
+    assert "a lost 1 acknowledged write that its disk had not synced" in [event.text for event in first.events]
+    assert pickle.loads(pickle.dumps(first)).text == first.text
+    cluster.timeline.save(tmp_path / "run.jsonl")
+    assert replay(Timeline.load(tmp_path / "run.jsonl")).violations[0] == first
+    for draw in (plot.committed, plot.roles, plot.leadership, plot.spacetime):
+        legend = draw(cluster.timeline, ax=Figure().subplots()).get_legend()
+        assert any(text.get_text().startswith("unsynced disk: a") for text in legend.texts)
+
+
+@pytest.mark.parametrize(
+    "verbs, kept", [([], 1), (["mend_disk", "kill"], 1), (["kill"], 0), (["fail_disk", "kill"], 0)]
+)
+@virtual
+async def test_a_file_gets_what_was_synced_and_all_at_an_orderly_end(verbs, kept, tmp_path):
+    cluster, leader = await led(1, storage=lambda name: SqliteLog(tmp_path / "a.db"))
+    cluster.unsynced_disk(leader, 5)
+    await cluster[leader].group.execute(INC())
+    for verb in verbs:
+        getattr(cluster, verb)(leader)
+    await cluster.close()
+    disk = SqliteLog(tmp_path / "a.db")
+    assert len(disk.read()[3]) == kept
+    disk.close()
+
+
+@virtual
+async def test_a_node_answers_after_its_write_and_writes_together_what_has_piled_up():
+    cluster = Cluster(1, node=Notes)
+    cluster.slow_disk("a", 1)
+    assert await duration(cluster, cluster["a"].request(None)) == 0
+    waits = []
+    for number in range(5):
+        waits.append(cluster["a"].request(number))
+        await cluster.clock.advance(0.1)
+    assert [(await wait, cluster.clock.now) for wait in waits] == [(1, 1), (2, 2), (3, 2), (4, 2), (5, 2)]
+
+
+@pytest.mark.parametrize("verb, violations", [("slow_disk", 0), ("unsynced_disk", 1)])
+@virtual
+async def test_a_node_loses_its_last_write_which_counts_only_if_it_was_acknowledged(verb, violations):
+    lengths = [0]
+
+    def only_grows(nodes):
+        lengths.append(len(nodes["a"].notes))
+        return lengths[-1] >= lengths[-2]
+
+    cluster = Cluster(2, node=Notes, invariants=[only_grows])
+    getattr(cluster, verb)("a", 1)
+    cluster.slow_disk("b", 100)
+    waits = [cluster["b"].request(0)]
+    for pause in (2, 0.5):
+        waits.append(cluster["a"].request(pause))
+        await cluster.clock.advance(pause)
+    cluster.kill("a")
+    cluster.restart("a")
+    await asyncio.gather(*waits, return_exceptions=True)
+    assert cluster["a"].node.notes == [2]
+    assert ["a lost acknowledged writes" in one.text for one in cluster.violations] == [True] * violations
+
+
+@virtual
+async def test_an_invariant_that_needs_all_nodes_gets_them_during_a_write():
+    cluster = Cluster(2, node=Notes, invariants=[lambda nodes: len(nodes) == 2])
+    cluster.slow_disk("a", 1)
+    await cluster["a"].request(1)
+    assert not cluster.violations
+
+
+@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 150), marks=pytest.mark.long)])
+@pytest.mark.parametrize("quorum", ["members", "bonded"])
+def test_slow_disks_break_nothing_in_storms(seeds, quorum):
+    for seed in seeds:
+        found = storm(seed, seconds=10, quorum=quorum, faults=[*RAFT_KINDS, "slow disk"], shrink=False)
+        assert found and "slow disk" in found.plan.kinds, found
+
+
+def test_storms_have_them_only_when_asked_and_keep_their_other_faults():
+    usual, asked = (storm(3, seconds=5, faults=kinds).plan.actions for kinds in (["crash"], ["crash", "slow disk"]))
+    assert usual == tuple(action for action in asked if "disk" not in action[1]) != asked
+    for protocol in ({}, {"node": textbook.Raft, "invariants": [lambda nodes: nodes[0].term >= 0]}):
+        assert not {"slow disk", "unsynced disk"} & set(storm(3, seconds=5, **protocol).plan.kinds)
+
+
+def test_a_storm_finds_what_unsynced_disks_lose():
+    found = next(one for seed in range(20) if not (one := storm(seed, seconds=10, faults="unsynced disk")))
+    assert "not synced" in found.harm and "c.unsynced_disk(" in found.cell
+
+
+def test_a_storm_that_fails_without_a_violation_names_the_lost_writes():
+    found = storm(470, seconds=10, quorum="bonded", faults="unsynced disk", shrink=False)
+    assert found.harm.startswith("the peers are not equal") and found.harm.endswith("writes that were not synced")
