@@ -13,6 +13,7 @@ from typing import Any, Final
 _READ_ATTRIBUTE: Final = ("LOAD_ATTR", "LOAD_METHOD")
 _READ_GLOBAL: Final = ("LOAD_GLOBAL", "LOAD_NAME")
 _CONSTANT: Final = ("LOAD_CONST", "LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
+_COMPUTED: Final = object()
 
 
 def _own(code: CodeType) -> list[dis.Instruction]:
@@ -78,16 +79,28 @@ def global_paths(code: CodeType) -> tuple[tuple[str, ...], ...]:
     return tuple(dict.fromkeys(found))
 
 
-def may_raise_or_return_false(code: CodeType) -> bool:
-    """Whether a function has a ``raise`` or an ``assert``, or returns False or a computed value."""
+def _returned(code: CodeType) -> Iterator[Any]:
+    """The constants that a function returns, and ``_COMPUTED`` for each other ``return``."""
     own = _own(code)
     for last, each in zip([own[0], *own], own):
-        computed = last.opname not in _CONSTANT or each.is_jump_target
-        if each.opname == "RETURN_VALUE" and (computed or last.argval is False):
-            return True
-        if each.opname == "RAISE_VARARGS" or (each.opname == "RETURN_CONST" and each.argval is False):
-            return True
-    return False
+        if each.opname == "RETURN_CONST":
+            yield each.argval
+        elif each.opname == "RETURN_VALUE":
+            yield last.argval if last.opname in _CONSTANT and not each.is_jump_target else _COMPUTED
+
+
+def _raises(code: CodeType) -> bool:
+    return any(each.opname == "RAISE_VARARGS" for each in _own(code))
+
+
+def may_raise_or_return_false(code: CodeType) -> bool:
+    """Whether a function has a ``raise`` or an ``assert``, or returns False or a computed value."""
+    return _raises(code) or any(value is False or value is _COMPUTED for value in _returned(code))
+
+
+def only_asserts(code: CodeType) -> bool:
+    """Whether a function has a ``raise`` or an ``assert``, and returns nothing."""
+    return _raises(code) and all(value is None for value in _returned(code))
 
 
 def does_nothing(code: CodeType) -> bool:

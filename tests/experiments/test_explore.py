@@ -237,9 +237,9 @@ def test_a_restart_leaves_the_state_before_it_as_it_was():
 
     model = NodeModel(1, Counting, ())
     space = Space(model, True, False)
-    first = space.first(Limits(crashes=1), [])
+    ((_, first),) = space.beginnings(Limits(crashes=1), [])
     ((_, second),) = space.next(first)
-    assert [model.view(*space.locals(state)).starts for state in (first, second)] == [[0], [0, 1]]
+    assert [model.view(*space.locals(state).values()).starts for state in (first, second)] == [[0], [0, 1]]
 
 
 def test_a_search_of_nodes_continues_after_a_violation():
@@ -340,11 +340,11 @@ def test_ignored_attributes():
     model = [NodeModel(1, Diary, ignore) for ignore in ((), ("journal",))]
     for one, states in zip(model, (6, 2)):
         space = Space(one, True, False)
-        state = space.first(Limits(timers=5), [])
-        seen = {space.locals(state)}
+        ((_, state),) = space.beginnings(Limits(timers=5), [])
+        seen = {space.locals(state)["a"]}
         for _ in range(5):
             ((_, state),) = space.next(state)
-            seen.add(space.locals(state))
+            seen.add(space.locals(state)["a"])
         assert len(seen) == states
 
 
@@ -554,14 +554,14 @@ def test_a_new_leader_appends_an_entry_of_its_term_before_it_changes_the_voters(
 def walk(model, seed, limits, steps=40):
     """Some random events: the actions and the state after them."""
     random, space = Random(seed), Space(model, True, False)
-    state, actions = space.first(limits, []), []
+    actions, state = random.choice(list(space.beginnings(limits, [])))
     for _ in range(steps):
         found = list(space.next(state))
         if not found:
             break
         action, state = random.choice(found)
         actions.append(action)
-    return actions, space.locals(state)
+    return actions, list(space.locals(state).values())
 
 
 @pytest.mark.parametrize("seed", range(8))

@@ -105,7 +105,7 @@ class Clock(Node):
         self.after(1, self.look)
 
     def look(self):
-        self.late = self.now > 3 and self.random.random() > 0.5
+        self.late = self.random.random() > 0.5 and self.now > 3
 
 
 class Counts(Node):
@@ -132,7 +132,7 @@ def forgets_return(nodes):
     ("given", "note"),
     [
         ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.now, which stands still: what"),
-        ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.random, and only one draw was tried"),
+        ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.random, and only samples of random()"),
         ({"node": Raft, "requests": {"a": 1}}, "no timer ran out: timers=1 allows one"),
         ({"node": Raft, "requests": {"a": 1}}, "there are no invariants: only an exception in a handler"),
         ({"node": Raft, "timers": 1, "invariants": [forgets_return]}, "forgets_return cannot fail: it returns nothing"),
@@ -140,6 +140,7 @@ def forgets_return(nodes):
         ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "the field 'number' of 'ping' has"),
     ],
 )
+@pytest.mark.filterwarnings("ignore:explore says 'holds', but Clock")
 def test_a_result_says_why_it_may_mean_little(given, note):
     assert [one for one in explore(**given, progress=False).notes if note in one]
 
@@ -162,5 +163,6 @@ def test_time_and_chance_are_noticed_inside_a_generator_or_a_lambda():
             self.late = any(self.now > limit for limit in (1, 2))
             self.answer(request, min(self.peers, key=lambda peer: self.random.random()))
 
-    notes = " ".join(explore(Gambler, requests={"a": 1}, progress=False).notes)
+    with pytest.warns(RuntimeWarning, match="Gambler uses self.now"):
+        notes = " ".join(explore(Gambler, requests={"a": 1}, progress=False).notes)
     assert "Gambler uses self.now" in notes and "Gambler uses self.random" in notes

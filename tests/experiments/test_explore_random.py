@@ -1,7 +1,11 @@
 """``explore`` finds the same as a plain search that copies the whole system at each step, for random protocols."""
 
 from collections import deque
+from functools import cache
+from itertools import islice, product
 from random import Random
+
+import pytest
 
 from groupkit import Node, explore
 
@@ -16,7 +20,7 @@ class Table(Node):
 
     def __init__(self, tables):
         self.tables = tables
-        self.log = self.mood = 0
+        self.log, self.mood = 0, self.random.choice(tables["moods"][self.id])
 
     def on_start(self):
         if self.tables["timer"]:
@@ -34,21 +38,28 @@ class Table(Node):
         self.react(kind)
 
     def react(self, event):
-        self.log, self.mood, sent = self.tables[event, self.id, self.log, self.mood]
+        self.log, self.mood, sent = self.random.choice(self.tables[event, self.id, self.log, self.mood])
         for receiver, kind in sent:
             self.send(receiver, "word", kind=kind)
 
 
-def random_tables(random):
-    tables = {"timer": random.random() < 0.5}
+def random_tables(random, coins=0):
+    """``coins``: the share of events with two results."""
+    moods = {peer: (0, 1) if coins and random.random() < coins else (0,) for peer in PEERS}
+    tables = {"timer": random.random() < 0.5, "moods": moods}
     for lowest, event in enumerate(["request", 0, 1, 2, "tick"]):
         for peer in PEERS:
             for log in range(2):
                 for mood in range(2):
                     kinds = range(2 if event == "tick" else lowest, 3)
-                    sent = [(random.choice(PEERS), random.choice(kinds)) for _ in range(random.randrange(3)) if kinds]
-                    tables[event, peer, log, mood] = random.randrange(2), random.randrange(2), tuple(sent)
+                    results = 2 if coins and random.random() < coins else 1
+                    tables[event, peer, log, mood] = [random_result(random, kinds) for _ in range(results)]
     return tables
+
+
+def random_result(random, kinds):
+    sent = [(random.choice(PEERS), random.choice(kinds)) for _ in range(random.randrange(3)) if kinds]
+    return random.randrange(2), random.randrange(2), tuple(sent)
 
 
 class Plain:
@@ -58,92 +69,150 @@ class Plain:
         self.tables = tables
         self.ordered = ordered
 
-    def react(self, peers, links, peer, event):
-        """The system after an event at ``peer``, and after the messages that it sent to itself."""
-        peers, links, events = dict(peers), {link: list(queue) for link, queue in links}, deque([event])
-        while events:
-            event = events.popleft()
-            log, mood, timer = peers[peer]
-            log, mood, sent = self.tables[event, peer, log, mood]
-            peers[peer] = log, mood, (timer and event != "tick") or (event == "tick" and mood > 0)
-            for receiver, kind in sorted(sent, key=lambda one: one[0]):
+    def react(self, peers, links, peer, *events):
+        """Each system after an event at ``peer``, and after the messages that it sent to itself."""
+        if not events:
+            yield peers, links
+            return
+        event, (*before, timer) = events[0], dict(peers)[peer]
+        for log, mood, sent in self.tables[event, peer, *before]:
+            queues = {link: list(queue) for link, queue in links}
+            for receiver, kind in sent:
                 if receiver != peer:
-                    links.setdefault((peer, receiver), []).append(kind)
-            events.extend(kind for receiver, kind in sent if receiver == peer)
-        return self.frozen(peers, links)
+                    queues.setdefault((peer, receiver), []).append(kind)
+            after = dict(peers) | {peer: (log, mood, mood > 0 if event == "tick" else timer)}
+            own = [kind for receiver, kind in sent if receiver == peer]
+            yield from self.react(*self.frozen(after, queues), peer, *events[1:], *own)
 
     def frozen(self, peers, links):
         queues = {link: tuple(queue if self.ordered else sorted(queue)) for link, queue in links.items() if queue}
         return tuple(sorted(peers.items())), tuple(sorted(queues.items()))
 
     def next(self, state):
-        peers, links, requests, (losses, duplicates, crashes, timers) = state
+        peers, links, requests, limits = state
+        losses, duplicates, crashes, timers = limits
         for link, queue in links:
             for place in range(1 if self.ordered else len(queue)):
                 rest = dict(links) | {link: (*queue[:place], *queue[place + 1 :])}
                 without = self.frozen(dict(peers), rest)
-                limits = losses, duplicates, crashes, timers
-                yield *self.react(*without, link[1], queue[place]), requests, limits
+                for after in self.react(*without, link[1], queue[place]):
+                    yield *after, requests, limits
                 if losses:
                     yield *without, requests, (losses - 1, duplicates, crashes, timers)
-                if duplicates:
-                    yield (
-                        *self.react(peers, links, link[1], queue[place]),
-                        requests,
-                        (losses, duplicates - 1, *limits[2:]),
-                    )
+                for after in self.react(peers, links, link[1], queue[place]) if duplicates else ():
+                    yield *after, requests, (losses, duplicates - 1, crashes, timers)
         for peer in requests:
-            yield *self.react(peers, links, peer, "request"), requests.replace(peer, ""), state[3]
+            for after in self.react(peers, links, peer, "request"):
+                yield *after, requests.replace(peer, ""), limits
         for peer, (log, _, timer) in peers:
-            if timer and timers:
-                yield *self.react(peers, links, peer, "tick"), requests, (losses, duplicates, crashes, timers - 1)
-            if crashes:
-                again = dict(peers) | {peer: (log, 0, self.tables["timer"])}
+            for after in self.react(peers, links, peer, "tick") if timer and timers else ():
+                yield *after, requests, (losses, duplicates, crashes, timers - 1)
+            for mood in self.tables["moods"][peer] if crashes else ():
+                again = dict(peers) | {peer: (log, mood, self.tables["timer"])}
                 yield *self.frozen(again, dict(links)), requests, (losses, duplicates, crashes - 1, timers)
 
-    def search(self, requests, limits, holds):
-        """The number of states, and the steps to the first one in which ``holds`` is false."""
-        first = tuple((peer, (0, 0, self.tables["timer"])) for peer in PEERS), (), requests, limits
-        steps, waiting = {first: 0}, deque([first])
-        while waiting:
-            state = waiting.popleft()
-            for after in self.next(state):
-                if after not in steps:
-                    steps[after] = steps[state] + 1
-                    if not holds([log for _, (log, _, _) in after[0]]):
-                        return len(steps), steps[after]
-                    waiting.append(after)
-        return len(steps), None
+    def firsts(self, requests, limits):
+        for moods in product(*self.tables["moods"].values()):
+            yield (
+                tuple((peer, (0, mood, self.tables["timer"])) for peer, mood in zip(PEERS, moods)),
+                (),
+                requests,
+                limits,
+            )
+
+    def steps_into_a_trap(self, states, goal, down):
+        """The fewest steps to states that lead only to each other, after one from which the goal cannot be reached."""
+
+        def calm(state):
+            peers, links, requests, _ = state
+            links = tuple(one for one in links if one[0][1] != down)
+            alive = tuple(one for one in peers if one[0] != down)
+            return alive, links, requests.replace(down, ""), (0, 0, 0, not links)
+
+        following = cache(lambda state: [calm(after) for after in self.next(state)])
+        behind = cache(lambda state: dict(breadth_first([state], following)))
+        for state, steps in states.items():
+            if not any(goal(logs(one)) for one, _ in breadth_first([calm(state)], following)):
+                for one, more in behind(calm(state)).items():
+                    if all(one in behind(other) for other in behind(one)):
+                        yield steps + len(down) + more
 
 
-def both(seed):
-    """(states, steps to the violation) of ``explore`` and of the plain search."""
+def breadth_first(firsts, following):
+    """Each state, with the number of steps to it."""
+    steps = dict.fromkeys(firsts, 0)
+    waiting = deque(steps)
+    while waiting:
+        state = waiting.popleft()
+        yield state, steps[state]
+        for after in following(state):
+            if after not in steps:
+                steps[after] = steps[state] + 1
+                waiting.append(after)
+
+
+def logs(state):
+    return [log for _, (log, _, _) in state[0]]
+
+
+def case(random, coins, faults=0.3):
+    """The arguments of ``explore``, the plain search, and its states."""
+    tables, ordered = random_tables(random, coins), random.random() < 0.5
+    requests = "".join(peer for peer in PEERS if random.random() < 2 * faults)
+    limits = {name: int(random.random() < faults) for name in ("losses", "duplicates", "crashes", "timers")}
+    given = {"node": lambda: Table(tables), "requests": dict.fromkeys(requests, 1), "ordered": ordered, **limits}
+    plain = Plain(tables, ordered)
+    return given, plain, breadth_first(plain.firsts(requests, tuple(limits.values())), plain.next)
+
+
+def events(result):
+    return sum(" starts" not in step for step in result.steps) if result.verdict == "broken" else None
+
+
+def compare_invariant(seed, coins):
     random = Random(seed)
-    tables, ordered = random_tables(random), random.random() < 0.5
-    requests = "".join(peer for peer in PEERS if random.random() < 0.6)
-    limits = {name: int(random.random() < 0.3) for name in ("losses", "duplicates", "crashes", "timers")}
+    given, _, states = case(random, coins, 0.2 if coins else 0.3)
     rare = [random.randrange(2) for _ in PEERS]
 
     def holds(logs):
         return logs != rare or not any(rare)
 
-    result = explore(
-        lambda: Table(tables), 3, invariants=[lambda nodes: holds([node.log for node in nodes])],
-        requests=dict.fromkeys(requests, 1), **limits, ordered=ordered, progress=False,
-    )  # fmt: skip
-    found = result.states, len(result.steps) or None
-    return found, Plain(tables, ordered).search(requests, tuple(limits.values()), holds)
+    result = explore(**given, invariants=[lambda nodes: holds([node.log for node in nodes])], progress=False)
+    number = 0
+    for state, steps in states:
+        number += 1
+        if not holds(logs(state)):
+            assert events(result) == steps, seed
+            return 0
+    assert (events(result), result.states) == (None, number), seed
+    return number
 
 
-def test_random_protocols():
+@pytest.mark.parametrize(("coins", "seeds"), [(0, 200), (0.25, 100)])
+def test_random_protocols(coins, seeds):
     """All states are found, and a violation after as few steps as possible."""
-    broken = states = 0
-    for seed in range(200):
-        (number, steps), (plain_number, plain_steps) = both(seed)
-        assert steps == plain_steps, seed
-        if steps is None:
-            assert number == plain_number, seed
-            states += number
-        broken += steps is not None
-    print(states, broken)
-    assert broken > 30 and states > 10_000
+    states = [compare_invariant(seed, coins) for seed in range(seeds)]
+    assert states.count(0) > 0.15 * seeds and sum(states) > 50 * seeds
+
+
+def compare_goal(seed):
+    random = Random(seed)
+    given, plain, states = case(random, 0.15, 0.2)
+    states, down, bad = dict(islice(states, 1_000)), random.randrange(2), random.choice([0, 1, 2, 2, 3])
+    if len(states) == 1_000:
+        return "too large for the plain search"
+
+    def goal(logs):
+        return sum(logs) != bad
+
+    result = explore(**given, settled=lambda nodes: goal([node.log for node in nodes]), down=down, progress=False)
+    if not result.why.startswith("nothing can happen"):
+        ways = [steps for peer in ["", *PEERS * down] for steps in plain.steps_into_a_trap(states, goal, peer)]
+        assert (result.verdict, events(result)) == (("broken", min(ways)) if ways else ("holds", None)), (seed, result)
+    return result.verdict
+
+
+@pytest.mark.parametrize("seeds", [range(100), pytest.param(range(100, 300), marks=pytest.mark.long)])
+def test_random_goals(seeds):
+    verdicts = [compare_goal(seed) for seed in seeds]
+    assert min(verdicts.count("holds"), verdicts.count("broken")) > 15

@@ -10,9 +10,9 @@ from enum import Enum
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
+from groupkit.experiments.explore.draws import Dice
 from groupkit.nodes.requests import Request
 from groupkit.plain import short_repr, stable_repr
-from groupkit.sim.world import PeerRandom
 
 Shared = Mapping[int, Any]  # objects that several nodes can reach, by their ids: they are not copied
 PLAIN: Final = frozenset({int, str, type(None), bytes})
@@ -94,7 +94,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: Shared = {},
     if kind not in _CONTAINERS:
         if (kind in ATOMS and not _is_bound(value)) or isinstance(value, type):
             return value
-        if kind is PeerRandom:  # each event begins with the same random numbers
+        if kind is Dice:  # the search decides what it draws
             return kind
         if kind is FunctionType and not _holds(value) and id(value) not in shared:
             return value.__code__
@@ -132,7 +132,7 @@ def _parts(value: Any) -> list[Any]:
     if kind is CellType:
         return in_cell(value)
     if kind is MethodType:
-        return [value.__func__, value.__self__]
+        return [value.__name__ if type(value.__self__) is Dice else value.__func__, value.__self__]
     if kind is BuiltinFunctionType:
         return [value.__name__, value.__self__]
     try:
@@ -188,7 +188,7 @@ class Copier:
             return getattr(self.copy(value.__self__, memo), value.__name__) if _is_bound(value) else value
         if id(value) in memo:
             return memo[id(value)]
-        if id(value) in self._shared or kind is PeerRandom or isinstance(value, type):
+        if id(value) in self._shared or kind is Dice or isinstance(value, type):
             return value
         if kind is list:
             new: list[Any] = []

@@ -2,27 +2,32 @@
 
 from __future__ import annotations
 
-import io
+import math
 from collections.abc import Callable, Sequence
-from contextlib import redirect_stdout, suppress
+from contextlib import suppress
 from typing import Any, Final
 
-from groupkit.cluster.network import run_of
+from groupkit.cluster.invariants import UnderWay
+from groupkit.cluster.network import protocol_of, run_of
+from groupkit.experiments.explore.deadline import Deadline, TooLate
+from groupkit.experiments.explore.goal import Goal
 from groupkit.experiments.explore.model import Action, Model
 from groupkit.experiments.explore.search import Search
+from groupkit.printing import silence
 from groupkit.runtime.loop import default_pace
 from groupkit.runtime.unnoticed import pending_errors, unread_violations
 from groupkit.sim import links
 from groupkit.sim.world import World
 
 STEP: Final = 0.0125  # virtual seconds between two steps
+AFTER: Final = 5_000, 2.0  # events in which a live cluster must not reach the goal, and the seconds that they may take
 
 
 def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Callable[..., Any]]) -> Any:
     """A live cluster that has taken these steps. Its clock is paused."""
     # What nodes print was not printed during the search either. What goes wrong is in the result of the search.
-    with redirect_stdout(io.StringIO()), pending_errors():
-        cluster = model.live(invariants)
+    with silence(), pending_errors():
+        cluster = model.live(invariants, [action for action in actions if action.kind == "start"])
         cluster.clock.pause()
         world = run_of(cluster).world
         for number, action in enumerate(actions, 1):
@@ -38,14 +43,33 @@ def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Calla
 
 def happens(search: Search) -> bool:
     """Whether the violation that was found also happens in a live cluster, with invariants that remember nothing."""
-    checks = search.invariants.fresh()
+    checks = [] if search.waiting else search.invariants.fresh()
     with suppress(LookupError):  # a step that does not happen again
         cluster = run_live(search.model, search.way(), checks)
         if search.stopped:
-            return not all(peer.alive for peer in cluster)
+            return sum(not peer.alive for peer in cluster) > sum(action.kind == "stop" for action in search.way())
+        if search.waiting and search.goal is not None:
+            return _stays_stuck(cluster, search.goal)
         names = {getattr(check, "__name__", type(check).__name__) for check in checks}
         return any(violation.property in names for violation in cluster.violations)
     return False
+
+
+def _stays_stuck(cluster: Any, goal: Goal) -> bool:
+    """Whether the goal stays false while the cluster goes on, now with a clock that runs and with real draws."""
+    world = run_of(cluster).world
+    protocol: Any = protocol_of(cluster)
+    with silence(), pending_errors(), suppress(TooLate), Deadline(AFTER[1]):
+        for _ in range(AFTER[0]):
+            more: dict[str, Any] = {"history": protocol.history()} if "history" in goal.wanted else {}
+            if "messages" in goal.wanted:
+                more["messages"] = [UnderWay(one.src, one.dst, one.kind, one.payload) for one in links.in_flight(world)]
+            if goal.is_reached(protocol.nodes(), more):
+                return False
+            if not world.run(math.inf, 1):
+                break
+    unread_violations.read(run_of(cluster).violations)
+    return True
 
 
 def _number(model: Model, world: World, action: Action) -> int:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
+from groupkit.plain import short_repr
+
 if TYPE_CHECKING:
     from groupkit.check import Operation
     from groupkit.cluster.invariants import UnderWay
@@ -15,25 +17,41 @@ History = tuple[tuple[int, ...], ...]  # in turn the numbers of requests, of rep
 
 
 class Action(NamedTuple):
-    """One event. ``kind``: "deliver", "repeat" (the message will arrive again), "lose", "request", "timer" or
-    "restart"; ``what``: the number of the message, of the request or of the timer."""
+    """One event. ``kind``: "deliver", "repeat" (the message will arrive again), "lose", "request", "timer", "restart",
+    "start", or "stop" (the peer stays down); ``what``: the number of the message, of the request or of the timer.
+
+    Where it matters what the peer draws, ``draws`` has the results for a ``Script``, and ``drawn`` in words."""
 
     kind: str
     peer: str
     what: int = 0
     sender: str = ""
+    draws: tuple[int, ...] = ()
+    drawn: str = ""
+
+    @property
+    def event(self) -> Action:
+        """The same without its draws."""
+        return Action(*self[:4]) if self.draws else self
+
+    @property
+    def handled(self) -> Action:
+        """The event as its peer sees it."""
+        return self.event._replace(kind="deliver") if self.kind == "repeat" else self.event
 
 
 class Outcome(NamedTuple):
     """What a peer did: the number of its new state, and (receiver, number of the message) for all that it sent.
 
     ``calls``: (0, its number) for each request that was made, (1, its number) for each reply that arrived. ``error``:
-    the exception that stopped the peer, in words; then ``state`` is -1."""
+    the exception that stopped the peer, in words; then ``state`` is -1. ``timers``: those that it has set, with their
+    least and most seconds."""
 
     state: int
     sent: Sequence[tuple[str, int]] = ()
     calls: Sequence[tuple[int, int]] = ()
     error: str = ""
+    timers: Mapping[Action, tuple[float, float]] = {}
 
 
 class Wanted(tuple[str, ...]):
@@ -52,6 +70,8 @@ class Limits(NamedTuple):
     timers: int = 0
     voters: Mapping[str, Wanted] = {}
     duplicates: int = 0
+    settled: Callable[..., Any] | None = None
+    down: int = 0
 
 
 class Model(Protocol):
@@ -65,12 +85,21 @@ class Model(Protocol):
     shared: Mapping[int, Any]  # objects that several nodes can reach, by their ids
     peers: Sequence[str]  # their names, sorted
     states: Numbers  # of single peers; each has ``node`` for ``view``, and ``due`` for ``timers``
+    known: dict[tuple[int, Action], Mapping[Action, Outcome]]  # the results of ``act``
 
-    def begin(self) -> Mapping[str, Outcome]:
-        """The first state of each peer, and what it sends at the beginning."""
+    def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
+        """What each peer does at its start, for each result of its draws."""
 
-    def act(self, state: int, action: Action) -> Outcome:
-        """What ``action.peer`` does in ``state``."""
+    def act(self, state: int, action: Action) -> Mapping[Action, Outcome]:
+        """What ``action.peer`` does in ``state``, for each result of its draws."""
+
+    def outcomes(self, state: int, action: Action) -> Mapping[Action, Outcome]:
+        """The same, computed once."""
+        key = state, action.handled
+        found = self.known.get(key)
+        if found is None:
+            found = self.known[key] = self.act(*key)
+        return found
 
     def timers(self, state: int) -> Sequence[tuple[Action, int]]:
         """The timers that can run out in ``state``, each with how many it counts as."""
@@ -82,6 +111,11 @@ class Model(Protocol):
     def view(self, state: int) -> Any:
         """The node in ``state``, for invariants."""
         return self.states.values[state].node
+
+    def attributes(self, state: int) -> dict[str, str]:
+        """The attributes of the node in ``state``, as text."""
+        found = vars(self.view(state)).items()
+        return {name: short_repr(value, 200) for name, value in found if name not in ("id", "_name", "_class")}
 
     def is_unchanged(self, state: int) -> bool:
         """Whether no invariant has changed the node."""
@@ -105,14 +139,24 @@ class Model(Protocol):
         """What was not tried, in sentences."""
         return ()
 
+    def assumptions(self) -> Iterable[str]:
+        """What the search took for granted about this protocol, in sentences."""
+
+    def warnings(self) -> Iterable[str]:
+        """Those of the notes that make "holds" doubtful."""
+        return ()
+
     def growing(self) -> Iterable[str]:
         """What made most states new, in sentences."""
         return ()
 
     def sentence(self, action: Action) -> str:
         """``action`` in words."""
-        if action.kind == "restart":
-            return f"{action.peer} crashes and restarts"
+        if action.draws:
+            return f"{self.sentence(action.event)}; {action.peer} draws {action.drawn}"
+        of_life = {"start": "starts", "restart": "crashes and restarts", "stop": "crashes and stays down"}
+        if action.kind in of_life:
+            return f"{action.peer} {of_life[action.kind]}"
         what = self.describe(action)
         if action.sender:
             more = {"lose": ", which is lost", "repeat": ", which will arrive again"}.get(action.kind, "")
@@ -122,8 +166,8 @@ class Model(Protocol):
     def describe(self, action: Action) -> str:
         """The message or the request of ``action`` in words; for a timer, the whole sentence."""
 
-    def live(self, invariants: Sequence[Callable[..., Any]]) -> Any:
-        """A new cluster of this protocol."""
+    def live(self, invariants: Sequence[Callable[..., Any]], starts: Sequence[Action]) -> Any:
+        """A new cluster of this protocol, whose peers draw as in ``starts``."""
 
     def find(self, message: links.InFlight) -> int | None:
         """The number of a message in a live cluster."""

@@ -84,10 +84,12 @@ class RaftModel(Model):
         self.states = Numbers()
         self._messages = Numbers()
         self._commands: list[Any] = []
+        self.known = {}
+        self._begun = {name: {Action("start", name): self._settle(self._make(name))} for name in peers}
 
-    def begin(self) -> dict[str, Outcome]:
+    def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
         """See ``Model``."""
-        return {name: self._settle(self._make(name)) for name in self.peers}
+        return self._begun
 
     def _make(self, name: str) -> Raft:
         peer = Raft(name, self._config, self._rules)
@@ -97,7 +99,7 @@ class RaftModel(Model):
                 peer.connected(other)
         return peer
 
-    def act(self, state: int, action: Action) -> Outcome:
+    def act(self, state: int, action: Action) -> dict[Action, Outcome]:
         """See ``Model``."""
         before: Raft = self.states.values[state].peer
         if action.kind == "restart":  # with what is on its disk
@@ -106,13 +108,13 @@ class RaftModel(Model):
             peer.log.extend(before.log.entries)
             peer.log.find_voters(1)
             peer.use_voters()
-            return self._settle(peer)
+            return {action: self._settle(peer)}
         peer = deepcopy(before, {id(same): same for same in (self._config, self._rules)})
         if action.kind == "deliver":
             peer.receive(action.sender, self._messages.values[action.what])
         else:
             self._happen(peer, action)
-        return self._settle(peer)
+        return {action: self._settle(peer)}
 
     def _happen(self, peer: Raft, action: Action) -> None:
         """A timer runs out, or a client submits a command."""
@@ -183,6 +185,10 @@ class RaftModel(Model):
         """See ``Model``."""
         raise TypeError("an invariant asks for history, which is not known in a search of groupkit's own Raft")
 
+    def assumptions(self) -> list[str]:
+        """See ``Model``."""
+        return ["a leader sends heartbeats only when it is elected, and sends nothing again"]
+
     def describe(self, action: Action) -> str:
         """See ``Model``."""
         if action.kind == "timer":
@@ -197,7 +203,7 @@ class RaftModel(Model):
 
     # The same in a live cluster.
 
-    def live(self, invariants: Sequence[Callable[..., Any]]) -> Any:
+    def live(self, invariants: Sequence[Callable[..., Any]], starts: Sequence[Action]) -> Any:
         """See ``Model``."""
         return Cluster(self.peers, rules=self._rules, seed=0, pace=math.inf, latency=STEP, invariants=invariants)
 
@@ -211,6 +217,8 @@ class RaftModel(Model):
         host, world = raft_of(cluster).host(action.peer), run_of(cluster).world
         if action.sender:
             pass_message(world, action, message)
+        elif action.kind == "stop":
+            faults.kill(world, action.peer)
         elif action.kind == "restart":
             bonds = dict(host.bonds)
             faults.kill(world, action.peer)

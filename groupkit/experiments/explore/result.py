@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 from base64 import b64encode
-from collections.abc import Iterator
 from functools import cached_property
 from html import escape
 from importlib.util import find_spec
@@ -12,8 +11,8 @@ from typing import Any
 
 from groupkit.experiments.explore.live import STEP, run_live
 from groupkit.experiments.explore.model import Limits
-from groupkit.experiments.explore.search import Search, Subject
-from groupkit.experiments.explore.walks import LONGEST
+from groupkit.experiments.explore.notes import assumptions, notes
+from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.timeline.timeline import Timeline
 
 
@@ -30,6 +29,8 @@ class Exploration:
     - ``verdict``: "broken", "holds" or "gave up"; ``why`` says more.
     - ``states``: how many different ones were seen, in so many ``seconds``.
     - ``steps``: the shortest way to the violation, as sentences.
+    - ``waiting``: the peers that wait, if the goal of ``settled`` cannot be reached.
+    - ``assumptions``: what the search took for granted, such as its limits and the order on links.
     - ``unused``: handlers that never ran.
     - ``notes``: what else was tried, and why the result may mean little.
     """
@@ -40,7 +41,9 @@ class Exploration:
         self.states = search.states
         self.seconds = seconds
         self.unused = tuple(search.model.unused())
-        self.notes = tuple(_notes(search, verdict))
+        self.notes = tuple(notes(search, verdict))
+        self.assumptions = tuple(assumptions(search))
+        self.waiting = tuple(search.waiting) if verdict == "broken" else ()
         self._model = search.model
         self._subject = search.subject
         self._limits = search.limits
@@ -78,7 +81,8 @@ class Exploration:
         """A headline, and what else there is to know."""
         text = f"{self.verdict}: {self.why} ({self.states:,} states, {self.seconds:.1f} s)"
         unused = [f"never ran: {', '.join(self.unused)}"] if self.unused and self.verdict != "broken" else []
-        return text, [*self.notes, *unused]
+        assumed = [f"assumed: {one}" for one in self.assumptions if self and one not in self.notes]
+        return text, [*assumed, *self.notes, *unused]
 
     def __repr__(self) -> str:
         headline, more = self._lines()
@@ -104,23 +108,6 @@ class Exploration:
         return f'<img alt="space-time diagram of the steps" src="data:image/svg+xml;base64,{data}">'
 
 
-def _notes(search: Search, verdict: str) -> Iterator[str]:
-    """Why a result may mean little: what was not tried, and what keeps a search from ending."""
-    walks = search.walks
-    if walks is not None:
-        tried = f"{search.states:,} states were tried completely up to step {search.depth}"
-        found = "found this" if walks.why else "found nothing"
-        yield f"{walks.count:,} walks of up to {LONGEST} steps {found}; {tried}"
-    if verdict == "broken":
-        return
-    if search.earlier:
-        yield f"the search began after the {len(search.earlier)} steps of start: it says nothing about other ways"
-    yield from search.invariants.notes()
-    yield from search.model.notes(search.limits)
-    if verdict == "gave up":
-        yield from search.model.growing()
-
-
 def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
     """The search that begins at an earlier result."""
     if start.verdict == "holds":
@@ -129,6 +116,7 @@ def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
         raise ValueError("start ended with an exception in a handler: mend it, and begin again without start")
     _check_same(subject, start._subject, Subject())
     if start._search is None:
-        return Search(start._model, start._subject, limits, start._actions)
+        judge = new_judge(start._model, start._subject, limits, start._actions)
+        return Search(judge, start._subject, limits, start._actions)
     _check_same(limits, start._limits, Limits())
     return start._search

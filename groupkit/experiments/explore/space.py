@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import product
 from typing import Any, Final, NamedTuple
 
 from groupkit.experiments.explore.model import Action, History, Limits, Link, Model, Numbers, Outcome
 
 State = int  # see ``Space``
+Queues = tuple[tuple[int, ...], ...]  # the messages of one sender, by the place of the receiver
 
 
 class Left(NamedTuple):
-    """What may still happen."""
+    """What may still happen. ``timers`` is None for any number."""
 
     requests: tuple[Action, ...]
     losses: int
     crashes: int
-    timers: int
+    timers: int | None
     duplicates: int = 0
 
 
@@ -27,9 +30,13 @@ class Past(NamedTuple):
     memory: int = 0
 
 
-WIDTH: Final = 24  # bits of a component. Its numbers fill few of them, so sums of components rarely have equal hashes
+WIDTH: Final = 24  # bits of a component
 MASK: Final = (1 << WIDTH) - 1
-Reactions = dict[int, int]  # component of a peer -> what is added to the state when it handles one event
+BOTH: Final = (1 << 2 * WIDTH) - 1  # the components of one peer
+NOISE: Final = 30  # bits below the components
+BITS: Final = 20  # deliveries to one peer that can sleep, see ``expand``
+Reactions = dict[int, tuple[int, ...]]  # components of a peer -> what one event adds to the state, for each draw
+Delivery = tuple[int, tuple[int, int, Reactions, Action, int]]  # its bit, and its ``Option`` as a faster, plain tuple
 
 
 class HandlerFailed(Exception):
@@ -43,7 +50,8 @@ class HandlerFailed(Exception):
 
 class Option(NamedTuple):
     """Something that can happen next. ``change`` is added to the state: it takes a message off its link, or uses up a
-    limit. So is the reaction of the peer whose component begins at ``shift``, unless the message is lost.
+    limit. So is the reaction of the peer whose components begin at ``shift``, unless the message is lost.
+    ``elsewhere``: the bits of the deliveries to other peers.
 
     In ``Side.timers``, ``change`` is 0 or 1, and is multiplied by ``Plan.timer``."""
 
@@ -51,292 +59,377 @@ class Option(NamedTuple):
     shift: int
     reactions: Reactions
     action: Action
+    elsewhere: int
 
 
 class Plan(NamedTuple):
-    """What the limits that are left allow. ``lose``, ``repeat`` and ``timer`` are added to the state for one more; 0
+    """What the limits that are left allow. ``lose``, ``repeat`` and ``timer`` are added to the state for one more; None
     forbids it."""
 
-    lose: int
-    repeat: int
-    timer: int
-    requests: list[tuple[int, list[Option]]]
-    restarts: list[tuple[int, list[Option]]]
+    lose: int | None
+    repeat: int | None
+    timer: int | None
+    requests: list[Option]
+    restarts: list[Option]
 
 
 class Side:
-    """The components of one peer: its own state, with the messages that it has sent and that have not arrived."""
+    """The components of one peer: its own state, and its *outbox*, the messages that it has sent and that have not
+    arrived. ``deliveries`` goes by the number of the outbox, ``timers`` by that of the own state."""
 
-    __slots__ = ("deliveries", "known", "local", "queues", "timers")
+    __slots__ = ("adopted", "bits", "deliveries", "elsewhere", "outboxes", "peer", "shift", "timers")
+
+    def __init__(self, peer: str, place: int, peers: int) -> None:
+        self.peer = peer
+        self.shift = NOISE + 2 * WIDTH * place  # of the outbox; the own state follows
+        self.outboxes = Numbers()
+        self.deliveries: dict[int, tuple[Delivery, ...]] = {}
+        self.timers: dict[int, list[Option]] = {}
+        self.bits = Numbers()  # of the deliveries to this peer
+        self.elsewhere = (1 << BITS * peers) - 1 - ((1 << BITS) - 1 << BITS * place)
+        self.adopted: dict[tuple[Side, int], int] = {}  # components of another space -> what they are here
+
+
+class Tree:
+    """States in the order in which they were found, each with the place of the one before it, and with the deliveries
+    that sleep in it."""
 
     def __init__(self) -> None:
-        self.known: dict[tuple[int, tuple[tuple[int, ...], ...]], int] = {}
-        self.local: list[int] = []
-        self.queues: list[tuple[tuple[int, ...], ...]] = []
-        self.deliveries: list[list[Option] | None] = []
-        self.timers: list[list[Option]] = []
+        self.states: list[State] = []
+        self.parents = array("I")
+        self.asleep: list[int] = []
+        self.seen: set[State] = set()
+
+    def add(self, state: State, parent: int, asleep: int) -> None:
+        """One more."""
+        self.parents.append(parent)
+        self.asleep.append(asleep)
+        self.states.append(state)
+        self.seen.add(state)  # last, so that an interrupt between two lines loses no state
+
+    def repair(self) -> None:
+        """Remove what an interrupt in ``add`` has left behind."""
+        del self.parents[len(self.states) :], self.asleep[len(self.states) :]
 
 
 class Space:
-    """The states of the whole system, and what can happen in each.
+    """The states of the whole system, and what can happen in each, while the peers in ``down`` stay down.
 
-    A state is a whole number. It consists of a component for each peer, one for what is ``Left``, and one for what is
-    ``Past``. So most events are two additions: the message leaves the component of its sender, and the receiver reacts
-    to it."""
+    A state is a whole number. It consists of two components for each peer, one for what is ``Left``, and one for what
+    is ``Past``. So most events are two additions: the message leaves the outbox of its sender, and the receiver reacts
+    to it. The lowest bits are noise that follows from the rest, since a ``set`` is slow if its numbers end alike.
 
-    def __init__(self, model: Model, ordered: bool, with_history: bool) -> None:
+    ``state & nodes_mask`` is equal where the nodes are equal; ``past_mask`` does the same for what was before."""
+
+    def __init__(self, model: Model, ordered: bool, with_history: bool, down: Sequence[str] = ()) -> None:
         self.model = model
-        self._ordered = ordered
-        self._with_history = with_history
+        self.ordered = ordered
+        self.down = down
+        self.with_history = with_history
         self._places = {peer: place for place, peer in enumerate(model.peers)}
-        self._sides = [Side() for _ in model.peers]
-        self.parts = [(WIDTH * place, side.local) for place, side in enumerate(self._sides)]
-        self._top = WIDTH * len(self._sides)  # where ``Left`` begins
+        self._sides = [Side(peer, place, len(model.peers)) for peer, place in self._places.items()]
+        self._left_shift = NOISE + 2 * WIDTH * len(self._sides)
+        self._past_shift = self._left_shift + WIDTH
+        self.nodes_mask = sum(MASK << side.shift + WIDTH for side in self._sides)
+        self.past_mask = MASK << self._past_shift
         self._left = Numbers()
-        self._past_top = self._top + WIDTH
         self._past = Numbers()
         self._plans: list[Plan | None] = []
         self._reactions: dict[Action, Reactions] = {}
-        self._outcomes: dict[tuple[int, Action], Outcome] = {}
         self._free_timers = False  # there are timers that count as none
 
-    def first(self, limits: Limits, earlier: Sequence[Action]) -> State:
-        """The state at the beginning, or after the steps of an earlier search."""
-        count = len(earlier)
-        left = Left(tuple(action for action in earlier if action.kind == "request"), count, count, count, count)
+    # The first states.
+
+    def beginnings(self, limits: Limits, earlier: Sequence[Action]) -> Iterator[tuple[list[Action], State]]:
+        """The states at the beginning, each with what the peers drew at their start; or the one after the steps of an
+        earlier search. Raises ``HandlerFailed``."""
+        left = allowed(self.model, limits)
+        if earlier:
+            yield [], self._after(earlier, left)
+            return
+        for starts in product(*self.model.begin().values()):
+            yield [start for start in starts if start.draws], self.started(starts, left)
+
+    def started(self, starts: Iterable[Action], left: Left) -> State:
+        """The state after these starts. The other peers draw the first of their results."""
+        chosen = {start.peer: start for start in starts}
         state, past = 0, Past()
-        for place, (peer, outcome) in enumerate(self.model.begin().items()):
+        for side in self._sides:
+            outcomes = self.model.begin()[side.peer]
+            start = chosen.get(side.peer) or next(iter(outcomes))
+            outcome = outcomes[start]
             if outcome.error:
-                raise HandlerFailed(outcome.error, 0, Action("start", peer))
+                raise HandlerFailed(outcome.error, -1, start)
             past = self._with_calls(past, outcome)
-            nothing: tuple[tuple[int, ...], ...] = ((),) * len(self._sides)
-            state += self._component(place, outcome.state, self._sent(nothing, outcome)) << WIDTH * place
-        state += (self._number(left) << self._top) + (self._past.of(past, past) << self._past_top)
-        for action in earlier:
-            state = next(after for event, after in self.next(state) if event == action)
-        asked = limits.requests.items() if isinstance(limits.requests, Mapping) else limits.requests
-        asked = [*asked, *limits.voters.items()]
-        for peer, _ in asked:
-            if peer not in self.model.peers:
-                raise ValueError(f"requests names {peer!r}, and the peers are {', '.join(self.model.peers)}")
-        requests = tuple(self.model.request(peer, value) for peer, value in asked)
-        left = Left(requests, limits.losses, limits.crashes, limits.timers, limits.duplicates)
-        return state + (self._number(left) - (state >> self._top & MASK) << self._top)
+            state += self._worth(side, outcome.state, self._sent(((),) * len(self._sides), outcome))
+        return state + self._left_worth(left) + self._past_worth(past)
+
+    def _after(self, steps: Sequence[Action], left: Left) -> State:
+        """The state after ``steps``, in which ``left`` may happen."""
+        space, count = Space(self.model, self.ordered, self.with_history), len(steps)
+        requests = tuple(step.event for step in steps if step.kind == "request")
+        starts = [step for step in steps if step.kind == "start"]
+        state = space.started(starts, Left(requests, count, count, count, count))
+        for step in steps:
+            if step.kind not in ("start", "stop"):
+                option = next(option for option in space.options(state) if option.action == step.event)
+                state = space.take(state, option._replace(action=step))
+        return self.adopt(space, state, left, space.past(state))
+
+    def adopt(self, other: Space, state: State, left: Left, past: Past) -> State:
+        """The nodes and messages of a state of another space, without the messages to peers that are down here."""
+        found = self._left_worth(left) + self._past_worth(past)
+        for side, theirs in zip(self._sides, other._sides):
+            number = state >> side.shift & BOTH
+            worth = side.adopted.get((theirs, number))
+            if worth is None:
+                outbox = theirs.outboxes.values[number & MASK]
+                queues = [() if to in self.down else one for to, one in zip(self._places, outbox)]
+                local = 0 if side.peer in self.down else number >> WIDTH
+                worth = side.adopted[theirs, number] = self._worth(side, local, tuple(queues))
+            found += worth
+        return found
+
+    # One step.
 
     def next(self, state: State) -> Iterator[tuple[Action, State]]:
         """Each event that can happen, and the state after it. Raises ``HandlerFailed``."""
         for option in self.options(state):
-            yield option.action, self.take(state, option)
+            for one in self.draws(state, option):
+                yield one.action, self.take(state, one)
 
     def options(self, state: State) -> list[Option]:
-        """What can happen in ``state``, in the order in which ``expand`` tries it."""
-        number = state >> self._top & MASK
-        lose, repeat, timer, requests, restarts = self._plans[number] or self._plan(number)
-        found, due = [], []
-        for place, side in enumerate(self._sides):
-            shift = WIDTH * place
-            number = state >> shift & MASK
-            due.append((timer, side.timers[number]))
-            for removed, to, reactions, action in side.deliveries[number] or self._find_deliveries(shift, number):
-                found.append(Option(removed, to, reactions, action))
-                if repeat:
-                    found.append(Option(repeat, to, reactions, action._replace(kind="repeat")))
-                if lose:
-                    found.append(Option(lose + removed, to, reactions, action._replace(kind="lose")))
-        for times, events in [*requests, *due, *restarts]:
-            for cost, to, reactions, action in events:
-                if times or not cost:
-                    found.append(Option(cost * times, to, reactions, action))
-        return found
+        """What can happen in ``state``, in the order in which ``expand`` tries it. No handler runs yet."""
+        number = state >> self._left_shift & MASK
+        plan = self._plans[number] or self._plan(number)
+        found = []
+        for side in self._sides:
+            number = state >> side.shift & MASK
+            deliveries = side.deliveries.get(number)
+            for _, plain in self._find_deliveries(side, number) if deliveries is None else deliveries:
+                found.append(one := Option(*plain))
+                if plan.repeat:
+                    found.append(one._replace(change=plan.repeat, action=one.action._replace(kind="repeat")))
+                if plan.lose:
+                    found.append(one._replace(change=plan.lose + one.change, action=one.action._replace(kind="lose")))
+        found += plan.requests
+        for side in self._sides:
+            for one in side.timers[state >> side.shift + WIDTH & MASK]:
+                if not one.change or plan.timer is not None:
+                    found.append(Option(one.change * (plan.timer or 0), *one[1:]))
+        return found + plan.restarts
+
+    def draws(self, state: State, option: Option) -> list[Option]:
+        """``option`` with each result of what the peer draws in it."""
+        action = option.action
+        if action.kind == "lose" or len(option.reactions.get(self._key(state, option), ())) == 1:
+            return [option]
+        local = state >> option.shift + WIDTH & MASK
+        return [option._replace(action=one._replace(kind=action.kind)) for one in self.model.outcomes(local, action)]
 
     def take(self, state: State, option: Option) -> State:
-        """The state after that."""
-        after = state + option.change
-        if option.action.kind != "lose":
-            key = state >> option.shift & MASK
-            if self._with_history:
-                key |= state >> self._past_top << WIDTH
-            reaction = option.reactions.get(key)
-            after += self._react(option.reactions, key, option.action, 0) if reaction is None else reaction
-        return after
+        """The state after one of the ``draws``. Raises ``HandlerFailed``."""
+        action, key = option.action, self._key(state, option)
+        if action.kind == "lose":
+            return state + option.change
+        if action.draws:
+            return state + option.change + self._react(key, action, 0)[0]
+        return state + option.change + (option.reactions.get(key) or self._react(key, action, 0))[0]
 
-    def expand(self, states: Iterable[State], first: int, seen: set[State], found: list[State], parents: Any) -> None:
-        """Find the states that follow ``states`` and are not ``seen``. ``first`` is the place of the first one.
+    def _key(self, state: State, option: Option) -> int:
+        """All that the reaction of a peer depends on."""
+        key = state >> option.shift & BOTH
+        return key | state >> self._past_shift << 2 * WIDTH if self.with_history else key
 
-        Adds each to ``seen`` and ``found``, and the place of the one before it to ``parents``. Raises
-        ``HandlerFailed``."""
-        top, plans, past, extra = self._top, self._plans, self._past_top, 0
-        sides = [(WIDTH * place, side.deliveries, side.timers) for place, side in enumerate(self._sides)]
+    def expand(self, states: Iterable[State], first: int, tree: Tree, any_order: bool) -> None:
+        """Add the new states that follow ``states`` to ``tree``. ``first`` is the place of the first one. Raises
+        ``HandlerFailed``.
 
-        def add(after: State) -> None:
-            parents.append(place)
-            found.append(after)
-            seen.add(after)  # last, so that an interrupt between two lines loses no state
-
+        With ``any_order``, two events at different peers lead to the same state in either order. So a delivery that was
+        tried before an event at another peer *sleeps* after it: the other order finds that state first. This skips most
+        events, and no state."""
+        left_shift, plans, with_history, extra = self._left_shift, self._plans, self.with_history, 0
+        sides = [(side.shift, side.deliveries, side) for side in self._sides]
+        seen, found, parents, sleeping = tree.seen, tree.states, tree.parents, tree.asleep
+        add, react = tree.add, self._react
         for place, state in enumerate(states, first):
             if state < 0:
                 continue
-            number = state >> top & MASK
+            number = state >> left_shift & MASK
             lose, repeat, timer, requests, restarts = plans[number] or self._plan(number)
-            if self._with_history:  # reactions depend on it
-                extra = state >> past << WIDTH
-            for shift, known, _ in sides:
-                number = state >> shift & MASK
-                deliveries = known[number]
+            asleep = sleeping[place] if any_order else 0
+            sleeping[place] = 0  # frees its memory
+            if with_history:
+                extra = state >> self._past_shift << 2 * WIDTH
+            for shift, known, side in sides:
+                deliveries = known.get(state >> shift & MASK)
                 if deliveries is None:
-                    deliveries = self._find_deliveries(shift, number)
-                for removed, to, reactions, action in deliveries:
-                    key = state >> to & MASK | extra
-                    reaction = reactions.get(key)
-                    if reaction is None:
-                        reaction = self._react(reactions, key, action, place)
-                    after = state + removed + reaction
-                    if after not in seen:
-                        add(after)
-                    if repeat and (after := state + repeat + reaction) not in seen:
-                        add(after)
-                    if lose and (after := state + lose + removed) not in seen:
-                        add(after)
-            events = requests
-            if timer or restarts or self._free_timers:
-                due = [(timer, timers[state >> shift & MASK]) for shift, _, timers in sides]
-                events = [*requests, *due, *restarts]
-            for times, group in events:
-                for cost, to, reactions, action in group:
-                    if cost and not times:
+                    deliveries = self._find_deliveries(side, state >> shift & MASK)
+                for bit, option in deliveries:
+                    if bit & asleep:
                         continue
-                    key = state >> to & MASK | extra
-                    reaction = reactions.get(key)
-                    if reaction is None:
-                        reaction = self._react(reactions, key, action, place)
-                    after = state + cost * times + reaction
-                    if after not in seen:
-                        add(after)
+                    removed, to, reactions, action, elsewhere = option
+                    key = state >> to & BOTH | extra if extra else state >> to & BOTH
+                    for reaction in reactions.get(key) or react(key, action, place):
+                        if (after := state + removed + reaction) not in seen:
+                            parents.append(place)  # ``add`` without its call: nearly all states are found here
+                            sleeping.append(asleep & elsewhere)
+                            found.append(after)
+                            seen.add(after)
+                        if repeat and (after := state + repeat + reaction) not in seen:
+                            add(after, place, asleep & elsewhere)
+                    if lose and (after := state + lose + removed) not in seen:
+                        add(after, place, asleep & elsewhere)
+                    asleep |= bit
+            if not (requests or timer or restarts or self._free_timers):
+                continue
+            due = [(timer or 0, side.timers[state >> side.shift + WIDTH & MASK]) for side in self._sides]
+            for times, group in (1, requests), *due, (1, restarts):
+                for cost, to, reactions, action, elsewhere in group:
+                    if times or not cost:
+                        key = state >> to & BOTH | extra
+                        for reaction in reactions.get(key) or react(key, action, place):
+                            if (after := state + cost * times + reaction) not in seen:
+                                add(after, place, asleep & elsewhere)
 
     # Components, which are found when they are needed.
 
-    def _component(self, place: int, local: int, queues: tuple[tuple[int, ...], ...]) -> int:
-        side = self._sides[place]
-        number = side.known.get((local, queues))
-        if number is None:
-            number = len(side.known)
-            timers = [self._option(cost, action) for action, cost in self.model.timers(local)]
-            self._free_timers |= any(not timer.change for timer in timers)
-            side.local[number:] = [local]  # an interrupt may have left something there
-            side.queues[number:] = [queues]
-            side.deliveries[number:] = [None]
-            side.timers[number:] = [timers]
-            side.known[local, queues] = number
-        return number
+    def _worth(self, side: Side, local: int, queues: Queues) -> int:
+        """What the components of a peer add to a state."""
+        if local not in side.timers:
+            due = () if side.peer in self.down else self.model.timers(local)
+            self._free_timers |= any(not cost for _, cost in due)
+            side.timers[local] = [self._option(cost, action) for action, cost in due]
+        return self._placed(side.outboxes.of(queues, queues), side.shift) + self._placed(local, side.shift + WIDTH)
 
-    def _find_deliveries(self, shift: int, number: int) -> list[Option]:
-        """The messages of this component that can arrive next."""
-        place = shift // WIDTH
-        side, sender = self._sides[place], self.model.peers[place]
-        local, queues = side.local[number], side.queues[number]
-        found = []
+    def _placed(self, number: int, shift: int) -> int:
+        return (number << shift) + hash((number, shift, number)) % ((1 << NOISE - 1) // len(self._sides))
+
+    def _find_deliveries(self, side: Side, number: int) -> tuple[Delivery, ...]:
+        """The messages of this outbox that can arrive next."""
+        queues, before = side.outboxes.values[number], self._placed(number, side.shift)
+        found: list[Delivery] = []
         for to, queue in enumerate(queues):
-            for message in queue[:1] if self._ordered else dict.fromkeys(queue):
-                at = queue.index(message)
+            for message in queue[:1] if self.ordered else dict.fromkeys(queue):
+                at, receiver = queue.index(message), self._sides[to]
                 rest = (*queues[:to], (*queue[:at], *queue[at + 1 :]), *queues[to + 1 :])
-                removed = self._component(place, local, rest) - number << shift
-                action = Action("deliver", self.model.peers[to], message, sender)
-                found.append(self._option(removed, action))
-        side.deliveries[number] = found
-        return found
+                action = Action("deliver", receiver.peer, message, side.peer)
+                option = self._option(self._placed(side.outboxes.of(rest, rest), side.shift) - before, action)
+                bits, place = receiver.bits, len(receiver.bits.values)
+                known = bits.of(side.peer if self.ordered else action, 1 << BITS * to + place if place < BITS else 0)
+                found.append((bits.values[known], option[:]))
+        return side.deliveries.setdefault(number, tuple(found))
 
-    def _react(self, reactions: Reactions, key: int, action: Action, place: int) -> int:
-        """What the peer of ``action`` does, as a number that is added to the state."""
-        peer, number = self._places[action.peer], key & MASK
-        side = self._sides[peer]
-        action = action._replace(kind="deliver") if action.kind == "repeat" else action
-        outcome = self._outcome(side.local[number], action)
-        if outcome.error:
-            raise HandlerFailed(outcome.error, place, action)
-        after = self._component(peer, outcome.state, self._sent(side.queues[number], outcome))
-        change = after - number << WIDTH * peer
-        if self._with_history and outcome.calls:
-            past = self._with_calls(self._past.values[key >> WIDTH], outcome)
-            change += self._past.of(past, past) - (key >> WIDTH) << self._past_top
-        reactions[key] = change
-        return change
+    def _react(self, key: int, action: Action, place: int) -> tuple[int, ...]:
+        """What the peer of ``action`` does, as numbers that are added to the state: one for each draw, unless
+        ``action`` names its draws."""
+        side, local = self._sides[self._places[action.peer]], key >> WIDTH & MASK
+        queues = side.outboxes.values[key & MASK]
+        before, changes = self._worth(side, local, queues), []
+        for one, outcome in self.model.outcomes(local, action).items():
+            if action.draws in ((), one.draws):
+                if outcome.error:
+                    raise HandlerFailed(outcome.error, place, one)
+                change = self._worth(side, outcome.state, self._sent(queues, outcome)) - before
+                if self.with_history and outcome.calls:
+                    past = self._past.values[key >> 2 * WIDTH]
+                    change += self._past_worth(self._with_calls(past, outcome)) - self._past_worth(past)
+                changes.append(change)
+        if not action.draws:
+            self._reactions[action.handled][key] = tuple(changes)
+        return tuple(changes)
 
-    def _outcome(self, local: int, action: Action) -> Outcome:
-        outcome = self._outcomes.get((local, action))
-        if outcome is None:
-            outcome = self._outcomes[local, action] = self.model.act(local, action)
-        return outcome
-
-    def _sent(self, queues: tuple[tuple[int, ...], ...], outcome: Outcome) -> tuple[tuple[int, ...], ...]:
+    def _sent(self, queues: Queues, outcome: Outcome) -> Queues:
         """``queues`` with what the peer has sent."""
         if not outcome.sent:
             return queues
         found = list(queues)
         for receiver, message in outcome.sent:
-            place = self._places[receiver]
-            found[place] = (*found[place], message) if self._ordered else tuple(sorted((*found[place], message)))
+            if receiver not in self.down:
+                place = self._places[receiver]
+                found[place] = (*found[place], message) if self.ordered else tuple(sorted((*found[place], message)))
         return tuple(found)
 
     def _with_calls(self, past: Past, outcome: Outcome) -> Past:
         """``past`` with the requests and replies of an event."""
-        for turn, call in outcome.calls if self._with_history else ():
+        for turn, call in outcome.calls if self.with_history else ():
             past = past._replace(history=_with_call(past.history, turn, call))
         return past
 
+    def _past_worth(self, past: Past) -> int:
+        return self._past.of(past, past) << self._past_shift
+
     # What is left.
 
-    def _number(self, left: Left) -> int:
+    def _left_worth(self, left: Left) -> int:
         number = self._left.of(left, left)
-        self._plans.extend([None] * (number + 1 - len(self._plans)))
-        return number
+        while number >= len(self._plans):
+            self._plans.append(None)
+        return number << self._left_shift
 
     def _plan(self, number: int) -> Plan:
         left: Left = self._left.values[number]
 
         def cost(**fewer: Any) -> int:
-            return self._number(left._replace(**fewer)) - number << self._top
+            return self._left_worth(left._replace(**fewer)) - self._left_worth(left)
+
+        def one_less(name: str) -> int | None:
+            return cost(**{name: getattr(left, name) - 1}) if getattr(left, name) else None
 
         requests = [
-            self._option(cost(requests=tuple(other for other in left.requests if other is not request)), request)
+            self._option(cost(requests=tuple(other for other in left.requests if other != request)), request)
             for request in left.requests
+            if request.peer not in self.down
         ]
-        crash = cost(crashes=left.crashes - 1) if left.crashes else 0
-        plan = self._plans[number] = Plan(
-            cost(losses=left.losses - 1) if left.losses else 0,
-            cost(duplicates=left.duplicates - 1) if left.duplicates else 0,
-            cost(timers=left.timers - 1) if left.timers else 0,
-            [(1, requests)],
-            [(1, [self._option(crash, Action("restart", peer)) for peer in self.model.peers])] if crash else [],
-        )
+        crash = one_less("crashes")
+        alive = [peer for peer in self.model.peers if peer not in self.down]
+        restarts = [self._option(crash, Action("restart", peer)) for peer in alive] if crash else []
+        timer = 0 if left.timers is None else one_less("timers")
+        plan = self._plans[number] = Plan(one_less("losses"), one_less("duplicates"), timer, requests, restarts)
         return plan
 
     def _option(self, change: int, action: Action) -> Option:
-        return Option(change, WIDTH * self._places[action.peer], self._reactions.setdefault(action, {}), action)
+        side = self._sides[self._places[action.peer]]
+        return Option(change, side.shift, self._reactions.setdefault(action, {}), action, side.elsewhere)
 
     # What a state consists of.
 
-    def locals(self, state: State) -> tuple[int, ...]:
-        """The numbers of the peers' own states."""
-        return tuple([local[state >> shift & MASK] for shift, local in self.parts])
+    def locals(self, state: State) -> dict[str, int]:
+        """The numbers of the own states of the peers that are alive."""
+        return {side.peer: state >> side.shift + WIDTH & MASK for side in self._sides if side.peer not in self.down}
 
     def messages(self, state: State) -> list[tuple[Link, int]]:
         """The messages on their way, with their links."""
-        peers = self.model.peers
         return [
-            ((peers[place], peers[to]), message)
-            for place, side in enumerate(self._sides)
-            for to, queue in enumerate(side.queues[state >> WIDTH * place & MASK])
+            ((side.peer, to), message)
+            for side in self._sides
+            for to, queue in zip(self._places, side.outboxes.values[state >> side.shift & MASK])
             for message in queue
         ]
 
+    def left(self, state: State) -> Left:
+        """What may still happen."""
+        return self._left.values[state >> self._left_shift & MASK]  # type: ignore[no-any-return]
+
     def past(self, state: State) -> Past:
         """What was before."""
-        return self._past.values[state >> self._past_top]  # type: ignore[no-any-return]
+        return self._past.values[state >> self._past_shift & MASK]  # type: ignore[no-any-return]
 
     def remembering(self, state: State, memory: int) -> State:
         """``state``, but the invariants remember this."""
-        past = self.past(state)._replace(memory=memory)
-        return state + (self._past.of(past, past) - (state >> self._past_top) << self._past_top)
+        past = self.past(state)
+        return state + self._past_worth(past._replace(memory=memory)) - self._past_worth(past)
+
+
+def allowed(model: Model, limits: Limits) -> Left:
+    """What may happen within ``limits``. The requests get their numbers."""
+    asked = limits.requests.items() if isinstance(limits.requests, Mapping) else limits.requests
+    asked = [*asked, *limits.voters.items()]
+    for peer, _ in asked:
+        if peer not in model.peers:
+            raise ValueError(f"requests names {peer!r}, and the peers are {', '.join(model.peers)}")
+    requests = tuple(model.request(peer, value) for peer, value in asked)
+    return Left(requests, limits.losses, limits.crashes, limits.timers, limits.duplicates)
 
 
 def _with_call(history: History, turn: int, call: int) -> History:

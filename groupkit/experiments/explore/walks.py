@@ -19,15 +19,16 @@ LOST: Final = 0.1  # of the messages, while some may be lost
 
 
 class Walks:
-    """Walks from the state ``first``. In each, some links are slow for a long time while others go on.
+    """Walks from each of ``firsts`` in turn. In each, some links are slow for a long time while others go on.
 
     ``check`` returns what is broken in a state, and the state with what the invariants remember.
     ``count``: how many there were, with so many ``steps`` altogether. ``why``, ``way``: the violation, if one was
-    found."""
+    found from the state at the place ``origin``."""
 
-    def __init__(self, space: Space, first: State, check: Callable[[State], tuple[str, State]]) -> None:
+    def __init__(self, space: Space, firsts: Sequence[State], check: Callable[[State], tuple[str, State]]) -> None:
         self._space = space
-        self._first = first
+        self._firsts = firsts
+        self._first, self.origin = firsts[0], 0
         self._check = check
         self._random = Random(0)
         self.count = self.steps = 0
@@ -40,6 +41,8 @@ class Walks:
 
         ``between`` is called after each walk."""
         while not self.why and self.steps < most and time.monotonic() < until:
+            self.origin = self.count % len(self._firsts)
+            self._first = self._firsts[self.origin]
             self._walk()
             self.count += 1
             between()
@@ -57,7 +60,8 @@ class Walks:
             options = self._choose(state, space.options(state), ranks, rate)
             if not options:
                 return
-            option = random.choice(options)
+            draws = space.draws(state, random.choice(options))
+            option = random.choice(draws) if len(draws) > 1 else draws[0]
             self.steps += 1
             after = self._take(state, option, way)
             if after is None:
@@ -87,7 +91,7 @@ class Walks:
         if action.kind != "request" or self._random.random() < LOST:
             return True
         model = self._space.model
-        node = model.view(self._space.locals(state)[list(model.peers).index(action.peer)])
+        node = model.view(self._space.locals(state)[action.peer])
         return getattr(node, "role", "leader") == "leader"
 
     def _take(self, state: State, option: Option, way: Sequence[Action]) -> State | None:
@@ -117,14 +121,14 @@ class Walks:
 
     def _search_shorter(self) -> None:
         """Breadth first, with the events of the way alone."""
-        events = set(self.way)
+        events = {action.event for action in self.way}
         ways: dict[State, list[Action]] = {self._first: []}
         waiting = deque([self._first])
         while waiting and len(ways) < MOST:
             state = waiting.popleft()
             way = ways[state]
-            for option in self._space.options(state) if len(way) + 1 < len(self.way) else ():
-                if option.action in events:
+            for event in self._space.options(state) if len(way) + 1 < len(self.way) else ():
+                for option in self._space.draws(state, event) if event.action in events else ():
                     after = self._take(state, option, way)
                     if after is None:
                         return
@@ -138,15 +142,17 @@ class Walks:
         taken: list[Action] = []
         for action in way:
             options = self._space.options(state)
-            same = [one for one in options if one.action == action] or [
+            same = [one for one in options if one.action == action.event] or [
                 one for one in options if self._is_similar(one.action, action)
             ]
             if same and len(taken) + 1 < len(self.way):
-                after = self._take(state, same[0], taken)
+                draws = self._space.draws(state, same[0])
+                option = next((one for one in draws if one.action.draws == action.draws), draws[0])
+                after = self._take(state, option, taken)
                 if after is None:
                     return
                 state = after
-                taken.append(same[0].action)
+                taken.append(option.action)
 
     def _is_similar(self, one: Action, other: Action) -> bool:
         """Whether both are messages of one kind on the same link."""

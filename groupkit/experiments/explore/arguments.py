@@ -1,0 +1,100 @@
+"""Checks of the arguments that ``explore`` and ``Stepper`` share."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from groupkit.arguments import check_switch, whole
+from groupkit.cluster.invariants import checked_invariants
+from groupkit.cluster.peer import checked_peers
+from groupkit.experiments.explore.goal import Goal
+from groupkit.experiments.explore.model import Limits, Model, Wanted
+from groupkit.experiments.explore.nodes import NodeModel
+from groupkit.experiments.explore.raft import RaftModel
+from groupkit.experiments.explore.search import Subject
+from groupkit.plain import plain_copy
+from groupkit.raft.config import ALL_RULES, Rules
+
+
+def checked_subject(node: Any, peers: Any, rules: Any, ignore: Any, ordered: Any) -> Subject:
+    """What is searched. ``model_of`` checks the rest."""
+    check_switch(ordered, "ordered")
+    return Subject(node, peers, rules, _checked_names(ignore), ordered)
+
+
+def checked_limits(
+    subject: Subject, invariants: Any, requests: Any, voters: Any, settled: Any, **counts: Any
+) -> Limits:
+    """``counts``: losses, duplicates, crashes, timers and down."""
+    if settled is not None:
+        Goal(settled)
+    return Limits(
+        invariants=[check for check, _ in checked_invariants(invariants)],
+        requests=_checked_requests(requests),
+        voters=_checked_voters(voters, subject),
+        settled=settled,
+        **{name: whole(count, name) for name, count in counts.items()},
+    )
+
+
+def check_down(limits: Limits, model: Model) -> None:
+    """Refuse a ``down`` that cannot change the result, or that leaves no peer."""
+    if limits.down and limits.settled is None:
+        raise TypeError(
+            f"down={limits.down} needs settled=goal: for invariants, a peer that stays down is the same as a slow one. "
+            "For a crash with a restart, give crashes=1"
+        )
+    if limits.down >= len(model.peers):
+        raise ValueError(f"down={limits.down} leaves none of the {len(model.peers)} peers: give a smaller number")
+
+
+def model_of(subject: Subject) -> Model:
+    """The protocol, as a search sees it."""
+    node, peers, rules, ignore, _ = subject
+    if isinstance(node, Mapping):
+        raise TypeError("a dict of classes is given as peers: explore(peers={...})")
+    if node is not None or isinstance(peers, Mapping):
+        if rules is not None:
+            raise TypeError("rules belongs to groupkit's own Raft: leave it out for a protocol of your own")
+        return NodeModel(peers, node, ignore)
+    if ignore:
+        raise TypeError(
+            f"ignore={ignore!r} names attributes of a protocol of your own, and this searches groupkit's Raft"
+        )
+    if rules is not None and not isinstance(rules, Rules):
+        raise TypeError(f"rules takes Rules(...), not {rules!r}")
+    return RaftModel(checked_peers(peers), rules or ALL_RULES)
+
+
+def _checked_names(ignore: Any) -> tuple[str, ...]:
+    names = (ignore,) if isinstance(ignore, str) else tuple(ignore)
+    for name in names:
+        if not isinstance(name, str):
+            raise TypeError(f"ignore takes names of attributes in quotes, not {name!r}")
+    return names
+
+
+def _checked_requests(requests: Any) -> Mapping[str, Any] | list[tuple[str, Any]]:
+    if requests is None or isinstance(requests, Mapping):
+        return {peer: plain_copy(value, f"the request of {peer}") for peer, value in (requests or {}).items()}
+    pairs = list(requests) if isinstance(requests, list | tuple) else [requests]
+    if not all(isinstance(pair, tuple) and len(pair) == 2 for pair in pairs):
+        raise TypeError(
+            f"requests is a dict of peers and what they are asked for, such as {{'a': 'x'}}, or a list of such pairs, "
+            f"[('a', 'x'), ('a', 'y')], not {requests!r}"
+        )
+    return [(peer, plain_copy(value, f"the request of {peer}")) for peer, value in pairs]
+
+
+def _checked_voters(voters: Any, subject: Subject) -> dict[str, Wanted]:
+    """As requests."""
+    if not voters:
+        return {}
+    if subject.node is not None or isinstance(subject.peers, Mapping):
+        raise TypeError("voters belongs to groupkit's own Raft: leave it out for a protocol of your own")
+    if not isinstance(voters, Mapping) or any(isinstance(names, str) for names in voters.values()):
+        raise TypeError(
+            f"voters is a dict of peers and the voters they are asked for, such as {{'a': ['a', 'b']}}, not {voters!r}"
+        )
+    return {peer: Wanted(checked_peers(names)) for peer, names in voters.items()}

@@ -1,0 +1,158 @@
+"""``self.random`` in a search: the search decides the result of each draw."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from itertools import pairwise
+from random import Random
+from typing import Any, Final, NamedTuple
+
+from groupkit.nodes.node import Node, searching
+from groupkit.plain import short_repr
+from groupkit.sim.world import PeerRandom
+
+SMALL: Final = 12  # results of a draw that are all tried
+HUGE: Final = 1_000_000  # from so many results on, two peers do not draw the same
+MOST: Final = 256  # combinations of results in one event
+CALLS: Final = (
+    "random", "getrandbits", "randbytes", "randrange", "randint", "choice", "choices", "sample", "shuffle", "uniform",
+    "triangular", *(name for name in vars(Random) if name.endswith("variate")), "gauss",
+)  # fmt: skip
+
+
+class Draw(NamedTuple):
+    """How many results of a draw are ``tried``. If these are not all, ``sampled`` names the method that drew."""
+
+    tried: int
+    sampled: str
+
+
+class Script:
+    """The draws of one peer in one event. ``chosen`` has the place of each result among those that are tried; later
+    draws get the first one. ``draws`` and ``shown`` say afterwards what was drawn."""
+
+    def __init__(self, chosen: Sequence[int], place: int) -> None:
+        self._chosen = chosen
+        self._place = place  # of the peer
+        self._combinations = 1
+        self._rest = Random(place)
+        self.draws: list[Draw] = []
+        self.shown: list[str] = []
+        self.method = ""  # of ``Dice``, while a node calls it
+        self.seeded: PeerRandom | None = None  # after ``seed(...)``, nothing is left to chance
+
+    def below(self, count: int) -> int:
+        """The result of the next draw, from 0 to ``count - 1``."""
+        margin = 0 if count < HUGE else count // HUGE * (self._place + 1)
+        results: Sequence[int] = range(count) if count <= SMALL else (margin, count - 1 - margin)
+        if self._combinations * len(results) > MOST:  # it also ends a loop that draws until the result fits
+            results = [self._rest.randrange(count)]
+        self._combinations *= len(results)
+        place = len(self.draws)
+        self.draws.append(Draw(len(results), "" if len(results) == count else self.method))
+        return results[self._chosen[place] % len(results) if place < len(self._chosen) else 0]
+
+
+class Event:
+    """``with Event(...):`` is the ``Searcher`` of the handlers that run inside. ``chosen``: by peer, see ``Script``."""
+
+    def __init__(self, peers: Sequence[str], chosen: Mapping[str, Sequence[int]]) -> None:
+        self._peers = peers
+        self._chosen = chosen
+        self.scripts: dict[str, Script] = {}  # of the peers that have drawn
+        self.clock_readers: set[str] = set()  # names of classes
+        self.timers: dict[Any, tuple[float, float]] = {}  # the least and the most seconds
+
+    def __enter__(self) -> Event:
+        self._token = searching.set(self)
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        searching.reset(self._token)
+
+    def script_of(self, peer: str) -> Script:
+        """The draws of this peer."""
+        if peer not in self.scripts:
+            self.scripts[peer] = Script(self._chosen.get(peer, ()), self._peers.index(peer))
+        return self.scripts[peer]
+
+    def random_of(self, peer: str) -> PeerRandom:
+        """See ``Searcher``."""
+        return Dice(peer)
+
+    def clock_read(self, node: Node) -> None:
+        """See ``Searcher``."""
+        self.clock_readers.add(type(node).__name__)
+
+    def timer_set(self, key: Any, seconds: Any) -> None:
+        """See ``Searcher``."""
+        low, high = seconds if isinstance(seconds, tuple | list) else (seconds, seconds)
+        self.timers[key] = float(low), float(high)
+
+
+class _Scripted(PeerRandom):
+    """All methods of ``random.Random``, with the results of a ``Script``."""
+
+    def __init__(self, script: Script) -> None:
+        self._script = script
+        self.gauss_next = None
+
+    def _randbelow(self, count: int) -> int:  # ``Random`` calls it for each choice
+        return self._script.below(count)
+
+    def random(self) -> float:
+        return self._script.below(2**53) / 2**53
+
+    def getrandbits(self, k: int) -> int:
+        return self._script.below(1 << k)
+
+    def choices(self, population: Any, weights: Any = None, *, cum_weights: Any = None, k: int = 1) -> list[Any]:
+        """``Random`` would draw a float for each, of which only two are tried."""
+        weights = None if weights is None else list(weights)
+        PeerRandom(0).choices(population, weights, cum_weights=cum_weights, k=k)  # refuses wrong arguments
+        if cum_weights is not None:
+            weights = [high - low for low, high in pairwise([0, *cum_weights])]
+        if weights is None:
+            return [self.choice(population) for _ in range(k)]
+        counts = [int(weight > 0) for weight in weights]
+        return [self.sample(population, 1, counts=counts)[0] for _ in range(k)]
+
+
+class Dice(PeerRandom):
+    """``self.random`` in an ``Event``. A node may keep it: it follows each later event, and without one it is usual."""
+
+    def __init__(self, peer: str = "") -> None:
+        self._peer = peer
+        self.gauss_next = None
+        Random.seed(self, peer)
+
+    def _script(self) -> Script | None:
+        event = searching.get()
+        return event.script_of(self._peer) if isinstance(event, Event) else None
+
+    def seed(self, a: Any = None, version: int = 2) -> None:
+        """Peers that give the same seed draw the same in the rest of the event."""
+        script = self._script()
+        if script is None:
+            super().seed(a, version)
+        else:
+            script.seeded = None if a is None else PeerRandom(a)
+
+
+def _following_the_script(name: str) -> Callable[..., Any]:
+    def draw(self: Dice, *arguments: Any, **named: Any) -> Any:
+        script = self._script()
+        if script is None or script.seeded is not None:
+            return getattr(PeerRandom, name)(self if script is None else script.seeded, *arguments, **named)
+        script.method = name
+        result = getattr(_Scripted(script), name)(*arguments, **named)
+        shown = [*arguments, *named.values()][0] if name == "shuffle" and result is None else result
+        script.shown.append(f"{shown:.6g}" if type(shown) is float else short_repr(shown))
+        return result
+
+    draw.__name__ = name
+    return draw
+
+
+for _name in CALLS:
+    setattr(Dice, _name, _following_the_script(_name))

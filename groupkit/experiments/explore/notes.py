@@ -1,0 +1,98 @@
+"""What a result of ``explore`` says besides its verdict: its assumptions, and why it may mean little."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from groupkit.experiments.explore.model import Action, Model
+from groupkit.experiments.explore.search import Search
+from groupkit.experiments.explore.walks import LONGEST
+
+INSTANT: Final = 1e-9  # seconds that a message takes at least
+
+
+def assumptions(search: Search) -> Iterator[str]:
+    """What the search took for granted."""
+    limits, model, goal = search.limits, search.model, search.goal
+    names = ("losses", "duplicates", "crashes", "timers", *(["down"] if goal else []))
+    sizes = [_counted(len(model.peers), "peer"), _counted(len(limits.requests) + len(limits.voters), "request")]
+    yield "the limits are " + ", ".join([*sizes, *[f"{name}={getattr(limits, name)}" for name in names]])
+    if search.subject.ordered:
+        yield "links keep the order of messages: ordered=False tries any order"
+    if search.subject.ignore:
+        yield "nothing depends on " + ", ".join(f"self.{name}" for name in search.subject.ignore)
+    yield from model.assumptions()
+    if goal is not None:
+        yield "the faults end, and an unlucky order of events does not repeat for ever"
+        if goal.excused:
+            yield f"{goal.name} counts as reached where it asks for a peer that is down"
+
+
+def _counted(number: int, thing: str) -> str:
+    return f"{number} {thing}{'' if number == 1 else 's'}"
+
+
+def notes(search: Search, verdict: str) -> Iterator[str]:
+    """What was not tried, what keeps a search from ending, and what a way needs."""
+    walks, model = search.walks, search.model
+    if walks is not None:
+        tried = f"{search.states:,} states were tried completely up to step {search.depth}"
+        found = "found this" if walks.why else "found nothing"
+        yield f"{walks.count:,} walks of up to {LONGEST} steps {found}; {tried}"
+    if verdict == "broken":
+        for peer, state in search.waiting.items():
+            shown = ", ".join(f"{name}={value}" for name, value in model.attributes(state).items())
+            yield f"{peer} waits with {shown or 'no attributes'}"
+        yield from overtaken(model, search.way())
+        return
+    if search.earlier:
+        yield f"the search began after the {len(search.earlier)} steps of start: it says nothing about other ways"
+    if search.goal is None or search.limits.invariants:
+        yield from search.invariants.notes()
+    yield from model.notes(search.limits)
+    if verdict == "gave up":
+        yield from model.growing()
+
+
+class _Timer(NamedTuple):
+    """A timer that was set in ``step``, to between ``least`` and ``most`` seconds. ``passed`` has for this step and
+    each later one the seconds that have passed since then at least."""
+
+    step: int
+    least: float
+    most: float
+    passed: dict[int, float]
+
+
+def overtaken(model: Model, way: Sequence[Action]) -> Iterator[str]:
+    """Names the first step in which a timer runs out while one that is due earlier still waits."""
+    chosen = {action.peer: action for action in way if action.kind == "start"}
+    starts = [(0, chosen.get(peer) or next(iter(found))) for peer, found in model.begin().items()]
+    states: dict[str, int] = {}
+    timers: dict[Action, _Timer] = {}
+    for step, action in [*starts, *[one for one in enumerate(way, 1) if one[1].kind != "start"]]:
+        peer, fired = action.peer, timers.pop(action.event, None)
+        for other, timer in timers.items():
+            passed = max(timer.passed.values()) + (INSTANT if action.sender == other.peer else 0)
+            if fired is not None and fired.step >= timer.step:
+                passed = max(passed, timer.passed[fired.step] + fired.least)
+                if passed > timer.most + INSTANT / 2:
+                    yield (
+                        f"this way needs a later timer to overtake an earlier one: in step {step}, "
+                        f"{model.describe(action)} before {model.describe(other)}, which is due first. That happens "
+                        "only if a clock drifts or a peer pauses"
+                    )
+                    return
+            timer.passed[step] = passed
+        if action.kind == "stop":
+            timers = {one: timer for one, timer in timers.items() if one.peer != peer}
+        elif action.kind != "lose":
+            outcomes = model.outcomes(states[peer], action) if step else model.begin()[peer]
+            outcome = next(found for one, found in outcomes.items() if one.draws == action.draws)
+            if outcome.error:
+                return
+            states[peer] = outcome.state
+            due = dict(model.timers(outcome.state))
+            timers = {one: timer for one, timer in timers.items() if one.peer != peer or one in due}
+            timers |= {one: _Timer(step, *seconds, {step: 0.0}) for one, seconds in outcome.timers.items()}
