@@ -6,7 +6,15 @@ from tests.browser.dashboards import value, wait_attribute
 
 pytestmark = pytest.mark.browser
 
-MENU = ["Kill", "Freeze", "Slow its clock to half the speed", "Isolate", "Pick, to split off"]
+MENU = [
+    "Kill",
+    "Freeze",
+    "Slow its clock to half the speed",
+    "Slow its disk to 1 s a write",
+    "Let its disk sync 30 s late",
+    "Isolate",
+    "Pick, to split off",
+]
 
 HEARTBEAT = """
 from groupkit import Cluster, Node

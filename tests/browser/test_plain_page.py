@@ -7,14 +7,17 @@ import pytest
 from playwright.sync_api import expect
 
 from groupkit import Cluster, run
+from groupkit.sim.recorder import Recorder
 from groupkit.timeline import html
+from groupkit.timeline.data import run_facts
 from groupkit_widgets import Dashboard, Replay
 from tests.page import modules
 
 pytestmark = pytest.mark.browser
 
 PEERS = ["boss", "x", "y"]
-PROTOCOL = {"has": [], "records": ["state", "fault"], "messages": [], "timeouts": None, "menu": []}
+MENU = run_facts(Recorder(float, {"peers": PEERS}), PEERS)["menu"]
+PROTOCOL = {"has": [], "records": ["state", "fault"], "messages": [], "timeouts": None, "menu": MENU}
 # What the kernel sends of a cluster in which boss asks x, and y is down.
 FULL = {
     "k": "full", "n": 1, "t": 1.0, "pace": 1, "paused": True, "ended": "", "faults": None, "script": [],
@@ -101,7 +104,8 @@ def test_a_dashboard_shows_only_ring_messages_and_feed(page):
     assert page.locator("[data-peer=y]").get_attribute("aria-label").startswith("y: down. ")
     page.locator("[data-peer=x]").press("m")
     assert page.locator(".gk-menu button").all_inner_texts() == [
-        "Kill", "Freeze", "Slow its clock to half the speed", "Isolate", "Pick, to split off",
+        "Kill", "Freeze", "Slow its clock to half the speed",
+        "Slow its disk to 1 s a write", "Let its disk sync 30 s late", "Isolate", "Pick, to split off",
     ]  # fmt: skip
     page.keyboard.press("Escape")
     page.locator("[data-message='7']").press("Enter")

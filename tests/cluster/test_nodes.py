@@ -521,7 +521,7 @@ async def test_all_other_fault_verbs_work() -> None:
     await cluster.when().holds(lambda nodes: len(nodes) == 4 and not any(node.suspects for node in nodes), timeout=10)
 
 
-@pytest.mark.parametrize("verb", ["timeout_now", "align_timers", "spread_timers", "fail_disk", "mend_disk"])
+@pytest.mark.parametrize("verb", ["timeout_now", "align_timers", "spread_timers", "fail_disk"])
 def test_verbs_of_raft_say_so(verb: str) -> None:
     cluster = Cluster(3, node=Heartbeat, pace=math.inf)
     arguments: tuple[Any, ...] = () if verb.endswith("timers") else ("a",)
