@@ -4,6 +4,8 @@
     python -m groupkit.exercises class vote submissions.zip
     python -m groupkit.exercises new vote
 
+In place of ``vote``, ``my.py:lock`` names an exercise of your own.
+
 Exit status: 0 if everything held, 1 if something failed, 2 for a wrong call or a file that cannot be graded.
 """
 
@@ -20,12 +22,15 @@ from pathlib import Path
 from typing import Any
 
 from groupkit.console import print_any_text
-from groupkit.exercises import submissions
+from groupkit.exercises import class_grading, submissions, tables
 from groupkit.exercises.archives import with_long_paths
-from groupkit.exercises.exercise import Exercise
-from groupkit.exercises.file_grading import ALL, LIMIT, grade_file
+from groupkit.exercises.catalogue import ALL, Entry, look_up
+from groupkit.exercises.file_grading import LIMIT, grade_file
+from groupkit.exercises.handed_out import classes_in
+from groupkit.exercises.layouts import LAYOUTS, UnclearLayout
 
 PROGRAM = "python -m groupkit.exercises"
+EXERCISES = f"{', '.join(ALL)}; or one of your own: my.py:lock"
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -45,8 +50,8 @@ def main(arguments: list[str] | None = None) -> int:
     _add_exercise(parser)
     parser.add_argument(
         "solution",
-        help="a notebook or a Python file. Its last class that does what the task asks for is graded, or the one that "
-        "is named: solution.py:Name. two_phase_commit takes two: solution.py:Name,Name",
+        help="a notebook or a Python file. The class of the template is graded, or the one that is named: "
+        "solution.py:Name. two_phase_commit takes two: solution.py:Name,Name",
     )
     parser.add_argument("--json", metavar="FILE", help="write the grade to this file, too")
     options = parser.parse_args(given)
@@ -54,15 +59,22 @@ def main(arguments: list[str] | None = None) -> int:
     if not os.path.exists(path):
         parser.error(f"there is no file {path!r}")
     _check_options(parser, options.json, options.seed)
-    result = grade_file(ALL[options.exercise], [path], names, options.seed, LIMIT)
+    result = grade_file(options.exercise, path, names, options.seed, LIMIT)
     print(result.printed)
     if options.json:
         _write(parser, Path(options.json), result.grade)
     return result.status
 
 
+def _exercise(address: str) -> Entry:
+    try:
+        return look_up(address)
+    except LookupError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+
+
 def _add_exercise(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("exercise", choices=ALL, metavar="EXERCISE", help=", ".join(ALL))
+    parser.add_argument("exercise", type=_exercise, metavar="EXERCISE", help=EXERCISES)
     parser.add_argument("--seed", type=int, default=1, help="with another seed clients send other values (default: 1)")
 
 
@@ -94,27 +106,52 @@ def _write(parser: argparse.ArgumentParser, path: Path, data: object) -> None:
 def _class(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=f"{PROGRAM} class",
-        description="Grade all submissions in a folder or zip archive, as Moodle and Canvas hand them out.",
+        description="Grade all submissions in a folder or zip archive, as learning platforms hand them out.",
     )
     _add_exercise(parser)
     parser.add_argument("submissions", help="the folder or zip archive")
     parser.add_argument("--csv", metavar="FILE", default="grades.csv", help="the table (default: grades.csv)")
     parser.add_argument("--points", type=float, default=10.0, help="for a solution without mistakes (default: 10)")
+    parser.add_argument("--layout", choices=LAYOUTS, default="", help="how files are named (default: it is recognised)")
+    parser.add_argument("--assignment", metavar="NAME", default="", help="which of several; for Canvas, its title")
+    parser.add_argument("--file", metavar="PATTERN", default="*", help="grade only such files, for example '*.ipynb'")
+    parser.add_argument("--class", metavar="NAME", dest="names", default="", help="grade the class with this name")
     options = parser.parse_args(arguments)
+    if not 0 < options.points < 10**6:
+        parser.error(f"--points must be above 0 and below a million, not {options.points:g}")
     source = Path(options.submissions)
     if not source.is_dir() and not zipfile.is_zipfile(source):
         parser.error(f"{str(source)!r} is {'no zip archive' if source.exists() else 'no folder or zip archive'}")
     _check_options(parser, options.csv, options.seed)
     temporary = with_long_paths(Path(tempfile.gettempdir()))
     with tempfile.TemporaryDirectory(dir=temporary, ignore_cleanup_errors=True) as folder:
-        found = submissions.find(source, Path(folder), options.exercise)
-        if not found:
-            parser.error(f"there are no files in {str(source)!r}")
-        results = submissions.grade_all(ALL[options.exercise], found, options.seed)
-    table = submissions.save_table(Path(options.csv), found, results, options.points)
-    without = sum(result.grade["score"] is None for result in results)
-    print(f"{table}: {len(found)} submissions{f', {without} of them without a grade' if without else ''}")
+        name = options.exercise.exercise.name
+        try:
+            course = submissions.find(source, Path(folder), name, options.layout, options.assignment)
+        except UnclearLayout as error:
+            parser.error(str(error))
+        except (zipfile.BadZipFile, OSError) as error:
+            parser.error(f"{str(source)!r} cannot be read ({error}): download it again")
+        count = len(course.submissions)
+        print(f"Layout: {LAYOUTS[course.layout]}, {count} student{'s' * (count != 1)}", flush=True)
+        wanted = class_grading.Wanted(options.exercise, options.seed, options.file, options.names)
+        marks = class_grading.grade_all(wanted, course.submissions)
+    _save(Path(options.csv), course, marks, options.points, options.assignment or name)
     return 0
+
+
+def _save(path: Path, course: submissions.Course, marks: list[class_grading.Mark], points: float, title: str) -> None:
+    path = tables.save_table(path, tables.grades(course, marks, points))
+    without = sum(mark.result.grade["score"] is None for mark in marks)
+    print(f"{path}: {len(marks)} submissions{f', {without} of them without a grade' if without else ''}")
+    rows = tables.files(course, marks)
+    print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: what became of {len(rows) - 1} files")
+    for file, why in course.others.items():
+        if why != submissions.OF_THE_SYSTEM:
+            print(f"  {file} {why}")
+    if rows := tables.for_import(course, marks, points, title):
+        saved = tables.save_table(path.with_stem(f"{path.stem}-{course.layout}"), rows, "utf-8")
+        print(f"{saved}: to import into {LAYOUTS[course.layout]}")
 
 
 # -- notebooks
@@ -124,24 +161,31 @@ def _new(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=f"{PROGRAM} new", description="Write a notebook with the task of an exercise."
     )
-    parser.add_argument("exercise", choices=ALL, metavar="EXERCISE", help=", ".join(ALL))
+    parser.add_argument("exercise", type=_exercise, metavar="EXERCISE", help=EXERCISES)
     parser.add_argument("file", nargs="?", help="where to write it (default: EXERCISE.ipynb)")
     options = parser.parse_args(arguments)
-    path = Path(options.file or f"{options.exercise}.ipynb")
+    entry: Entry = options.exercise
+    path = Path(options.file or f"{entry.variable}.ipynb")
     if path.exists():
-        parser.error(f"{path} exists already: move it, or name another file: new {options.exercise} FILE")
-    _write(parser, path, notebook(ALL[options.exercise]))
+        parser.error(f"{path} exists already: move it, or name another file: new {entry.address} FILE")
+    _write(parser, path, notebook(entry))
     print(f"{path} is written. Open it with: jupyter lab {path}")
+    if entry.file:
+        print(f"It imports {entry.file.name}: hand out both, to be kept in one folder.")
     return 0
 
 
-def notebook(exercise: Exercise) -> dict[str, Any]:
+def notebook(entry: Entry) -> dict[str, Any]:
     """A notebook with the task, the code to complete, and the check."""
-    classes = ", ".join(exercise.takes) if len(exercise.takes) > 1 else "Mine"
+    exercise, imports, called = entry.exercise, "from groupkit import Node, exercises", f"exercises.{entry.variable}"
+    if entry.file:
+        imports, called = f"{imports}\nfrom {entry.file.stem} import {entry.variable}", entry.variable
+    names = ["Mine", *dict(classes_in(exercise.begin))]
+    classes = ", ".join(exercise.takes) if len(exercise.takes) > 1 else names[-1]
     cells = [
         ("markdown", "task", exercise.task),
-        ("code", "solution", f"from groupkit import Node, exercises\n\n\n{exercise.begin}"),
-        ("code", "check", f"result = exercises.{exercise.name}.check({classes})\nresult"),
+        ("code", "solution", f"{imports}\n\n\n{exercise.begin}"),
+        ("code", "check", f"result = {called}.check({classes})\nresult"),
         (
             "markdown",
             "look",

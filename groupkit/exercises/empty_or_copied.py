@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
-import dis
 import inspect
 from collections.abc import Iterable, Iterator
 from types import FunctionType
 from typing import Any
 
 from groupkit import textbook
+from groupkit.bytecode import does_nothing, same_instructions
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
 
 
 def is_empty(method: object) -> bool:
     """Whether a method only returns None or ``...``, as in the code that a student completes."""
-    if not isinstance(method, FunctionType):
-        return False
-    returning = ("LOAD_CONST", "RETURN_VALUE", "RETURN_CONST")
-    return all(name in returning and value in (None, ...) for name, value in _steps(method))
+    return isinstance(method, FunctionType) and does_nothing(method.__code__)
+
+
+def owner(solution: type, name: str) -> type | None:
+    """The class from which a solution has this method or attribute."""
+    return next((one for one in solution.__mro__ if name in vars(one)), None)
 
 
 def taken(solution: type[Node], methods: Iterable[str]) -> tuple[str, ...]:
@@ -38,15 +40,7 @@ def _is_copy(solution: type[Node], name: str) -> bool:
     if own is original or not isinstance(own, FunctionType) or original is None:
         return own is original
     lines = {line for _, _, line in original.__code__.co_lines() if line != original.__code__.co_firstlineno}
-    return len(lines) > 1 and _steps(own) == _steps(original)
-
-
-def _steps(function: FunctionType) -> list[tuple[str, Any]]:
-    return [
-        (step.opname, getattr(step.argval, "co_code", step.argval))
-        for step in dis.get_instructions(function)
-        if step.opname != "RESUME"
-    ]
+    return len(lines) > 1 and same_instructions(own.__code__, original.__code__)
 
 
 def _written(solution: type[Node]) -> Iterator[FunctionType]:
@@ -71,8 +65,8 @@ def _called(function: FunctionType, solution: type[Node]) -> Iterator[str]:
     values = [Raft if value is textbook else value for value in map(function.__globals__.get, names)] + cells
     classes = [value for value in values if isinstance(value, type) and issubclass(value, Raft)]
     if "super" in names:
-        owner = next((one for one in solution.__mro__ if function in vars(one).values()), solution)
-        classes = [*classes, owner]
+        defining = next((one for one in solution.__mro__ if function in vars(one).values()), solution)
+        classes = [*classes, defining]
         classes = [behind for one in classes for behind in one.__mro__[1:2]]
     for name in names:
         if any(inspect.getattr_static(one, name, None) is _original(name) is not None for one in classes):

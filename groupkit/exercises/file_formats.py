@@ -17,15 +17,22 @@ class Unreadable(ValueError):
 
 
 class Block(NamedTuple):
-    """Code that stands together: a cell of a notebook, or a whole file. ``name`` is shown in errors."""
+    """Code that stands together: a cell of a notebook, or a whole file. ``name`` is shown in errors.
+
+    ``writes`` has the arguments of ``%%writefile``, if the cell begins with that."""
 
     name: str
     text: str
+    writes: str = ""
 
 
 ADVICE: Final = "hand in the notebook (.ipynb) or a Python file (.py)"
 NOT_UNPACKED: Final = b"\0not unpacked"  # the content of a file that could not be read from its archive
+NOT_READ: Final = b"\0not read"
+TOO_LARGE: Final = b"\0too large"
 KINDS: Final = {  # how a file begins, and what it is
+    NOT_READ: "locked, or may not be read",
+    TOO_LARGE: "too large (the limit is 20 MB; for notebooks and archives 200 MB)",
     NOT_UNPACKED: "damaged in its archive, or needs a password",
     b"PK\x03\x04": "a zip archive or an office document",
     b"PK\x05\x06": "an empty zip archive",
@@ -47,25 +54,25 @@ MARKS: Final = {  # byte-order marks. The first one that fits counts
 }
 
 
-def read(path: str | Path) -> list[Block]:
-    """The code in a file. ``Unreadable`` if it has none."""
-    path = Path(path)
+def read(path: str | Path, shown: str = "") -> list[Block]:
+    """The code in a file. ``Unreadable`` if it has none; its text calls the file ``shown``."""
+    path, shown = Path(path), shown or str(path)
     if path.is_dir():
-        raise Unreadable(f"{path} is a folder: name a file in it, or grade all of them with 'class'")
+        raise Unreadable(f"{shown} is a folder: name a file in it, or grade all of them with 'class'")
     data = path.read_bytes()
     kind = next((kind for begin, kind in KINDS.items() if data.startswith(begin)), "")
     if kind:
-        raise Unreadable(f"{path} is {kind}: {ADVICE}")
+        raise Unreadable(f"{shown} is {kind}: {ADVICE}")
     text = decoded(data)
     if re.search(r"[\x00-\x08\x0e-\x1f]", text):
-        raise Unreadable(f"{path} contains control characters, so it is no text: {ADVICE}")
+        raise Unreadable(f"{shown} contains control characters, so it is no text: {ADVICE}")
     if re.match(r"\s*<(!doctype|html|p|div)\b", text, re.IGNORECASE):
-        raise Unreadable(f"{path} is a web page: {ADVICE}")
-    cells = _cells(text, path)
+        raise Unreadable(f"{shown} is a web page: {ADVICE}")
+    cells = _cells(text, path, shown)
     blocks = [Block(path.name, text)] if cells is None else cells
     if not any(block.text.strip() for block in blocks):
-        raise Unreadable(f"{path} {'is empty' if cells is None else 'has no code cell with text'}")
-    return [Block(block.name, without_magics(block.text)) for block in blocks]
+        raise Unreadable(f"{shown} {'is empty' if cells is None else 'has no code cell with text'}")
+    return [as_code(block.name, block.text) for block in blocks]
 
 
 def decoded(data: bytes) -> str:
@@ -84,7 +91,7 @@ def decoded(data: bytes) -> str:
     return re.sub("[\u200b\ufeff]", "", text.replace("\u00a0", " "))  # copied from a web page
 
 
-def _cells(text: str, path: Path) -> list[Block] | None:
+def _cells(text: str, path: Path, shown: str) -> list[Block] | None:
     """The code cells of a notebook; None if the text is no notebook."""
     if path.suffix != ".ipynb" and not re.match(r'\s*\{\s*"', text):
         return None
@@ -101,7 +108,7 @@ def _cells(text: str, path: Path) -> list[Block] | None:
             return None
         if text.strip() and not text.lstrip().startswith("{"):  # a Python file with another name
             return None
-        raise Unreadable(f"{path} is {'no complete notebook' if text.strip() else 'empty'}: save it again") from None
+        raise Unreadable(f"{shown} is {'no complete notebook' if text.strip() else 'empty'}: save it again") from None
 
 
 def _text(source: str | list[str]) -> str:
@@ -115,6 +122,14 @@ MAGICS: Final = (
     (re.compile(r"^(\s*[\w.,\s]+=\s*)[%!].*$", re.MULTILINE), r"\1None"),  # files = !ls
     (re.compile(r"^([ \t]*)([%!?].*|[\w.]+\?{1,2}[ \t]*)$", re.MULTILINE), r"\1pass"),  # %matplotlib inline, len?
 )
+
+
+def as_code(name: str, text: str) -> Block:
+    """A cell as Python."""
+    written = re.match(r"\s*%%(?:writefile|file)[ \t]+(.+)", text)
+    if written and re.search(r"\.py\b", written[1]):
+        return Block(name, text[written.end() :], written[1])
+    return Block(name, without_magics(text))
 
 
 def without_magics(text: str) -> str:

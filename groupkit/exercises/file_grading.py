@@ -8,65 +8,56 @@ import signal
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import psutil
 
-from groupkit import exercises
-from groupkit.exercises.exercise import Exercise
+from groupkit.exercises.catalogue import Entry
 from groupkit.exercises.file_formats import Unreadable, read
-from groupkit.exercises.find_solution import Loaded, chosen
-from groupkit.exercises.grade import Grade
+from groupkit.exercises.grading_process import BUSY, MEMORY, Job
+from groupkit.exercises.results import Result, as_result, ungraded
 
-ALL: Final = {name: one for name in exercises.__all__ if isinstance(one := getattr(exercises, name), Exercise)}
 LIMIT: Final = 60.0  # seconds of wall time for one file
-BUSY: Final = 20  # seconds of processor time: many times as much as a check takes
-IDLE: Final = 10.0  # seconds in which a solution only waits
-MEMORY: Final = 2**31  # bytes
-FAILED, WRONG_USE = 1, 2
+MOST_SKIPPED: Final = 4  # statements that do not end
+WORK: Final = "from groupkit.exercises.grading_process import work; work()"
 
 
-class Result(NamedTuple):
-    """``status``: the exit status. ``printed``: for a person. ``grade``: as JSON. ``file``: what was graded."""
+def grade_file(
+    entry: Entry, path: str, names: str = "", seed: int = 1, limit: float = LIMIT, shown: str = ""
+) -> Result:
+    """Grade a file, which texts call ``shown``. If a statement stops the process, a new one leaves it out."""
+    exercise, shown = entry.exercise, shown or path
+    try:
+        read(path, shown)
+    except (Unreadable, OSError) as error:
+        return ungraded(exercise, str(error), shown, "unreadable")
+    skipped: dict[str, str] = {}
+    while True:
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+            job = Job(entry.address, os.path.abspath(path), shown, names, seed, folder, [*skipped])
+            why = _run([sys.executable, "-c", WORK, json.dumps(job)], limit)
+            step = _last_step(Path(folder, "steps"))
+        why = step.get("why", why)
+        if "result" in step:
+            result = Result(*step["result"])
+            if result.found != "nothing" or not skipped:
+                return result
+            return ungraded(exercise, f"{shown} cannot be loaded. {min(skipped.values())}", shown)
+        if "classes" in step:
+            return as_result(replace(exercise.failed(why), classes=tuple(step["classes"])), shown)
+        if "statement" not in step or step["statement"] in skipped or len(skipped) == MOST_SKIPPED:
+            return ungraded(exercise, f"{shown}: {why}", shown)
+        skipped[step["statement"]] = why
 
-    status: int
-    printed: str
-    grade: dict[str, Any]
-    file: str = ""
 
-
-def as_result(grade: Grade, status: int = FAILED, file: str = "") -> Result:
-    """The result that belongs to a grade."""
-    parts = [{"name": part.name, "passed": part.passed, "text": part.text} for part in grade.parts]
-    data = {"exercise": grade.exercise, "passed": bool(grade), "score": grade.score, "parts": parts}
-    if grade.taken:
-        data["taken"] = list(grade.taken)
-    return Result(0 if grade else status, str(grade), data, file)
-
-
-def ungraded(exercise: Exercise, why: str, file: str = "") -> Result:
-    """The result of a file that cannot be graded: no points, which are not 0 points."""
-    data = {"exercise": exercise.name, "passed": False, "score": None, "parts": [], "error": why}
-    return Result(WRONG_USE, f"Not graded: {why}.", data, file)
-
-
-# -- in this process
-
-
-def grade_file(exercise: Exercise, files: list[str], names: str = "", seed: int = 1, limit: float = LIMIT) -> Result:
-    """Grade the first of the files that has a solution, in at most ``limit`` seconds."""
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        file = os.path.join(folder, "result.json")
-        work = "from groupkit.exercises.file_grading import work; work()"
-        command = [sys.executable, "-c", work, exercise.name, names, str(seed), file, *files]
-        why = _run(command, limit)
-        with suppress(OSError):
-            return Result(*json.loads(Path(file).read_text(encoding="utf-8")))
-    return as_result(exercise.failed(why), file=files[0])
+def _last_step(file: Path) -> dict[str, Any]:
+    with suppress(OSError, ValueError, IndexError):
+        return dict(json.loads(file.read_text(encoding="utf-8").splitlines()[-1]))
+    return {}
 
 
 def _run(command: list[str], limit: float) -> str:
@@ -125,64 +116,3 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
         else:
             os.killpg(process.pid, signal.SIGKILL)
     process.wait()
-
-
-# -- in the other process
-
-
-def work() -> None:
-    """What the other process does."""
-    name, names, seed, file, *files = sys.argv[1:]
-    _limit()
-    threading.Thread(target=_watch, args=(ALL[name], files[0], file), daemon=True).start()
-    _end(file, graded(ALL[name], files, names, int(seed)))
-
-
-def _end(file: str, result: Result) -> None:
-    """Write the result, and end this process."""
-    complete = Path(f"{file}.{threading.get_ident()}")  # the process may be stopped while it writes
-    complete.write_text(json.dumps(result), encoding="utf-8")
-    os.replace(complete, file)
-    os._exit(0)  # threads and open clusters of the student end, too
-
-
-def _limit() -> None:
-    """Limit what this process can use, where the system allows it."""
-    with suppress(ImportError, ValueError, OSError):
-        import resource  # not on Windows
-
-        resource.setrlimit(resource.RLIMIT_CPU, (BUSY, BUSY + 5))
-        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-        resource.setrlimit(resource.RLIMIT_AS, (MEMORY, MEMORY))
-
-
-def _watch(exercise: Exercise, path: str, file: str) -> None:
-    """End this process if it only waits: ``time.sleep``, or a lock that is never released."""
-    used, since = time.process_time(), time.monotonic()
-    while time.monotonic() - since < IDLE:
-        time.sleep(0.5)
-        if time.process_time() - used > 0.1:
-            used, since = time.process_time(), time.monotonic()
-    why = f"The check was stopped: your code has done nothing for {IDLE:g} s. Does it wait, for example in time.sleep?"
-    _end(file, as_result(exercise.failed(why), file=path))
-
-
-def graded(exercise: Exercise, files: list[str], names: str, seed: int) -> Result:
-    """Grade the first file that has a solution. If none has one, say what is wrong with the first file."""
-    results: list[Result] = []
-    for path in files:
-        try:
-            blocks = read(path)
-        except (Unreadable, OSError) as error:
-            results.append(ungraded(exercise, str(error), path))
-            continue
-        loaded = Loaded(path, blocks)
-        solution, why = chosen(exercise, loaded.classes, names, os.path.basename(path))
-        if solution:
-            return as_result(exercise.check(*solution, seed=seed), file=path)
-        if loaded.error and not loaded.classes:
-            text = f"{path} cannot be loaded: {loaded.error}."
-            results.append(as_result(exercise.failed(text), file=path))
-        else:
-            results.append(as_result(exercise.failed(f"{path} {why}"), WRONG_USE, path))
-    return min(results, key=lambda result: result.grade["score"] is None)

@@ -1,147 +1,174 @@
-"""Runs the code that a student handed in, and finds the classes to grade.
-
-Statements run one by one. Those that define nothing may fail: a cell that draws a picture does no harm.
-"""
+"""Decides which class of a file is the solution of an exercise, or says why that is not clear."""
 
 from __future__ import annotations
-import __future__
 
-import ast
-import inspect
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
-from importlib.abc import Loader
-from importlib.machinery import ModuleSpec
-from importlib.util import module_from_spec
+import itertools
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
-from groupkit.exercises.exercise import Exercise, line_of
-from groupkit.exercises.file_formats import TRANSPARENT, Block, without_magics
+from groupkit.exercises.empty_or_copied import owner
+from groupkit.exercises.exercise import Exercise
+from groupkit.exercises.handed_out import SCAFFOLDS, classes_in, of_lessons
+from groupkit.exercises.loading import Defined, Loaded
 from groupkit.nodes.node import Node
+from groupkit.textbook import Raft
 
-DEFINES = (ast.ClassDef, ast.FunctionDef, ast.Import, ast.ImportFrom, ast.Assign, ast.AnnAssign)
-
-
-class Loaded:
-    """The ``Node`` classes of a file, in the order of their definitions."""
-
-    def __init__(self, path: str | Path, blocks: list[Block]) -> None:
-        self.classes: dict[str, type[Node]] = {}
-        self._errors: dict[bool, str] = {}  # the first one of a definition, and the first one of another statement
-        self._flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
-        spec = ModuleSpec("solution", Loader())  # Python 3.15 warns about a module without a loader
-        self._module = sys.modules["solution"] = module_from_spec(spec)
-        self._names = vars(self._module)
-        self._names.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=_nothing)
-        sys.path.insert(0, str(Path(path).resolve().parent))  # for other files of the student
-        with checks_skipped():
-            for block in blocks:
-                self.run(block)
-
-    @property
-    def error(self) -> str:
-        """Why a class may be missing; "" if nothing failed."""
-        return self._errors.get(True) or self._errors.get(False, "")
-
-    def run(self, block: Block) -> None:
-        """Run the statements of one cell or file."""
-        try:
-            tree = compile(block.text, block.name, "exec", ast.PyCF_ONLY_AST | self._flags, dont_inherit=True)
-        except (SyntaxError, ValueError, RecursionError) as error:
-            self._failed(error, None)
-            return
-        for statement in tree.body:
-            self._flags |= _future(statement)
-            try:
-                code = compile(ast.Module([statement], []), block.name, "exec", self._flags, dont_inherit=True)
-                if not code.co_flags & inspect.CO_COROUTINE:  # what awaits defines no class
-                    exec(code, self._names)
-            except BaseException as error:  # SystemExit, too
-                self._failed(error, statement)
-            self._find()
-
-    def _failed(self, error: BaseException, statement: ast.stmt | None) -> None:
-        if isinstance(statement, ast.ClassDef):  # an earlier class of this name is not what the student means
-            self.classes.pop(statement.name, None)
-            self._names.pop(statement.name, None)
-        text = f"{type(error).__name__}: {error}{line_of(error)}"
-        self._errors.setdefault(statement is None or isinstance(statement, DEFINES), text)
-
-    def _find(self) -> None:
-        for name, one in list(self._names.items()):
-            if (
-                isinstance(one, type)
-                and issubclass(one, Node)
-                and not str(one.__module__).startswith("groupkit.")
-                and one not in self.classes.values()
-            ):
-                self.classes.pop(name, None)
-                self.classes[name] = one
+Solution = tuple[Defined, ...]
 
 
-def chosen(exercise: Exercise, classes: dict[str, type[Node]], names: str, file: str) -> tuple[list[type[Node]], str]:
-    """The classes to grade; if that is not clear, why."""
-    if not classes:
-        return [], "defines no class that inherits from Node."
-    if names:
-        found = [classes[name] for name in names.split(",") if name in classes]
-    elif len(exercise.takes) > 1:
-        found = _pair(exercise, classes)
-    else:
+class Unclear(Exception):
+    """A file may have a solution, but it cannot be graded. The text says why."""
+
+
+class NoSolution(Unclear):
+    """A file has no class for this exercise."""
+
+
+class Choice(NamedTuple):
+    """The classes to grade, and ``others`` that the student may have meant. ``unwritten``: why it is no attempt."""
+
+    solution: Solution
+    others: tuple[Solution, ...] = ()
+    unwritten: str = ""
+
+
+def choose(exercise: Exercise, loaded: Loaded, names: str = "") -> Choice:
+    """The solution in a file. ``names`` are those that the lecturer has stated."""
+    classes = _Classes(exercise, loaded)
+    return classes.named(names.split(",")) if names else classes.meant()
+
+
+class _Classes:
+    """The classes of one file, as candidates for one exercise."""
+
+    def __init__(self, exercise: Exercise, loaded: Loaded) -> None:
+        self.exercise, self.loaded = exercise, loaded
+        self.template = classes_in(exercise.begin)
+        main = exercise.takes[:1] if len(exercise.takes) > 1 else [name for name, _ in self.template[-1:]]
+        self.expected = [*exercise.names, *main]
+        self.latest = {one.name: one for one in loaded.defined if one.name not in loaded.broken}
+        self.examples = {one.cls for one in loaded.defined if self._is_example(one)}
+        self.answers = {  # examples that a solution must not inherit from
+            one.cls
+            for one in loaded.defined
+            if (one.name, one.fingerprint) in of_lessons()
+            and one.name not in SCAFFOLDS
+            and not one.name.startswith("My")
+        }
+
+    def named(self, names: list[str]) -> Choice:
+        self._check_loaded(names)
+        if len(names) != len(self.exercise.takes) or not set(names) <= set(self.latest):
+            raise NoSolution(
+                self._question([*self.latest]) if self.latest else "defines no class that inherits from Node"
+            )
+        return Choice(tuple([self.latest[name] for name in names]), (), self._unwritten(self.latest[names[0]]))
+
+    def meant(self) -> Choice:
+        self._check_loaded([*self.expected, *self.exercise.takes[1:]])
+        fitting = [one for one in reversed(self.loaded.defined) if not self._why_not(one)]
+        written = [one for one in fitting if not self._unwritten(one)]
+        if not written:
+            self._check_loaded([name for name in self.loaded.broken if name not in dict(of_lessons())])
+            if not fitting:
+                raise self._nothing()
+            first = min(fitting, key=lambda one: one.name not in self.expected)
+            return Choice((first,), (), self._unwritten(first))
+        checked = [one for one in written if any(one.cls is classes[0] for classes in self._checks())]
+        best = [one for one in written if one.name in self.expected][:1] or checked or written
+        if len({one.name for one in best}) > 1:
+            raise Unclear(self._question([one.name for one in reversed(written)]))
+        solution, *others = self._completed(best[0])
+        for one in written:
+            with suppress(Unclear):
+                others += self._completed(one)[:1] if one is not best[0] else []
+        return Choice(solution, tuple(others))
+
+    def _checks(self) -> list[tuple[type, ...]]:
+        """What the file itself passes to ``check``."""
+        return [one for which, one in self.loaded.checked if which is self.exercise and len(one) == len(which.takes)]
+
+    def _completed(self, first: Defined) -> list[Solution]:
+        """The solution with this first class, and then those with earlier definitions of its other classes."""
+        roles = self.exercise.takes[1:]
+        names = {one.cls: one.name for one in self.loaded.defined}
+        checked = {tuple([names.get(cls, "") for cls in one[1:]]) for one in self._checks() if one[0] is first.cls}
+        rest = [name for name, one in self.latest.items() if not issubclass(first.cls, one.cls) and name != first.name]
+        if len(checked) == 1:
+            (roles,) = checked
+        elif len(roles) == len(rest) == 1:
+            roles = (rest[0],)
+        if not set(roles) <= set(self.latest):
+            raise Unclear(self._question([*self.latest]))
+        return [
+            (first, *partners)
+            for teams in dict.fromkeys([roles, *sorted(checked)])
+            for partners in itertools.product(*map(self._versions, teams))
+        ]
+
+    def _versions(self, name: str) -> list[Defined]:
+        """The classes of this name: the newest first, and an untouched template last."""
+        found = [one for one in reversed(self.loaded.defined) if one.name == name]
+        return sorted(found, key=lambda one: (one.name, one.fingerprint) in self.template)
+
+    def _is_example(self, one: Defined) -> bool:
+        """In a lesson, an example stays one if the student has played with it, but not if it is written anew."""
+        if one.name in self.exercise.names:
+            return False
+        in_lesson = any(name in self.latest for name in self.exercise.names)
+        anew = one.cls.__bases__ == (Node,) and (one.name in self.expected or (one.cls,) in self._checks())
+        return (one.name, one.fingerprint) in of_lessons() or (
+            in_lesson and not anew and one.name in dict(of_lessons())
+        )
+
+    def _why_not(self, one: Defined) -> str:
+        """Why this class is no attempt at the exercise; "" if it is one."""
+        exercise, cls = self.exercise, one.cls
         start = getattr(exercise, "Start", None)
-        fitting = [one for one in classes.values() if not exercise.unwritten(one)]
-        found = [one for one in fitting if start and issubclass(one, start)] or fitting or list(classes.values())
-        found = found[-1:]
-    if len(found) == len(exercise.takes):
-        return found, ""
-    example = ",".join([*classes, "Name"][: len(exercise.takes)]) if len(exercise.takes) > 1 else "Name"
-    return [], f"defines {', '.join(classes)}. Name what is to be graded: {file}:{example}"
+        if cls in self.examples:
+            return f"{one.name} belongs to another part of a lesson"
+        for base in [owner(cls, name) for name in exercise.own] if start else cls.__mro__:
+            if base in self.answers:
+                return f"{one.name} inherits from {base.__name__} of a lesson"
+        if inherited := [name for name in exercise.own if owner(cls, name) is Raft]:
+            return f"{one.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
+        if start is not None:
+            fits = issubclass(cls, start) or (issubclass(cls, Raft) and issubclass(start, Raft))
+            return "" if fits else exercise.unwritten(cls).rstrip(".")
+        lacking = [name for name in (*exercise.methods, *exercise.attributes) if not _mentions(cls, name)]
+        return f"{one.name} has no {lacking[0]}" if lacking else ""
+
+    def _unwritten(self, one: Defined) -> str:
+        """Why this class is still the template; "" if it is more."""
+        templates = [*self.template, *[given for given in of_lessons() if given[0] in self.exercise.names]]
+        bases = set(one.cls.__bases__)
+        own_bases = bases & {base.cls for base in self.loaded.defined} - self.examples
+        same = one.fingerprint in [mark for _, mark in templates] and len(bases) == 1 and not own_bases
+        return self.exercise.unwritten(one.cls) or (f"{one.name} is not written yet." if same else "")
+
+    def _check_loaded(self, names: list[str]) -> None:
+        for name in names:
+            if name in self.loaded.broken:
+                raise Unclear(f"cannot be loaded: {self.loaded.broken[name]}")
+
+    def _nothing(self) -> Unclear:
+        if not self.latest:
+            error = self.loaded.error
+            return NoSolution(f"cannot be loaded: {error}" if error else "defines no class that inherits from Node")
+        reasons = "; ".join([self._why_not(one) for one in self.latest.values()][-4:])
+        return NoSolution(f"has no solution of {self.exercise.name}: {reasons}")
+
+    def _question(self, names: list[str]) -> str:
+        example = ",".join(["Name"] * len(self.exercise.takes))
+        file = Path(self.loaded.path).name
+        return f"defines {', '.join(dict.fromkeys(names))}. Name what is to be graded: {file}:{example}"
 
 
-def _pair(exercise: Exercise, classes: dict[str, type[Node]]) -> list[type[Node]]:
-    """The classes with the names of the task. Renamed ones are found if only one of two takes requests."""
-    named = [classes[name] for name in exercise.takes if name in classes]
-    if len(named) < len(exercise.takes) == len(classes):
-        first = [one for one in classes.values() if not exercise.unwritten(one)]
-        return first + [one for one in classes.values() if one not in first] if len(first) == 1 else []
-    return named
-
-
-def _future(statement: ast.stmt) -> int:
-    """The compiler's flags for ``from __future__ import ...``."""
-    if not isinstance(statement, ast.ImportFrom) or statement.module != "__future__":
-        return 0
-    return sum(
-        {getattr(__future__, one.name).compiler_flag for one in statement.names if hasattr(__future__, one.name)}
-    )
-
-
-class _IPython:
-    """Stands in for IPython in a script that was exported from a notebook. It only runs cells such as ``%%time``."""
-
-    def __init__(self, loaded: Loaded) -> None:
-        self._loaded = loaded
-
-    def run_cell_magic(self, magic: str, line: str, cell: str) -> None:
-        if magic in TRANSPARENT:
-            self._loaded.run(Block(f"%%{magic}", without_magics(cell)))
-
-    def __getattr__(self, name: str) -> Any:
-        return _nothing
-
-
-def _nothing(*arguments: Any, **named: Any) -> None:
-    """For what only shows something."""
-
-
-@contextmanager
-def checks_skipped() -> Iterator[None]:
-    """Students check their classes in the file that they hand in. That would double the time."""
-    check = Exercise.check
-    Exercise.check = lambda self, *solution, seed=1: self.failed("not checked")  # type: ignore[method-assign]
-    try:
-        yield
-    finally:
-        Exercise.check = check  # type: ignore[method-assign]
+def _mentions(cls: type, name: str) -> bool:
+    """Whether objects of the class may have this attribute."""
+    with suppress(Exception):
+        if hasattr(cls, name) or hasattr(cls(), name):
+            return True
+    methods = [value for base in cls.__mro__ for value in vars(base).values() if hasattr(value, "__code__")]
+    return any(name in method.__code__.co_names for method in methods)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 from dataclasses import dataclass, field, replace
 from html import escape
 from typing import TYPE_CHECKING, Any
@@ -21,12 +20,14 @@ class Part:
     """One part of a grade: its ``name``, whether it ``passed``, and a ``text`` that says what went wrong.
 
     ``cluster`` is the run that failed, as it was left; of a part that passed, its last run. None: nothing ran.
+    ``missed`` names the runs that never came to the situation that they are about.
     """
 
     name: str
     passed: bool
     text: str
     cluster: Cluster | None = field(default=None, compare=False)
+    missed: tuple[str, ...] = ()
 
     @property
     def timeline(self) -> Timeline:
@@ -41,8 +42,9 @@ class Part:
         if cluster.violations:
             return cluster.violations[0].plot(**options)
         # matplotlib is loaded only when somebody asks for a picture
-        drawn: Axes = importlib.import_module("groupkit.plot").spacetime(cluster.timeline, **options)
-        return drawn
+        from groupkit.plot import spacetime
+
+        return spacetime(cluster.timeline, **options)
 
     def _ran(self) -> Cluster:
         if self.cluster is None:
@@ -60,12 +62,14 @@ class Part:
 class Grade:
     """The result of ``check``: true if every part passed. ``score`` is the fraction of the parts that did.
 
-    ``taken`` names the methods that are the same as in ``groupkit.textbook.Raft``. ``print`` shows everything.
+    ``taken`` names the methods that are the same as in ``groupkit.textbook.Raft``. ``classes`` names what was
+    checked. ``print`` shows everything.
     """
 
     exercise: str
     parts: tuple[Part, ...]
     taken: tuple[str, ...] = ()
+    classes: tuple[str, ...] = field(default=(), compare=False)
 
     @property
     def score(self) -> float:
@@ -80,15 +84,18 @@ class Grade:
         return f"{self.exercise}: {sum(part.passed for part in self.parts)} of {len(self.parts)} parts passed"
 
     @property
-    def _note(self) -> str:
-        return f"The same as in groupkit.textbook.Raft: {', '.join(self.taken)}" if self.taken else ""
+    def _notes(self) -> list[str]:
+        notes = [f"Not reached: {one}" for part in self.parts if part.passed for one in part.missed]
+        if self.taken:
+            notes.append(f"The same as in groupkit.textbook.Raft: {', '.join(self.taken)}")
+        return [*notes, f"Class: {', '.join(self.classes)}"] if self.classes else notes
 
     def __repr__(self) -> str:
         failed = ", ".join([part.name for part in self.parts if not part.passed])
         return f"<{self._head}{f'; failed: {failed}' if failed else ''}>"
 
     def __str__(self) -> str:
-        return "\n".join([self._head, *map(str, self._brief()), *([self._note] if self._note else [])])
+        return "\n".join([self._head, *map(str, self._brief()), *self._notes])
 
     def _brief(self) -> list[Part]:
         """The parts. A text that several of them have is there once: the solution could not be run at all."""
@@ -102,5 +109,5 @@ class Grade:
             mark = "✓ passed" if part.passed else f'<strong style="color:{LIGHT.red}">✗ failed</strong>'
             text = "<br>".join(escape(part.text).splitlines())
             rows.append(f"<tr><td {left}>{mark}</td><td {left}>{escape(part.name)}</td><td {left}>{text}</td></tr>")
-        note = f"<div>{escape(self._note)}</div>" if self._note else ""
+        note = "".join([f"<div>{escape(line)}</div>" for line in self._notes])
         return f"<div><strong>{escape(self._head)}</strong><table>{''.join(rows)}</table>{note}</div>"

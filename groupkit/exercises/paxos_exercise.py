@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from groupkit.exercises import paxos_runs as runs
 from groupkit.exercises.exercise import Exercise, Section
+from groupkit.exercises.paxos_steps import Peers
 
 READ = "Paxos Made Simple, section 2.2"
 
@@ -34,19 +35,21 @@ paxos = Exercise(
         def on_client_request(self, request, value):
             ...
     """,
-    runs.Peers,
+    Peers,
     (
         Section(
             "one value", READ, (runs.one_client, runs.one_after_another, runs.at_once, runs.cut_off, runs.lost_messages)
         ),
-        Section("a majority", READ, (runs.some_down, runs.halves, runs.twice, runs.separated)),
+        Section("a majority", READ, (runs.some_down, runs.halves, runs.twice, runs.promised_twice, runs.separated)),
         Section(
             "competing proposals",
             f"{READ}, phase 2",
             (
                 runs.two_values,
+                runs.highest_number,
                 runs.old_proposal,
                 runs.old_promise,
+                runs.old_request,
                 runs.mixed_promises,
                 runs.mixed_acceptances,
                 runs.late_value,
@@ -65,5 +68,6 @@ paxos = Exercise(
     ),
     attributes=("chosen", "on_client_request"),
     methods=("on_client_request",),
+    names=("MyPaxos",),
     minutes=180,
 )

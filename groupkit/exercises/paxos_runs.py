@@ -3,90 +3,15 @@
 from __future__ import annotations
 
 from random import Random
-from typing import Any, Final
+from typing import Final
 
 from groupkit.cluster.errors import CommandError
-from groupkit.exercises.runs import Mistake, Trial
-from groupkit.plain import short_repr
+from groupkit.exercises.paxos_steps import Peers
+from groupkit.exercises.runs import PATIENCE, Mistake
 
 MANY: Final = 30  # short runs with slow links, for each number of peers and each seed
-PATIENCE: Final = 20.0  # virtual seconds within which a client must be answered if a majority is up
-MOMENTS: Final = range(5, 90, 5)  # milliseconds after the request. A message takes 10 to 15 of them
-
-
-ORDERS: Final = (("a", "b", "c"), ("c", "b", "a"))  # which peer has the higher numbers is not known
-
-
-class Agreement:
-    """One value is chosen, which a client has asked for, and it never changes."""
-
-    def __init__(self, proposed: list[Any]) -> None:
-        self.proposed = proposed
-        self.chosen: Any = None
-        self.by = ""
-
-    def __call__(self, nodes: Any) -> None:
-        for node in nodes:
-            chosen = node.chosen
-            if chosen is None:
-                continue
-            if self.chosen is None:
-                if chosen not in self.proposed:
-                    raise AssertionError(f"{node.id} chose {short_repr(chosen)}, which no client has proposed")
-                self.chosen, self.by = chosen, node.id
-            elif chosen != self.chosen:
-                raise AssertionError(f"{self.by} chose {self.chosen!r}, and {node.id} chose {short_repr(chosen)}")
-
-
-class Peers(Trial):
-    """A cluster of students' Paxos peers."""
-
-    def invariants(self) -> list[Any]:
-        """See ``Trial``."""
-        self.proposed: list[str] = []
-        return [Agreement(self.proposed)]
-
-    def check_answers(self) -> None:
-        """All clients must have got the same answer."""
-        answers = [one.output for one in self.cluster.history() if one.ret is not None]
-        for answer in answers:
-            if answer not in self.proposed:
-                raise Mistake(f"a client was answered {short_repr(answer)}, which no client has proposed")
-            if answer != answers[0]:
-                raise Mistake(f"one client was answered {answers[0]!r}, and another one {answer!r}")
-
-    def value(self, name: str) -> str:
-        """What a client proposes. ``x`` is "x" or, in other variants, "x4711"."""
-        return f"{name}{self.variant or ''}"
-
-    def propose(self, peer: str, name: str, timeout: float | None = None) -> Any:
-        """A client proposes a value. Await the result to wait for the answer."""
-        self.proposed.append(self.value(name))
-        return self.cluster[peer].request(self.value(name), timeout=timeout)
-
-    async def ask(self, peer: str, name: str) -> Any:
-        """A client proposes a value and must be answered. Returns the chosen one."""
-        try:
-            answer = await self.propose(peer, name, timeout=PATIENCE)
-        except CommandError:
-            up = ", ".join(self.up())
-            raise Mistake(
-                f"{peer} did not answer a client within {PATIENCE:g} s, though no other client was asking then, and a "
-                f"majority was up: {up}"
-            ) from None
-        chosen = self.cluster[peer].node.chosen
-        if answer != chosen:
-            raise Mistake(f"{peer} answered {short_repr(answer)}, but its attribute chosen is {short_repr(chosen)}")
-        return answer
-
-    def confine(self, peer: str, name: str, *receivers: str) -> Any:
-        """Messages of ``peer`` that contain this value reach only ``receivers``, until the result is removed."""
-        text = repr(self.value(name))
-
-        def unwanted_value(message: Any) -> bool:
-            return message.src == peer and message.dst not in receivers and text in repr(message.payload)
-
-        return self.cluster.drop(unwanted_value)
+LATE: Final = 40.0  # virtual seconds: when slow messages arrive
+MOMENTS: Final = range(5, 90, 5)  # milliseconds after the first message. A message takes 10 to 15 of them
 
 
 async def one_client(run: Peers) -> None:
@@ -121,6 +46,7 @@ async def lost_messages(run: Peers) -> None:
     for moment in (0, 5, 16, 30, 42):
         cluster = run.start()
         answer = run.propose("a", "x", timeout=PATIENCE)
+        await run.sends("a")
         await run.wait(moment / 1000)
         cluster.isolate("a")
         await run.wait(0.5)
@@ -145,7 +71,18 @@ async def twice(run: Peers) -> None:
     for peer in "cde":
         cluster.cut(peer, "a", one_way=True)
     run.propose("a", "x")
-    await run.wait(3.0)
+    await run.until(lambda nodes: nodes["a"].chosen is not None, within=PATIENCE / 2)
+
+
+async def promised_twice(run: Peers) -> None:
+    """Five peers, and all messages arrive twice. c, d and e have chosen a value. Then only b promises a."""
+    run.direct(5)
+    run.set_links(duplicate=1.0)
+    await run.choose("c", "y", asks="de")
+    run.turn("a", "x")
+    await run.outbid("a")
+    run.turn("a", asks="b", tells="bde")
+    await run.until(lambda nodes: nodes["a"].chosen is not None, within=PATIENCE / 2)
 
 
 async def halves(run: Peers) -> None:
@@ -166,7 +103,7 @@ async def separated(run: Peers) -> None:
     for moment in range(10, 62, 3):
         cluster = run.start(5)
         run.set_links(duplicate=1.0)
-        run.propose("a", "x")
+        await run.begin("a", "x")
         await run.wait(moment / 1000)
         cluster.partition({"a", "b"}, {"c", "d", "e"})
         await run.ask("c", "y")
@@ -179,7 +116,7 @@ async def cut_off(run: Peers) -> None:
     c."""
     for moment in MOMENTS:
         cluster = run.start()
-        run.propose("a", "x")
+        await run.begin("a", "x")
         await run.wait(moment / 1000)
         cluster.isolate("a")
         await run.ask("b", "y")
@@ -191,9 +128,9 @@ async def two_values(run: Peers) -> None:
     """Five peers. a is cut off while it proposes a value, and e is cut off, too. b proposes another value. Then b and c
     crash, a and e are back, and a client asks e."""
     for first in ("a", "d"):  # whose messages reach e first
-        for moment in range(16, 48, 2):
+        for moment in range(16, 48, 4):
             cluster = run.start(5)
-            run.propose("a", "x")
+            await run.begin("a", "x")
             await run.wait(moment / 1000)
             cluster.isolate("a")
             cluster.isolate("e")
@@ -205,147 +142,140 @@ async def two_values(run: Peers) -> None:
             await run.ask("e", "z")
 
 
+async def highest_number(run: Peers) -> None:
+    """Five peers. Two accept a value. The other three choose another one, in a newer proposal. The promises for a third
+    proposal report both values: that of the proposal with the highest number must win."""
+    for a, b, c, d, e in ("abcde", "edcba"):
+        for last, fast, slow in ((e, a, b), (e, c, a), (e, a, c), (b, a, c), (b, c, a)):
+            cluster = run.direct(5)
+            await run.offer(a, "x", asks=b + c, tells=b)
+            await run.hops(2)
+            await run.choose(d, "y", asks=c + e)
+            cluster.link(fast, last).latency = 0.010
+            await run.choose(last, "z", asks=fast + slow)
+
+
 async def old_proposal(run: Peers) -> None:
-    """a and b take part in the proposal of a. Then c begins a newer proposal with the help of a, and b and c accept its
-    value. Only then does b get the value of a, from the older proposal. At the end a client asks b."""
-    for first, b, second in ORDERS:
-        cluster = run.start(latency=0.010)
-        cluster.link(b, first).latency = 0.060
-        cluster.cut(second, first, one_way=True)
-        run.propose(first, "x")
-        await run.wait(0.012)  # the answer of b is on its way
-        cluster.heal(second, first)
-        cluster.cut(second, b, one_way=True)
-        run.propose(second, "y")
-        await run.wait(0.013)  # first has got the newer proposal, b has not
-        cluster.heal(second, b)
-        cluster.cut(second, first, one_way=True)
-        await run.wait(0.020)  # b has accepted the value of second
-        cluster.cut(second, b, one_way=True)
-        await run.wait(0.012)  # second has the answer
-        cluster.isolate(second)
-        await run.wait(5.0)
-        cluster.heal()
-        await run.ask(b, "z")
+    """Five peers. b takes part in the proposal of a. Then d begins a newer proposal without b, and b, c and d accept
+    its value. Only then does b get the value of a, from the older proposal. At the end a client asks e."""
+    run.direct(5)
+    await run.offer("a", "x", asks="bc", tells="b")
+    run.hold("a", until=LATE)
+    await run.offer("d", "y", asks="ce", tells="bc")
+    await run.skip_to(LATE)
+    await run.hops(2)
+    await run.choose("e", "z", asks="ab")
+
+
+async def old_request(run: Peers) -> None:
+    """c promises a, and then promises b for a newer proposal. Then it gets the first message of a once more, the value
+    of a, and the value of b."""
+    cluster = run.direct(3)
+    run.turn("a", "x", asks="c")
+    await run.sends("a", "c")
+    for message in run.on_the_way("a", "c"):
+        cluster.duplicate_message(message, LATE - cluster.clock.now)
+    for peer, name, arrival in (("a", "", LATE + 0.001), ("b", "y", LATE + 0.1)):
+        await run.offer(peer, name, asks="c", tells="c")
+        run.hold(peer, until=arrival)
+    await run.skip_to(LATE)
+    await _values_arrive(run)
+
+
+async def _values_arrive(run: Peers) -> None:
+    """b does not learn what becomes of the value of a, which arrives first."""
+    run.end_turn()
+    run.cluster.cut("a", "b")
+    run.cluster.cut("c", "b", one_way=True)
+    await run.skip_to(LATE + 0.1)
+    run.cluster.heal("c", "b")
+    await run.hops(3)
 
 
 async def old_promise(run: Peers) -> None:
     """a begins a proposal, and the answer of b is slow. Meanwhile b and c choose the value of c. a begins another
-    proposal, which reaches no acceptor. Then the old answer of b arrives. At the end a client asks b."""
-    for first, b, second in ORDERS:
-        for late in (2.0, 2.3):
-            cluster = run.start(latency=0.010)
-            cluster.cut(first, second)
-            cluster.link(b, first).latency = late
-            run.propose(first, "x")
-            await run.wait(0.012)  # the answer is on its way. Others are not slow, but do not overtake it
-            cluster.link(b, first).latency = 0.010
-            cluster.cut(first, b, one_way=True)
-            run.propose(second, "y")
-            await run.wait(0.035)  # b has accepted the value of second
-            cluster.cut(second, b, one_way=True)
-            await run.wait(late - 0.048)
-            cluster.isolate(second)
-            cluster.heal(first, b)
-            await run.wait(5.0)
-            cluster.heal()
-            await run.ask(b, "z")
+    proposal, which reaches no acceptor. Then the old answer of b arrives."""
+    run.direct(3)
+    run.turn("a", "x", asks="b")
+    await run.sends("b", "a")
+    run.hold("b", until=LATE)
+    await run.choose("c", "y", asks="b")
+    await run.outbid("a", tells="b")
+    await run.skip_to(LATE)
+    run.start_clocks("a")
+    await run.hops(12)
 
 
 async def mixed_promises(run: Peers) -> None:
     """Five peers. a begins a proposal, and the promise of b is slow. Meanwhile b, c and d choose the value of c. a
     begins another proposal. The old promise of b arrives, and then a new one of e: only promises for one proposal may
     count."""
-    cluster = run.start(5, latency=0.010)
-    cluster.partition({"a", "b"}, {"c", "d"})
-    cluster.link("b", "a").latency = cluster.link("e", "a").latency = 8.0
-    run.propose("a", "x")
-    await run.wait(0.012)
-    cluster.cut("a", "b", one_way=True)
-    for peer in "cd":
-        cluster.heal("b", peer)
-    run.propose("c", "y")
-    await run.wait(3.0)
-    cluster.heal("a", "e")
-    while cluster.clock.now < 7.0 and not any((one.src, one.dst) == ("e", "a") for one in cluster.in_flight()):
-        await run.wait(0.05)
-    run.stop_clocks(*cluster)
-    cluster.heal("a", "b")
-    await run.wait(17.0)
+    for slow in (True, False):
+        run.direct(5)
+        run.turn("a", "x", asks="b")
+        await run.sends("b", "a")
+        if slow:
+            run.hold("b", until=LATE)
+        await run.choose("c", "y", asks="bd")
+        await run.outbid("a")
+        run.turn("a", asks="e", tells="be")
+        await run.sends("e", "a")
+        run.hold("e", until=LATE + 0.001)
+        await run.skip_to(LATE)
+        run.start_clocks("a")
+        await run.hops(12)
 
 
 async def mixed_acceptances(run: Peers) -> None:
     """Five peers. Only a and b accept the first proposal of a. Only d accepts a newer one with another value. Only a
-    and c accept the next proposal of a: no proposal has a majority. Then a and c crash, and a client asks e."""
-    for delay in (0.010, 3.0):  # of the answer of b: it arrives during the first proposal, or during a later one
-        cluster = run.start(5, latency=0.010)
-        first, second = run.confine("a", "x", "b"), run.confine("d", "y")
-        run.propose("a", "x")
-        await run.wait(0.025)
-        cluster.link("b", "a").latency = delay
-        await run.wait(0.025)
-        cluster.partition({"a", "b"})
-        cluster.cut("a", "b", one_way=True)
-        run.propose("d", "y")
-        await run.wait(0.050)
-        cluster.kill("d")
-        first.remove()
-        run.confine("a", "x", "c")
-        for peer in "ce":
-            cluster.heal("a", peer)
-        await run.wait(4.0)
-        for peer in "ac":
-            cluster.kill(peer)
-        second.remove()
-        cluster.heal()
-        cluster.restart("d")
-        run.propose("e", "z")
-        await run.wait(5.0)
+    and c accept the next proposal of a: no proposal has a majority. Then e gets the promises of b and d."""
+    for slow in (False, True):  # the answer of b arrives during the first proposal, or during a later one
+        run.direct(5)
+        await run.offer("a", "x", asks="bc", tells="b")
+        await run.hops()
+        if slow:
+            run.hold("b", until=LATE)
+        await run.offer("d", "y", asks="ce")
+        await run.hops(2)
+        await run.offer("a", asks="ce", tells="c")
+        await run.skip_to(LATE)
+        await run.hops(2)
+        await run.choose("e", "z", asks="bd")
 
 
 async def late_value(run: Peers) -> None:
     """Only a has accepted its own value. Then b proposes another one, and the promise of a arrives after others: one
     proposal must not have two values."""
-    for peers in (3, 4):
-        cluster = run.start(peers, latency=0.010)
-        await _accept_alone(run)
-        cluster.link("a", "b").latency = 0.060
+    for peers, delay in ((3, 0.020), (3, 0.060), (4, 0.060)):
+        cluster = run.direct(peers)
         if peers == 4:
             cluster.kill("d")
-        run.propose("b", "y")
-        await run.wait(1.0)
-
-
-async def _accept_alone(run: Peers) -> None:
-    """a gets its promises, but its value reaches no other peer. It does not try again."""
-    rule = run.confine("a", "x")
-    run.propose("a", "x")
-    await run.wait(0.050)
-    run.stop_clocks("a")
-    rule.remove()
+        await run.offer("a", "x", asks="bc")
+        await run.hops(2)
+        run.end_turn()
+        cluster.link("a", "b").latency = delay
+        run.start_clocks("b", "c")
+        await run.ask("b", "y")
+        await run.hops(8)
+        await run.ask("c", "z")
 
 
 async def forgotten_number(run: Peers) -> None:
-    """Only a has accepted its own value. b and c choose another one, in a newer proposal. b crashes, c restarts, and a
+    """Only a has accepted its own value. b and c choose another one, in a newer proposal. Then c restarts, and a
     tries again: c must still know the number of the proposal that it has accepted."""
-    cluster = run.start(latency=0.010)
-    await _accept_alone(run)
-    cluster.isolate("a")
-    await run.ask("b", "y")
-    cluster.kill("b")
-    cluster.kill("c")
-    await run.wait(0.1)
-    cluster.restart("c")
-    cluster.heal()
-    run.start_clocks("a")
-    await run.wait(5.0)
+    run.direct(3)
+    await run.offer("a", "x", asks="c")
+    await run.hops(2)
+    await run.choose("b", "y", asks="c")
+    run.crash_and_restart("c")
+    await run.choose("a", asks="c")
 
 
 async def at_once(run: Peers) -> None:
     """Clients ask a and b at the same time, and later one asks c."""
     for moment in MOMENTS:
         run.start()
-        run.propose("a", "x")
+        await run.begin("a", "x")
         await run.wait(moment / 1000)
         run.propose("b", "y")
         await run.wait(PATIENCE)
@@ -355,21 +285,13 @@ async def at_once(run: Peers) -> None:
 async def forgotten_promise(run: Peers) -> None:
     """a proposes a value, but its second message to c is slow. Meanwhile c takes part in the proposal of b, crashes and
     restarts. Then the message of a arrives."""
-    cluster = run.start()
-    run.propose("a", "x")
-    await run.wait(0.016)  # the first message of a has arrived
-    cluster.link("a", "c").latency = 1.0
-    cluster.cut("a", "b", one_way=True)
-    await run.wait(0.020)
-    run.stop_clocks("a")
-    cluster.cut("a", "b")
-    run.propose("b", "y")
-    await run.wait(0.016)
-    cluster.link("b", "c").latency = 2.0
-    await run.wait(0.020)
-    run.stop_clocks("b")
+    run.direct(3)
+    for peer, name, arrival in (("a", "x", LATE), ("b", "y", LATE + 0.1)):
+        await run.offer(peer, name, asks="c", tells="c")
+        run.hold(peer, until=arrival)
+    await run.skip_to(LATE)
     run.crash_and_restart("c")
-    await run.wait(4.0)
+    await _values_arrive(run)
 
 
 async def restarts(run: Peers) -> None:
@@ -391,7 +313,7 @@ async def restarted_proposer(run: Peers) -> None:
     clients ask b and c."""
     for moment in MOMENTS:
         run.start()
-        run.propose("a", "x")
+        await run.begin("a", "x")
         await run.wait(moment / 1000)
         run.crash_and_restart("a")
         await run.wait(0.030)

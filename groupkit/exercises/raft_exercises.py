@@ -6,6 +6,7 @@ from typing import Any
 
 from groupkit.exercises import raft_runs as runs
 from groupkit.exercises.exercise import Exercise, Section
+from groupkit.exercises.raft_steps import Servers
 from groupkit.textbook import Raft
 
 
@@ -73,7 +74,7 @@ vote = Exercise(
         def grants_vote(self, candidate, term, last_index, last_term):
             return ...
     """,
-    runs.Servers,
+    Servers,
     (
         Section("a leader is elected", "section 5.2 of the Raft paper", (runs.calm, runs.few_servers)),
         Section(
@@ -86,6 +87,7 @@ vote = Exercise(
     ),
     methods=("grants_vote",),
     start=VoteStart,
+    names=("MyVote",),
     minutes=20,
 )
 
@@ -110,7 +112,7 @@ timeout = Exercise(
         def election_timeout(self):
             return ...
     """,
-    runs.Servers,
+    Servers,
     (
         Section("1 to 2 ms", "sections 5.2 and 5.6 of the Raft paper", (runs.fast_network,)),
         Section("20 to 30 ms", "sections 5.2 and 5.6 of the Raft paper", (runs.usual_network,)),
@@ -118,6 +120,7 @@ timeout = Exercise(
     ),
     methods=("election_timeout",),
     start=TimeoutStart,
+    names=("MyTimeout",),
     minutes=15,
 )
 
@@ -147,20 +150,25 @@ append = Exercise(
         def take(self, prev_index, entries):
             ...
     """,
-    runs.Servers,
+    Servers,
     (
         Section("entries arrive", "section 5.3 of the Raft paper", (runs.calm, runs.few_servers, runs.equal_logs)),
         Section("entries are missing", "section 5.3 of the Raft paper", (runs.short_log,)),
         Section(
             "entries differ",
             "section 5.3 and figure 7 of the Raft paper",
-            (runs.cut_off_leader, runs.unknown_entries, runs.long_old_log, runs.figure_8),
+            (runs.cut_off_leader, runs.unknown_entries, runs.long_old_log, runs.figure_8, runs.differing_entries),
         ),
-        Section("messages overtake each other", "AppendEntries RPC in figure 2 of the Raft paper", (runs.overtaking,)),
+        Section(
+            "messages overtake each other",
+            "AppendEntries RPC in figure 2 of the Raft paper",
+            (runs.overtaking, runs.old_message),
+        ),
         Section("random faults", "section 5 of the Raft paper", (runs.storm,)),
     ),
     methods=("fits", "take"),
     start=AppendStart,
+    names=("MyAppend",),
     minutes=30,
 )
 
@@ -184,7 +192,7 @@ commit = Exercise(
         def can_commit(self, index):
             return ...
     """,
-    runs.Servers,
+    Servers,
     (
         Section("commands are committed", "section 5.3 of the Raft paper", (runs.calm, runs.few_servers)),
         Section("a majority has the entry", "section 5.3 of the Raft paper", (runs.half_commits,)),
@@ -193,6 +201,7 @@ commit = Exercise(
     ),
     methods=("can_commit",),
     start=CommitStart,
+    names=("MyCommit",),
     minutes=15,
 )
 
@@ -213,13 +222,15 @@ disk = Exercise(
     class Mine(exercises.disk.Start):
         durable = ()
     """,
-    runs.Servers,
+    Servers,
     (
         Section("a vote", "section 5.2 of the Raft paper, and figure 2", (runs.vote_and_crash,)),
         Section("committed commands", "section 5.3 of the Raft paper, and figure 2", (runs.all_crash,)),
-        Section("random faults", "section 5 of the Raft paper", (runs.storm,)),
+        Section("random faults", "section 5 of the Raft paper", (runs.random_crashes, runs.storm)),
     ),
+    own=("durable",),
     start=DiskStart,
+    names=("MyDisk",),
     minutes=10,
 )
 
@@ -260,7 +271,7 @@ raft = Exercise(
         def on_client_request(self, request, command):
             ...
     """,
-    runs.Servers,
+    Servers,
     (
         Section(
             "elections",
@@ -273,11 +284,13 @@ raft = Exercise(
                 runs.repeated_requests,
                 runs.slow_vote,
                 runs.late_rival,
+                runs.vote_and_heartbeat,
                 runs.one_at_a_time,
                 runs.slow_requests,
                 runs.short_log,
                 runs.long_old_log,
                 runs.stepped_down,
+                runs.deposed,
                 runs.loser,
                 runs.single_vote,
             ),
@@ -289,12 +302,15 @@ raft = Exercise(
                 runs.not_the_leader,
                 runs.cut_off_leader,
                 runs.unknown_entries,
+                runs.longer_log,
+                runs.differing_entries,
                 runs.lost_commands,
                 runs.old_leader,
                 runs.half_commits,
                 runs.figure_8,
                 runs.overtaking,
                 runs.late_messages,
+                runs.old_message,
                 runs.second_leadership,
                 runs.far_behind,
                 runs.storm,
@@ -308,5 +324,7 @@ raft = Exercise(
     ),
     attributes=("role", "term", "leader", "log", "committed", "on_client_request"),
     methods=("on_client_request",),
+    own=("grants_vote", "election_timeout", "fits", "take", "can_commit", "durable"),
+    names=("MyRaft",),
     minutes=300,
 )

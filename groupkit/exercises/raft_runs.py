@@ -5,139 +5,17 @@ A run consists of faults and requests only. The properties in ``raft_properties`
 
 from __future__ import annotations
 
-from contextlib import suppress
+from random import Random
 from typing import Any, Final
 
 from groupkit.arguments import is_number
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
+from groupkit.cluster.errors import OutcomeUnknown, Refused
 from groupkit.exercises.raft_properties import (
-    ElectionSafety,
-    History,
-    LeaderCompleteness,
-    StateMachineSafety,
-    check_answers,
     names_of,
 )
-from groupkit.exercises.runs import SLOW, Mistake, Trial
-
-PATIENCE: Final = 20.0  # virtual seconds within which a majority must elect a leader, or commit a command
-
-
-class Servers(Trial):
-    """A cluster of students' Raft servers, with the steps that several runs have in common."""
-
-    def invariants(self) -> list[Any]:
-        """See ``Trial``."""
-        history = self.history = History()
-        return [history, ElectionSafety(history), StateMachineSafety(history), LeaderCompleteness(history)]
-
-    def check_answers(self) -> None:
-        """See ``Trial``."""
-        check_answers(self.cluster.history(), self.history.committed)
-
-    def others(self, *names: str) -> list[str]:
-        """All servers but these."""
-        return [str(peer.id) for peer in self.cluster if peer.id not in names]
-
-    async def until(self, condition: Any, within: float = PATIENCE) -> bool:
-        """Wait until the condition is true. Returns whether it became true in time."""
-        with suppress(TimeoutError):
-            await self.cluster.when().holds(condition, timeout=within)
-            return True
-        return False
-
-    async def leader(self, *among: str) -> str:
-        """Wait until one of these servers (default: all that are up) leads in their latest term."""
-        found = ""
-
-        def led(nodes: Any) -> bool:
-            nonlocal found
-            known = [node for node in nodes if not among or node.id in among]
-            latest = max([node.term for node in known], default=0)
-            found = next((node.id for node in known if node.role == "leader" and node.term == latest), "")
-            return bool(found)
-
-        if not await self.until(led):
-            up = among or self.up()
-            raise Mistake(f"{names_of(up)} elected no leader within {PATIENCE:g} s, though they are a majority")
-        return found
-
-    def ask(self, peer: str, count: int = 1) -> None:
-        """A client sends so many new commands to this server, and does not wait."""
-        for _ in range(count):
-            self.cluster[peer].request(self.number())
-
-    async def all_have(self, index: int) -> None:
-        """Wait until all servers have committed this index, the newest one, and have the same log."""
-        logs = self.history.logs
-        if not await self.until(
-            lambda nodes: all(node.committed >= index and logs[node.id] == logs[nodes[0].id] for node in nodes)
-        ):
-            late = [peer.id for peer in self.cluster if peer.node.committed < index]
-            if late:
-                raise Mistake(
-                    f"{names_of(late)} did not commit index {index} within {PATIENCE:g} s after the last fault"
-                )
-            raise Mistake(f"{PATIENCE:g} s after the last fault, the logs of the servers still differ")
-
-    async def settled_leader(self) -> str:
-        """The leader, after all servers have committed a new command."""
-        await self.all_have(await self.write())
-        return await self.leader()
-
-    async def lead_again(self, server: str, *others: str) -> bool:
-        """Let this server lead again, if that is possible soon: the others wait longer for a leader."""
-        for name in others:
-            self.cluster.drift(name, 0.4)
-        for _ in range(6):
-            leader = await self.leader(server, *others)
-            if leader == server:
-                break
-            rest = [name for name in (server, *others) if name != leader]
-            for name in rest:
-                self.cluster.cut(leader, name)
-            await self.leader(*rest)
-            for name in rest:
-                self.cluster.heal(leader, name)
-            await self.wait(0.3)
-        self.start_clocks(*others)
-        return leader == server
-
-    async def hold_back(self, server: str) -> None:
-        """For two seconds, this server cannot become a candidate."""
-        self.stop_clocks(server)
-        await self.wait(2.0)
-        self.start_clocks(server)
-
-    def number(self) -> int:
-        """The next command."""
-        self.sent = getattr(self, "sent", 1000 * self.variant) + 1
-        return self.sent
-
-    async def write(self, *among: str) -> int:
-        """A client tries until a command is committed. Returns its index."""
-        end = self.cluster.clock.now + PATIENCE
-        while self.cluster.clock.now < end:
-            leader = await self.leader(*among)
-            command = self.number()
-            try:
-                index = await self.cluster[leader].request(command, timeout=PATIENCE / 4)
-            except CommandError:  # it does not lead any more
-                await self.wait(0.1)
-                continue
-            self._check_answer(leader, command, index)
-            return int(index)
-        up = among or self.up()
-        raise Mistake(f"{names_of(up)} committed no command within {PATIENCE:g} s, though they are a majority")
-
-    def _check_answer(self, leader: str, command: int, index: Any) -> None:
-        node = self.cluster[leader].node
-        if type(index) is not int or not 1 <= index <= len(node.log) or node.log[index - 1][1] != command:
-            raise Mistake(f"{leader} answered command {command} with {index!r}, which is not its index in the log")
-        if index > node.committed:
-            raise Mistake(f"{leader} answered command {command} before it was committed")
-
+from groupkit.exercises.raft_steps import Servers
+from groupkit.exercises.runs import PATIENCE, Mistake
 
 # -- the runs: elections
 
@@ -158,14 +36,15 @@ async def calm(run: Servers) -> None:
 
 
 async def stable(run: Servers) -> None:
-    """Five servers without faults for 5 seconds."""
+    """Five servers without faults for many election timeouts."""
     cluster = run.start(5)
     await run.all_have(await run.write())
     before = max(peer.node.term for peer in cluster)
-    await run.wait(5.0)
+    seconds = round(max(5.0, 6 * run.timeout))
+    await run.wait(seconds)
     now = max(peer.node.term for peer in cluster)
     if now > before + 1:
-        raise Mistake(f"elections went on while the leader was up: term {before} became term {now} within 5 s")
+        raise Mistake(f"elections went on while the leader was up: term {before} became term {now} within {seconds} s")
 
 
 async def equal_logs(run: Servers) -> None:
@@ -190,20 +69,25 @@ async def equal_logs(run: Servers) -> None:
 
 async def two_candidates(run: Servers) -> None:
     """a and b cannot reach each other. Both become candidates in the same term, and c receives both requests."""
-    await _both_ask_c(run, run.start())
+    cluster = run.start()
+    cluster.cut("a", "b")
+    cluster.freeze("c")
+    await run.reach("a and b are candidates in the same term", lambda nodes: nodes["a"].term == nodes["b"].term > 0)
+    run.stop_clocks("a", "b")
+    cluster.thaw("c")
+    await run.heartbeat()
 
 
 async def repeated_requests(run: Servers) -> None:
     """a and b cannot reach each other. Both become candidates in the same term, and c receives both requests twice."""
     cluster = run.start()
-    run.set_links(reorder=0.5, duplicate=1.0)
+    run.set_links(duplicate=1.0)
     await _both_ask_c(run, cluster)
 
 
 async def loser(run: Servers) -> None:
     """a and b are candidates in the same term, and one of them wins. Then all servers can reach each other."""
     cluster = run.start()
-    run.stop_clocks("c")
     await _both_ask_c(run, cluster)
     cluster.heal()
     run.start_clocks(*cluster)
@@ -213,35 +97,37 @@ async def loser(run: Servers) -> None:
         leaders = [node.id for node in nodes if node.role == "leader"]
         return all(node.id in leaders or (node.role == "follower" and node.leader in leaders) for node in nodes)
 
-    if not await run.until(followed, within=2.0):
+    if not await run.until(followed, within=max(2.0, run.timeout)):
         seen = [f"{peer.id} has role {peer.node.role!r} and leader {peer.node.leader!r}" for peer in cluster]
         raise Mistake(f"a server that gets entries from the leader must follow it, but {', '.join(seen)}")
 
 
 async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
     cluster.cut("a", "b")
-    cluster.freeze("c")
-    if await run.until(lambda nodes: nodes["a"].term == nodes["b"].term > 0, within=5.0):
-        run.stop_clocks("a", "b")
-    cluster.thaw("c")
-    await run.wait(0.5)
+    late = run.later()
+    for name in "ab":
+        await run.campaign(name)
+        run.hold(name, until=late)
+    run.same_term("a", "b")
+    await run.skip_to(late)
+    await run.hops(3)
 
 
 async def late_request(run: Servers) -> None:
     """c asks b for its vote, but the request is slow. It arrives after a has begun to lead in a later term."""
     cluster = run.start()
-    run.stop_clocks("b")
-    cluster.cut("a", "b")
-    cluster.cut("a", "c")
-    cluster.link("c", "b").latency = 3.0
-    if await run.until(lambda nodes: nodes["c"].term > 1):
-        run.stop_clocks("c")
-        cluster.heal("a", "c")
-        await run.leader("a", "c")
-        cluster.heal()
-        await run.wait(4.0)
-        if cluster["b"].node.vote == "c":
-            raise Mistake(f"b granted c its vote in term {cluster['b'].node.term}, but c had asked in an earlier term")
+    late = run.later()
+    await run.campaign("c")
+    run.hold("c", "b", until=late)
+    await run.hops()
+    run.lose("a")
+    await run.campaign("a")
+    run.lose("a", "b")
+    await run.reach("b follows a", lambda nodes: nodes["b"].leader == "a")
+    await run.skip_to(late)
+    await run.hops(2)
+    if cluster["b"].node.vote == "c":
+        raise Mistake(f"b granted c its vote in term {cluster['b'].node.term}, but c had asked in an earlier term")
 
 
 async def short_log(run: Servers) -> None:
@@ -253,7 +139,7 @@ async def short_log(run: Servers) -> None:
     await run.write(leader, other)
     cluster.kill(leader)
     cluster.heal()
-    await run.hold_back(other)
+    await run.first_chance(away)
     await run.write(away, other)
 
 
@@ -263,7 +149,7 @@ async def long_old_log(run: Servers) -> None:
     cluster = run.start()
     old = await run.leader()
     others = run.others(old)
-    await run.wait(0.5)
+    await run.heartbeat()
     cluster.isolate(old)
     run.ask(old, 5)
     await run.write(*others)
@@ -271,45 +157,41 @@ async def long_old_log(run: Servers) -> None:
     cluster.kill(leader)
     cluster.heal()
     (other,) = run.others(old, leader)
-    await run.hold_back(other)
+    await run.first_chance(old)
     await run.write(old, other)
 
 
 async def slow_vote(run: Servers) -> None:
     """b votes for a, but the vote is slow. Meanwhile a begins another term, in which b votes for c. Then the vote of
     the earlier term arrives."""
-    cluster = run.start()
-    run.stop_clocks("b", "c")
-    cluster.cut("a", "c")
-    cluster.link("b", "a").latency = 8.0
-    first = cluster["a"].node.term
-    if not await run.until(lambda nodes: nodes["a"].term == first + 1, within=5.0):
-        return
-    await run.wait(0.030)  # b has voted
-    cluster.cut("a", "b", one_way=True)
-    if not await run.until(lambda nodes: nodes["a"].term == first + 2, within=5.0):
-        return
-    run.stop_clocks("a")
-    run.start_clocks("c")
-    await run.until(lambda nodes: nodes["c"].role == "leader", within=4.0)
-    await run.wait(9.0)
+    run.start()
+    late = run.later()
+    await run.campaign("a")
+    await run.hops()
+    run.hold("b", "a", until=late)
+    run.lose("c")
+    await run.campaign("a")
+    run.lose("a")
+    run.cluster.cut("a", "c")
+    await run.elect("c")
+    run.same_term("a", "c")
+    await run.skip_to(late)
+    await run.hops()
 
 
 async def single_vote(run: Servers) -> None:
     """a begins a term, but only b gets its request. The vote of b may be slow; meanwhile a reaches c, until it begins
     the next term. Neither a vote of an earlier term nor a pre-vote counts as a vote."""
-    for peers, delay in ((5, 0.010), (3, 3.0), (5, 3.0)):
+    for peers, delay in ((5, 0.010), (3, 6 * run.timeout), (5, 6 * run.timeout)):
         await _single_vote(run, run.start(peers), delay)
 
 
 async def _single_vote(run: Servers, cluster: Cluster, delay: float) -> None:
-    run.stop_clocks(*run.others("a"))
-    term = cluster["a"].node.term + 1
-    if not await run.until(lambda nodes: nodes["a"].term == term, within=5.0):  # after its pre-vote, if it has one
-        return
+    await run.campaign("a")
+    term = cluster["a"].node.term
     cluster.partition({"a", "b"})
     cluster.link("b", "a").latency = delay
-    await run.wait(0.016)  # b has voted
+    await run.hops()  # b has voted
     cluster.cut("a", "b", one_way=True)
     cluster.heal("a", "c")
     await run.until(lambda nodes: nodes["a"].term > term or nodes["a"].role == "leader", within=delay)
@@ -329,29 +211,28 @@ async def slow_requests(run: Servers) -> None:
     are in a later term when they arrive: d has begun it, but its log is too short to win."""
     cluster = run.start(5)
     cluster.isolate("d")
+    run.stop_clocks("d")
     await run.write()
-    await run.wait(0.5)
-    for peer in cluster:
-        cluster.kill(peer)
-    for peer in cluster:
-        cluster.restart(peer)
-        cluster.drift(peer, 1.0 if peer.id in ("a", "c") else SLOW)
+    for name in run.others("d"):
+        await run.stored(name, run.sent)
+    run.only_clock()
+    await run.hops(2)
+    run.crash_and_restart(*cluster)
     cluster.cut("a", "c")
-    for voter in ("b", "e"):
-        cluster.link("c", voter).latency = 6.0
-    if not await run.until(lambda nodes: nodes["a"].role == "leader", within=4.0):
-        return
+    late = run.later(30)
+    await run.campaign("c")
+    run.hold("c", until=late)
+    await run.elect("a")
+    run.same_term("a", "c")
     cluster.isolate("a")
     term = cluster["a"].node.term
-    run.stop_clocks("a")
-    await run.until(lambda nodes: nodes["c"].term >= term, within=4.0)
-    run.stop_clocks("c")
     cluster.heal("d", "b")
     cluster.heal("d", "e")
-    run.start_clocks("d")
-    await run.until(lambda nodes: nodes["b"].term > term and nodes["e"].term > term, within=4.0)
-    run.stop_clocks("d")
-    await run.wait(7.0)
+    run.only_clock("d")
+    # With a pre-vote d begins no term. Then the requests arrive in the term in which the voters have voted for a.
+    await run.until(lambda nodes: nodes["b"].term > term and nodes["e"].term > term, within=8 * run.timeout)
+    await run.skip_to(late)
+    await run.hops(2)
 
 
 async def stepped_down(run: Servers) -> None:
@@ -362,7 +243,7 @@ async def stepped_down(run: Servers) -> None:
     away, other = run.others(leader)
     cluster.isolate(away)
     await run.write(leader, other)
-    await run.wait(2.0)
+    await run.until(lambda nodes: nodes[away].term > nodes[leader].term + 2, within=4 * run.timeout)
     cluster.kill(other)
     cluster.heal()
     await run.write(leader, away)
@@ -371,49 +252,87 @@ async def stepped_down(run: Servers) -> None:
 async def late_rival(run: Servers) -> None:
     """a and c are candidates in the same term, and a wins. Then the request of c reaches a, which has voted for
     itself."""
-    await _late_rival(run, crash=False)
+    await _late_rival(run, "a", crash=False)
 
 
 async def crashed_winner(run: Servers) -> None:
     """a and c are candidates in the same term, and a wins. a crashes and restarts. Then the request of c reaches a,
     which had voted for itself."""
-    await _late_rival(run, crash=True)
+    await _late_rival(run, "a", crash=True)
 
 
-async def _late_rival(run: Servers, crash: bool) -> None:
+async def vote_and_heartbeat(run: Servers) -> None:
+    """a and c are candidates in the same term. b votes for a, and follows it. Then the request of c reaches b."""
+    for behind in (False, True):
+        await _late_rival(run, "b", crash=False, behind=behind)
+
+
+async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = False) -> None:
     cluster = run.start()
-    cluster.cut("b", "c")
+    if behind:  # b cannot store a first entry of a, after which the log of c would be too old for its vote
+        cluster.kill("b")
+        await run.write()
+        run.only_clock()
+        await run.hops(2)
+        run.crash_and_restart("a", "c")
+        cluster.restart("b")
+    late = run.later()
+    await run.campaign("c")
+    run.hold("c", voter, until=late)
+    run.lose("c")
     cluster.cut("a", "c", one_way=True)
-    cluster.link("c", "a").latency = 5.0
-    cluster.drift("c", 0.5)
-    if not await run.until(lambda nodes: nodes["a"].role == "leader", within=4.0):
-        return
-    run.stop_clocks("a", "b")
-    await run.until(lambda nodes: nodes["c"].term >= nodes["a"].term, within=4.0)
-    run.stop_clocks("c")
+    await run.elect("a")
+    run.same_term("a", "c")
+    if not crash:
+        await run.reach("b follows a", lambda nodes: nodes["b"].leader == "a")
+    cluster.cut("a", "b")
+    await run.skip_to(late)
     if crash:
-        run.crash_and_restart("a")
-    cluster.heal("a", "c")
-    await run.wait(6.0)
+        run.crash_and_restart(voter)
+    cluster.heal()
+    await run.hops(2)
+
+
+async def deposed(run: Servers) -> None:
+    """A leader gets a command that no other server stores, and then the request of a candidate, which crashes. Only the
+    former leader can win the next election."""
+    cluster = run.start()
+    old = await run.settled_leader()
+    rival, other = run.others(old)
+    cluster.isolate(old)
+    run.ask(old)
+    await run.stored(old, run.sent)
+    cluster.heal()
+    cluster.cut(old, rival, one_way=True)
+    cluster.cut(old, other, one_way=True)
+    await run.campaign(rival)
+    await run.hops()
+    cluster.kill(rival)
+    cluster.heal()
+    run.start_clocks(*cluster)
+    await run.write()
 
 
 async def one_at_a_time(run: Servers) -> None:
-    """Five servers. a can reach only one other server at a time, first b, then c, then d. All others can reach
-    nobody."""
+    """Five servers. a begins three terms. Its request reaches only one other server in each: b, then c, then d."""
     cluster = run.start(5)
     for other in "bcd":
-        cluster.partition({"a", other}, *[{name} for name in run.others("a", other)])
-        if await run.until(lambda nodes: any(node.role == "leader" for node in nodes), within=2.0):
-            leader = next(peer.id for peer in cluster if peer.node.role == "leader")
-            raise Mistake(f"{leader} leads, but in no term more than two servers of five can have voted for it")
+        await run.campaign("a")
+        cluster.partition({"a", other})
+        await run.hops(2)
+        if cluster["a"].node.role == "leader":
+            raise Mistake("a leads, but in no term more than two servers of five can have voted for it")
+        cluster.heal()
 
 
 async def half(run: Servers) -> None:
     """Four servers, and each can reach only one other. All messages arrive twice."""
     cluster = run.start(4)
     run.set_links(reorder=0.0, duplicate=1.0)
+    await run.campaign("a")
     cluster.partition({"a", "b"}, {"c", "d"})
-    if await run.until(lambda nodes: any(node.role == "leader" for node in nodes), within=5.0):
+    run.start_clocks(*cluster)
+    if await run.until(lambda nodes: any(node.role == "leader" for node in nodes), within=4 * run.timeout):
         leader = next(peer.id for peer in cluster if peer.node.role == "leader")
         raise Mistake(f"{leader} leads with the votes of two servers of four, which are no majority")
     run.set_links(reorder=0.0, duplicate=0.0)
@@ -459,9 +378,10 @@ async def far_behind(run: Servers) -> None:
     away = run.others(leader)[0]
     cluster.kill(away)
     run.ask(leader, 70)
-    await run.until(lambda nodes: nodes[leader].committed > 70, within=3.0)
+    await run.until(lambda nodes: nodes[leader].committed > 70, within=6 * run.timeout)
     cluster.restart(away)
-    await run.wait(0.5)
+    await run.stored(away, run.sent - 68)
+    await run.heartbeat()
 
 
 async def half_commits(run: Servers) -> None:
@@ -471,42 +391,117 @@ async def half_commits(run: Servers) -> None:
     others = run.others(leader)
     cluster.partition({leader, others[0]}, {others[1], others[2]})
     run.ask(leader)
-    await run.wait(2.0)
+    await run.stored(others[0], run.sent)
+    await run.wait(2 * run.timeout)
     cluster.heal()
     await run.write()
 
 
 async def figure_8(run: Servers) -> None:
-    """Figure 8 of the paper. A leader stores 30 commands on one other server only, and crashes. The next leader stores
-    another command only in its own log, and crashes. The first one is back, leads again, stores old commands on a
-    majority, and crashes. Then the second leader is back."""
-    cluster = run.start(5)
-    first = await run.leader()
-    friend, *rest = run.others(first)
-    cluster.partition({first, friend}, set(rest))
-    run.stop_clocks(*rest)  # the next leader is elected when the first one is down, and not before
-    run.ask(first, 30)
-    await run.wait(1.0)
+    """Figure 8 of the paper, with three servers. A leader stores commands only in its own log, and crashes. So does the
+    next leader. The first one is back, leads again, stores old commands on a majority, and crashes. Then the second
+    leader is back."""
+    await _figure_8(run, 2, command=False)
+    await _figure_8(run, 70 if run.seed % 2 else 2, command=True)  # 70 are more than one message may carry
+
+
+async def _figure_8(run: Servers, count: int, command: bool) -> None:
+    cluster = run.start()
+    first = await run.settled_leader()
+    second, third = run.others(first)
+    common = len(cluster[first].node.log)
+    await _store_alone(run, first, count)
     cluster.kill(first)
-    run.start_clocks(*rest)
-    second = await run.leader(*rest)
-    third, fourth = run.others(first, friend, second)
-    cluster.isolate(second)
-    run.ask(second)
-    await run.wait(0.5)
+    await run.elect(second)
+    await _store_alone(run, second, 1)
     cluster.kill(second)
     cluster.heal()
-    cluster.isolate(fourth)
     cluster.restart(first)
-    await run.leader(first, friend, third)
-    before = len(run.history.committed)
-    await run.until(lambda nodes: len(run.history.committed) > before, within=1.0)
+    await run.elect(first)
+    await run.reach(
+        "an entry of an earlier term is on a majority",
+        lambda nodes: len(nodes[third].log) > common,
+        within=PATIENCE + count * run.timeout,  # a leader may go back by one entry with each heartbeat
+    )
+    cluster.cut(first, third, one_way=True)
+    if command:  # the log of the leader ends with its own term when the answer arrives
+        run.ask(first)
+    await run.heartbeat()
     cluster.kill(first)
-    cluster.kill(friend)
     cluster.restart(second)
+    await run.first_chance(second)
+    if count == 2:
+        await run.write(second, third)
+
+
+async def _store_alone(run: Servers, leader: str, count: int) -> None:
+    run.only_clock(leader)
+    run.cluster.isolate(leader)
+    run.ask(leader, count)
+    await run.stored(leader, run.sent)
+
+
+async def differing_entries(run: Servers) -> None:
+    """A leader is cut off with five commands. The others commit one in their place, and change their leader once more.
+    Then the first leader is back: its log is long enough for the new entries, but it does not fit."""
+    cluster = run.start()
+    old = await run.settled_leader()
+    second, third = run.others(old)
+    await _store_alone(run, old, 5)
+    await run.elect(second)
+    run.start_clocks(third)
+    await run.write(second, third)
+    run.crash_and_restart(second, third)
+    await run.leader(second, third)
     cluster.heal()
-    await run.leader(second, third, fourth)
-    await run.write(second, third, fourth)
+    run.start_clocks(old)
+    await run.all_have(await run.write())
+
+
+async def longer_log(run: Servers) -> None:
+    """A former leader has five entries that the new leader does not have. It answers a message of the new leader, which
+    gets a command meanwhile and can reach no server. An answer confirms only the entries that were compared."""
+    for answers, again in ((1, False), (2, False), (3, False), (3, True)):
+        cluster = run.start()
+        await run.write()
+        old = await run.settled_leader()
+        new, other = run.others(old)
+        await _store_alone(run, old, 5)
+        await run.elect(new)
+        if again:  # the logs differ at the first message, and the leader may go back further than it must
+            await run.write(new, other)
+            run.crash_and_restart(new, other)
+            await run.elect(new)
+        cluster.isolate(other)
+        cluster.heal(old, new)
+        for _ in range(answers):
+            await run.hops()
+            await run.sends(old, new)
+        cluster.cut(new, old, one_way=True)
+        run.ask(new)
+        await run.heartbeat()
+
+
+async def old_message(run: Servers) -> None:
+    """One server is down, and the others commit three commands. Then the follower gets a second copy of the messages
+    that were sent before it had the first command."""
+    cluster = run.start()
+    leader = await run.settled_leader()
+    follower, down = run.others(leader)
+    cluster.kill(down)
+    late = run.later()
+    for commands in (0, 1):
+        run.ask(leader, commands)
+        await run.sends(leader, follower)
+        for message in run.on_the_way(leader, follower):
+            cluster.duplicate_message(message, max(0.0, late - cluster.clock.now))
+        await run.hops(2)
+    await run.write()
+    await run.write()
+    await run.skip_to(late)
+    await run.hops(2)
+    run.start_clocks(*cluster)
+    await run.write()
 
 
 async def overtaking(run: Servers) -> None:
@@ -518,7 +513,7 @@ async def overtaking(run: Servers) -> None:
         run.ask(leader)
         await run.wait(0.01)
     run.set_links(reorder=0.5, duplicate=0.0)
-    await run.wait(1.0)
+    await run.drained(leader)
     cluster.kill(leader)
     await run.write(*run.others(leader))
 
@@ -538,7 +533,7 @@ async def late_messages(run: Servers) -> None:
                 sent.add(message.number)
                 if len(sent) % 3 == 0:
                     cluster.delay_message(message, 0.25)
-    await run.wait(1.0)
+    await run.drained(leader)
     await run.all_have(await run.write())
 
 
@@ -551,7 +546,8 @@ async def unknown_entries(run: Servers) -> None:
     run.ask(old, 5)
     await run.leader(*run.others(old))
     cluster.heal()
-    await run.wait(0.5)
+    await run.until(lambda nodes: nodes[old].leader in run.others(old))
+    await run.heartbeat()
     await run.all_have(await run.write())
 
 
@@ -565,7 +561,8 @@ async def lost_commands(run: Servers) -> None:
     await run.write(*run.others(old))
     cluster.heal()
     await run.all_have(await run.write())
-    await run.lead_again(old, *run.others(old))
+    await run.elect(old)
+    run.start_clocks(*cluster)
     for _ in range(6):
         index = await run.write()
     await run.all_have(index)
@@ -579,44 +576,50 @@ async def old_leader(run: Servers) -> None:
     late, *rest = run.others(old)
     cluster.isolate(old)
     cluster.isolate(late)
-    run.stop_clocks(late)
+    run.stop_clocks(late, old)
     run.ask(old, 3)
     new = await run.leader(*rest)
     for name in rest:
         cluster.heal(late, name)
-    await run.wait(0.5)
+    await run.heartbeat()
     down = next(name for name in rest if name != new)
     cluster.kill(down)
     await run.write(late, *[name for name in rest if name != down])
     cluster.heal(old, late)
-    await run.wait(1.0)
+    run.only_clock(old)
+    await run.sends(old, late)
+    await run.heartbeat()
 
 
 async def second_leadership(run: Servers) -> None:
-    """Five servers. A leader and a second server are cut off from the others and store 20 commands. Half of the answers
+    """Five servers. A leader and a second server are cut off from the others and store 9 commands. The last answers
     of the second server are slow. The others commit a command. The first leader is back without the second server, and
     leads again. Then it can reach only one server, and gets a command, while the old answers arrive."""
     cluster = run.start(5)
     old = await run.settled_leader()
     second, third, *rest = run.others(old)
     cluster.partition({old, second}, {third, *rest})
-    run.stop_clocks(second)
-    for step in range(20):
-        if step == 10:
-            cluster.link(second, old).latency = (0.5, 1.5)
-            cluster.link(second, old).reorder = 1.0
-        run.ask(old)
-        await run.wait(0.03)
+    run.only_clock(old)
+    late = run.later(50)
+    for count in (8, 1):
+        await run.hops(2)
+        run.ask(old, count)
+        await run.stored(second, run.sent)
+    run.hold(second, old, until=late)
     cluster.cut(old, second, one_way=True)
+    run.only_clock(third, *rest)
     await run.write(third, *rest)
     for name in (third, *rest):
         cluster.heal(old, name)
-    await run.write(old, third, *rest)
-    if await run.lead_again(old, third, *rest):
-        for name in rest:
-            cluster.isolate(name)
-        run.ask(old)
-        await run.wait(3.0)
+    await run.stored(old, run.sent)
+    await run.elect(old)
+    for name in rest:
+        cluster.isolate(name)
+    run.ask(old)
+    await run.stored(third, run.sent)
+    await run.skip_to(late)
+    run.start_clocks(old)
+    await run.heartbeat()
 
 
 async def not_the_leader(run: Servers) -> None:
@@ -641,18 +644,25 @@ async def not_the_leader(run: Servers) -> None:
 
 
 async def vote_and_crash(run: Servers) -> None:
-    """a and b are candidates in the same term. c votes for a, crashes and restarts. Then the request of b arrives."""
-    cluster = run.start()
-    cluster.cut("a", "b")
-    run.stop_clocks("c")
-    cluster.link("b", "c").latency = 2.0
-    if not await run.until(lambda nodes: nodes["b"].term > 0, within=5.0):
-        return
-    run.stop_clocks("b")
-    await run.until(lambda nodes: nodes["a"].role == "leader", within=1.0)
-    cluster.cut("a", "c")
-    run.crash_and_restart("c")
-    await run.wait(3.0)
+    """a and c are candidates in the same term. b votes for a, crashes and restarts. Then the request of c arrives."""
+    await _late_rival(run, "b", crash=True)
+
+
+async def random_crashes(run: Servers) -> None:
+    """Servers crash and restart at random, while clients send commands. None may take back what it has sent."""
+    cluster, random = run.start(), Random(run.seed)
+    for _ in range(8):
+        await run.write()
+        name = random.choice(run.up())
+        before = cluster[name].node
+        run.crash_and_restart(name)
+        after = cluster[name].node
+        if after.term < before.term:
+            raise Mistake(f"{name} was in term {before.term}, and after a restart it would follow an earlier leader")
+        if after.term == before.term and after.vote != before.vote:
+            raise Mistake(f"{name} had voted in term {before.term}, and after a restart it could vote again")
+        if after.log != before.log:
+            raise Mistake(f"{name} had acknowledged entries, and after a restart it no longer has them")
 
 
 async def restarted_leader(run: Servers) -> None:
@@ -666,7 +676,7 @@ async def restarted_leader(run: Servers) -> None:
     cluster.kill(first)
     cluster.restart(away)
     await run.leader()
-    await run.wait(0.016)  # its first message has arrived
+    await run.sends(away, second)
     run.crash_and_restart(second)
     await run.wait(0.1)
 

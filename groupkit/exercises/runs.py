@@ -2,18 +2,29 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from itertools import permutations
 from typing import Any, Final
 
+from groupkit.arguments import whole
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import SafetyViolated
+from groupkit.cluster.invariants import copied_invariants
 from groupkit.cluster.network import Link
+from groupkit.experiments.explore import explore
+from groupkit.experiments.storm import storm
 
 
 class Mistake(Exception):
     """A run has shown that a solution is wrong. The text says what happened."""
 
 
+class NotReached(Exception):
+    """A run has not come to the situation that it is about, so it shows nothing. The text names the situation."""
+
+
+PATIENCE: Final = 20.0  # virtual seconds within which a solution must make progress
 MOST: Final = 100_000  # events of one run: three times what a correct solution needs that polls its clock
 SLOW: Final = 0.001  # the rate of a clock that stands still, nearly: no timer runs out
 
@@ -33,23 +44,39 @@ class Limit:
 
 
 class Trial:
-    """Makes the clusters of one run. Exercises have subclasses with the faults and requests that they need.
+    """What each run of an exercise gets: it starts clusters, storms and searches with the student's ``solution``.
 
-    No trial depends on names or fields of messages, so that every correct solution passes, however it is written."""
+    A subclass can add steps that several runs need. Do not depend on names or fields of messages, so that every correct
+    solution passes, however it is written."""
+
+    may_miss = False  # True: a part passes though some of its runs end with ``NotReached``, and the grade names them
 
     def __init__(self, solution: tuple[Any, ...], seed: int, variant: int = 0) -> None:
         self.solution = solution
         self.seed = seed
         self.variant = variant  # decides what clients send, and nothing else
         self.cluster: Any = None  # the latest one: it is shown if the run fails
+        self.given: Sequence[Any] = ()  # the invariants of the exercise
+        self.shared: dict[str, Any] = {}  # by all runs of one check
+        self.used_seed = False  # if not, a second run would be the same
+
+    async def prepare(self) -> None:
+        """Called before each run."""
+
+    def nodes(self, peers: Any) -> dict[str, Any]:
+        """Which peer runs which class, as arguments of ``Cluster``. Override it if a solution has several classes."""
+        return {"peers": peers} if isinstance(peers, dict) else {"peers": peers, "node": self.solution[0]}
 
     def make(self, peers: int = 3, **options: Any) -> Cluster:
         """A cluster whose peers run the solution."""
-        return Cluster(peers, node=self.solution[0], **options)
+        return Cluster(**self.nodes(peers), **options)
 
     def invariants(self) -> list[Any]:
         """What must hold all the time, for a new cluster."""
         return []
+
+    def _watched(self, options: dict[str, Any]) -> list[Any]:
+        return [*self.invariants(), *copied_invariants(self.given), *options.pop("invariants", ())]
 
     def check_answers(self) -> None:
         """``Mistake`` if a client has got a wrong answer."""
@@ -60,8 +87,46 @@ class Trial:
         self.cluster = None
         self.limit = Limit()
         options.setdefault("seed", self.seed)
-        self.cluster = cluster = self.make(peers, strict=True, invariants=[*self.invariants(), self.limit], **options)
+        self.used_seed = True
+        invariants = [*self._watched(options), self.limit]
+        self.cluster = cluster = self.make(peers, strict=True, invariants=invariants, **options)
         return cluster
+
+    def storm(self, seeds: int = 5, peers: int = 3, **options: Any) -> None:
+        """So many storms; ``Mistake`` if one of them fails. The options are those of ``groupkit.storm``."""
+        if whole(seeds, "seeds") == 0:
+            raise ValueError("seeds must be at least 1, got 0")
+        for seed in range(seeds):
+            more = {"shrink": False, **self.nodes(peers), **options}
+            invariants = self._watched(more)
+            result = storm(seed, invariants=invariants, **more)
+            if not result:
+                self.cluster = result.cluster
+                raise Mistake(f"in storm {seed}, {result.harm.splitlines()[0].rstrip('.')}")
+
+    def explore(self, peers: int = 3, **options: Any) -> None:
+        """A search with the options of ``groupkit.explore``. ``Mistake`` if it finds one, ``NotReached`` if it gives
+        up. It is limited by ``most_states`` (default: 20,000), so that a slow computer gives the same mark."""
+        more = {"most_states": 20_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
+        invariants = self._watched(more)
+        result = explore(invariants=invariants, **more)
+        if result.verdict == "broken":
+            self.cluster = result.cluster
+            raise Mistake(f"{result.why}, after these steps: {'; '.join(result.steps)}")
+        if not result:
+            raise NotReached(f"the end of the search ({result.why})")
+
+    async def until(self, condition: Callable[[Any], Any], within: float = PATIENCE) -> bool:
+        """Wait until ``condition(nodes)`` is true. Returns whether it was within so many virtual seconds."""
+        with suppress(TimeoutError):
+            await self.cluster.when().holds(condition, timeout=within)
+            return True
+        return False
+
+    async def reach(self, situation: str, condition: Callable[[Any], Any], within: float = PATIENCE) -> None:
+        """Wait for a situation without which the run shows nothing. ``NotReached`` if it does not come."""
+        if not await self.until(condition, within):
+            raise NotReached(situation)
 
     def check(self) -> None:
         """Raise a violation that the last event has caused (nothing was awaited since), and check the answers."""

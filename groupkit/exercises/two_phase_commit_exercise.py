@@ -42,10 +42,10 @@ class Atomicity:
 class Transaction(Trial):
     """One coordinator, ``boss``, and three workers in one group."""
 
-    def make(self, peers: int = 3, **options: Any) -> Cluster:
+    def nodes(self, peers: Any) -> dict[str, Any]:
         """See ``Trial``. ``peers`` counts the workers."""
         coordinator, worker = self.solution
-        return Cluster({BOSS: coordinator, **dict.fromkeys(WORKERS[:peers], worker)}, **options)
+        return {"peers": {BOSS: coordinator, **dict.fromkeys(WORKERS[:peers], worker)}}
 
     def invariants(self) -> list[Any]:
         """See ``Trial``."""
@@ -231,5 +231,6 @@ two_phase_commit = Exercise(
     takes=("Coordinator", "Worker"),
     attributes=("decision",),
     methods=("on_client_request",),
+    names=("MyCoordinator",),
     minutes=60,
 )

@@ -396,7 +396,7 @@ class AcceptsOldProposals(paxos.Paxos):
         self.send(sender, "accepted", number=number, value=value)
 
 
-@fails("paxos", "one value", "but its attribute chosen is 'x'")
+@fails("paxos", "one value", "but its attribute chosen is 'z'")
 class AnswersItsOwnValue(paxos.Paxos):
     def on_client_request(self, request, value):
         if self.chosen is None:
@@ -481,7 +481,12 @@ class VoteNotOnTheDisk(raft.Server):
 
 
 @fails("raft", "disk", "State Machine Safety", "no longer has the entry")
-class LogNotOnTheDisk(raft.Poller):
+class LogNotOnTheDisk(raft.Server):
+    durable = ("term", "voted_for")
+
+
+@fails("raft", "disk", "Election Safety")
+class NothingOnTheDisk(raft.Poller):
     durable = ()
 
 
@@ -694,7 +699,7 @@ class MixesVotesAndPreVotes(raft.Poller):
         super().on_opinion(sender, term, good, real, latest)
 
 
-@fails("raft", "elections", "of 3 servers only a can have voted", "earlier term")
+@fails("raft", "elections", "Election Safety", "earlier term")
 class CountsOldVotesAfterAPreVote(raft.Poller):
     def on_opinion(self, sender, term, good, real, latest):
         super().on_opinion(sender, self.term if real else term, good, real, latest)
@@ -704,3 +709,12 @@ class CountsOldVotesAfterAPreVote(raft.Poller):
 class OneNumber(exercises.timeout.Start):
     def election_timeout(self):
         return 0.2
+
+
+@fails("paxos", "competing proposals", "Agreement", "one proposal must not have two values")
+class BeginsWithHalf(paxos.Paxos):
+    def on_promise(self, sender, number, accepted, value):
+        super().on_promise(sender, number, accepted, value)
+        if number == (self.round, self.id) and 2 * len(self.promises) == len(self.peers):
+            _, latest = max(self.promises.values(), key=lambda promise: promise[0])
+            self.send(self.peers, "accept", number=number, value=latest or self.wish)

@@ -11,7 +11,8 @@ import pytest
 
 from groupkit import exercises
 from groupkit.exercises import __main__ as command
-from groupkit.exercises import file_grading, submissions
+from groupkit.exercises import class_grading, file_grading, submissions
+from groupkit.exercises.catalogue import look_up
 from groupkit.exercises.file_formats import Unreadable, read
 from tests.exercises.test_submissions import DISK, packed
 
@@ -58,10 +59,10 @@ def test_every_name_in_an_archive_is_unpacked_and_students_keep_their_names(tmp_
         "Fay": f"Fay/{'長' * 140}/{'long' * 30}/{'long' * 30}/vote.py",
     }
     (tmp_path / "all.zip").write_bytes(packed({name: student for student, name in members.items()}))
-    found = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote")
-    texts = {one.student: [Path(file).read_text(encoding="utf-8") for file in one.files] for one in found}
+    found = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote").submissions
+    texts = {one.student: [Path(file).read_text(encoding="utf-8") for file in one.files.values()] for one in found}
     assert texts == {student: [student] for student in members}
-    paths = [one.files[0].lower() for one in found]
+    paths = [str(file).lower() for one in found for file in one.files.values()]
     assert len(set(paths)) == len(paths)
     parts = {part for path in paths for part in Path(path).parts}
     assert not [part for part in parts if part.endswith((" ", ".")) or part in ("con", "aux.py")]
@@ -69,10 +70,10 @@ def test_every_name_in_an_archive_is_unpacked_and_students_keep_their_names(tmp_
 
 def test_a_damaged_file_in_the_archive_concerns_only_its_student(tmp_path):
     (tmp_path / "all.zip").write_bytes(packed({"ann.py": "x = 123", "bob.py": "y = 1"}).replace(b"x = 123", b"x = 124"))
-    ann, bob = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote")
+    ann, bob = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote").submissions
     with pytest.raises(Unreadable, match="damaged in its archive, or needs a password"):
-        read(ann.files[0])
-    assert read(bob.files[0])[0].text == "y = 1"
+        read(ann.files["ann.py"])
+    assert read(bob.files["bob.py"])[0].text == "y = 1"
 
 
 def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monkeypatch, capsys):
@@ -80,14 +81,14 @@ def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monk
     Path("all.zip").write_bytes(packed({"ann.py": DISK}))
     Path("grades-2.csv").write_bytes(b"older")
 
-    def grade_all(exercise, found, seed):
+    def grade_all(wanted, found):
         Path("grades.csv").mkdir()  # no system can write to it now
-        return [file_grading.ungraded(exercise, "why")]
+        return [class_grading.Mark(file_grading.ungraded(exercises.disk, "why"), {})]
 
-    monkeypatch.setattr(submissions, "grade_all", grade_all)
+    monkeypatch.setattr(class_grading, "grade_all", grade_all)
     assert command.main(["class", "disk", "all.zip"]) == 0
     printed = capsys.readouterr()
-    assert "grades.csv cannot be written" in printed.err and printed.out.startswith("grades-3.csv: 1 submissions")
+    assert "grades.csv cannot be written" in printed.err and "\ngrades-3.csv: 1 submissions" in printed.out
     assert b"ann,,why" in Path("grades-3.csv").read_bytes() and Path("grades-2.csv").read_bytes() == b"older"
     with pytest.raises(SystemExit):
         command.main(["class", "disk", "all.zip"])
@@ -96,6 +97,8 @@ def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monk
 
 def test_memory_is_limited_also_where_the_system_does_not_do_it(tmp_path, monkeypatch):
     monkeypatch.setattr(file_grading, "MEMORY", 2**27)  # the other process keeps the larger limit of the system
-    (tmp_path / "mine.py").write_text("x = b'x' * 2**28\nwhile True: pass", encoding="utf-8")
-    result = file_grading.grade_file(exercises.disk, [str(tmp_path / "mine.py")])
+    (tmp_path / "mine.py").write_text(
+        DISK + "    def on_start(self):\n        x = b'x' * 2**28\n        while True: pass", encoding="utf-8"
+    )
+    result = file_grading.grade_file(look_up("disk"), str(tmp_path / "mine.py"))
     assert "used more than 128 MB of memory" in result.printed

@@ -39,13 +39,14 @@ def solution(tmp_path):
 def test_a_file_is_graded_and_the_grade_is_written_as_json(solution, tmp_path):
     file = tmp_path / "grade.json"
     done = subprocess.run(
-        [sys.executable, "-m", "groupkit.exercises", "vote", solution(WRONG), "--json", str(file)],
+        [sys.executable, "-m", "groupkit.exercises", "vote", f"{solution(WRONG)}:Last", "--json", str(file)],
         capture_output=True, text=True, cwd=tree.ROOT, timeout=200,
     )  # fmt: skip
     assert done.returncode == 1
     assert done.stdout.startswith("vote: 2 of 4 parts passed\npassed  a leader is elected\n")
     grade = json.loads(file.read_text(encoding="utf-8"))
-    assert [*grade] == ["exercise", "passed", "score", "parts"]
+    assert [*grade] == ["exercise", "passed", "score", "parts", "file", "classes", "notes"]
+    assert done.stdout.endswith(f"Class: Last\nFile: {grade['file']}\n") and grade["classes"] == ["Last"]
     assert (grade["exercise"], grade["passed"], grade["score"]) == ("vote", False, 0.5)
     assert [part["passed"] for part in grade["parts"]] == [True, True, False, False]
     assert "Leader Completeness" in grade["parts"][2]["text"]
@@ -61,30 +62,30 @@ def test_two_phase_commit_takes_the_two_classes_by_their_names():
 
 
 FILES = [
-    ("def f(:", 1, "cannot be loaded: SyntaxError: invalid syntax (solution.py, line 1)"),
-    ("\nimport nothing_of_that_name", 1, "No module named 'nothing_of_that_name' (line 2)"),
-    ("import sys; sys.exit(0)", 1, "cannot be loaded: SystemExit: 0 (line 1)"),
-    ("import os; os._exit(0)", 1, "The check ended without a result (exit status 0)"),
-    ("x = 1", 2, "defines no class that inherits from Node"),
+    ("def f(:", "cannot be loaded: SyntaxError: invalid syntax (solution.py, line 1)"),
+    ("\nimport nothing_of_that_name", "No module named 'nothing_of_that_name' (line 2)"),
+    ("import sys; sys.exit(0)", "cannot be loaded: SystemExit: 0 (line 1)"),
+    ("import os; os._exit(0)", "The check ended without a result (exit status 0)"),
+    ("x = 1", "defines no class that inherits from Node"),
 ]
 
 
-@pytest.mark.parametrize("text, status, printed", FILES)
-def test_a_file_that_cannot_be_graded_has_no_points(text, status, printed, solution, capsys, tmp_path):
+@pytest.mark.parametrize("text, printed", FILES)
+def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, capsys, tmp_path):
     file = tmp_path / "grade.json"
-    assert command.main(["raft", solution(text), "--json", str(file)]) == status
+    assert command.main(["raft", solution(text), "--json", str(file)]) == 2
     assert printed in capsys.readouterr().out
     grade = json.loads(file.read_text(encoding="utf-8"))
-    assert grade["score"] == 0 and [part["name"] for part in grade["parts"]] == ["elections", "log", "disk"]
+    assert grade["score"] is None and printed in grade["error"]
 
 
 def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
     assert command.LIMIT == 60
-    monkeypatch.setattr(command, "LIMIT", 2)
+    monkeypatch.setattr(command, "LIMIT", 5)
     endless = WRONG.replace("return term == self.term and self.vote in (None, candidate)\n", "while True: pass\n")
-    assert command.main(["vote", solution(endless)]) == 1
+    assert command.main(["vote", f"{solution(endless)}:Last"]) == 1
     printed = capsys.readouterr().out
-    assert "The check was stopped after 2 s. Is there a loop in your code that never ends?" in printed
+    assert "The check was stopped after 5 s. Is there a loop in your code that never ends?" in printed
     assert printed.startswith("vote: 0 of 4 parts passed")
 
 
@@ -130,7 +131,7 @@ def test_a_new_notebook_has_the_task_and_the_check(name, tmp_path, monkeypatch, 
     assert task.source.startswith("# ")
     names: dict[str, object] = {}
     exec(f"{begin.source}\n{check.source}", names)
-    assert names["result"].score < 1
+    assert names["result"].score == 0
     with pytest.raises(SystemExit):
         command.main(["new", name])
     assert f"{name}.ipynb exists already: move it, or name another file" in capsys.readouterr().err

@@ -7,9 +7,10 @@ import json
 import pytest
 
 from groupkit import exercises
+from groupkit.exercises.catalogue import look_up
 from groupkit.exercises.file_formats import Unreadable, read
-from groupkit.exercises.file_grading import graded
-from groupkit.exercises.find_solution import Loaded
+from groupkit.exercises.file_grading import grade_file
+from groupkit.exercises.grading_process import judge
 
 CODE = """from __future__ import annotations
 from groupkit import exercises
@@ -55,12 +56,9 @@ GOOD = {
 
 
 @pytest.mark.parametrize("name", GOOD)
-def test_the_class_is_found(name, tmp_path):
-    path = tmp_path / name
-    path.write_bytes(GOOD[name])
-    loaded = Loaded(path, read(path))
-    assert [*loaded.classes] == ["Mine"]
-    assert loaded.classes["Mine"].__doc__ == "Müller"
+def test_the_class_is_found(name, load):
+    (found,) = load(GOOD[name], name).defined
+    assert (found.name, found.cls.__doc__) == ("Mine", "Müller")
 
 
 BAD = {
@@ -81,7 +79,7 @@ def test_what_cannot_be_graded_gets_no_points_but_a_reason(name, tmp_path):
     path.write_bytes(BAD[name][0])
     with pytest.raises(Unreadable, match=BAD[name][1]):
         read(path)
-    result = graded(exercises.vote, [str(path)], "", 1)
+    result = grade_file(look_up("vote"), str(path))
     assert (result.status, result.grade["score"]) == (2, None)
     assert BAD[name][1] in result.grade["error"]
 
@@ -89,21 +87,26 @@ def test_what_cannot_be_graded_gets_no_points_but_a_reason(name, tmp_path):
 def test_an_error_names_the_cell(tmp_path):
     path = tmp_path / "vote.ipynb"
     path.write_text(notebook("x = 1", "\nclass Mine(exercises.vote.Start):\n    pass"), encoding="utf-8")
-    result = graded(exercises.vote, [str(path)], "", 1)
+    result = grade_file(look_up("vote"), str(path))
     assert "cannot be loaded: NameError: name 'exercises' is not defined (cell 3, line 2)." in result.printed
-    assert (result.status, result.grade["score"]) == (1, 0)
+    assert (result.status, result.grade["score"]) == (2, None)
 
 
-def test_helpers_and_renamed_classes_are_understood(tmp_path):
+def test_helpers_and_renamed_classes_are_understood(tmp_path, load):
     path = tmp_path / "mine.py"
     start = "from groupkit import Node, exercises\n"
     request = "    def on_client_request(self, request, value): self.answer(request, 'commit')\n"
     decision = "    decision = None\n"
     path.write_text(f"{start}class Boss(Node):\n{decision}{request}class Clerk(Node):\n{decision}", encoding="utf-8")
-    assert "votes" in graded(exercises.two_phase_commit, [str(path)], "", 1).printed
-    path.write_text(f"{start}class A(Node):\n{request}class B(Node):\n{request}class C(Node): pass\n", encoding="utf-8")
-    assert "mine.py defines A, B, C. Name what is to be graded: mine.py:A,B" in (
-        graded(exercises.two_phase_commit, [str(path)], "", 1).printed
+    assert "votes" in judge(exercises.two_phase_commit, load(path.read_bytes(), path.name), path.name).printed
+    path.write_text(
+        f"{start}class A(Node):\n{decision}{request}class B(Node): pass\nclass C(Node): pass\n", encoding="utf-8"
+    )
+    assert "mine.py defines A, B, C. Name what is to be graded: mine.py:Name,Name" in (
+        judge(exercises.two_phase_commit, load(path.read_bytes(), path.name), path.name).printed
     )
     path.write_text(f"{start}class Mine(Node):\n    def grants_vote(self, *values): return True\n", encoding="utf-8")
-    assert "Inherit from exercises.vote.Start" in graded(exercises.vote, [str(path)], "", 1).printed
+    assert (
+        "Inherit from exercises.vote.Start"
+        in judge(exercises.vote, load(path.read_bytes(), path.name), path.name).printed
+    )

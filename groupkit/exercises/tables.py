@@ -1,0 +1,92 @@
+"""The CSV tables of a class: the grades, what became of each file, and what Moodle and Canvas import."""
+
+from __future__ import annotations
+
+import csv
+import itertools
+import os
+import sys
+import tempfile
+from pathlib import Path
+
+from groupkit.exercises.class_grading import Mark
+from groupkit.exercises.results import Result
+from groupkit.exercises.submissions import Course
+
+Rows = list[list[str]]
+
+
+def grades(course: Course, marks: list[Mark], points: float) -> Rows:
+    """A row for each student. Without a grade, the points are empty."""
+    rows = [["student", "points", "first mistake", "taken from the textbook", "file", "class", "id", "notes"]]
+    for one, (result, _) in zip(course.submissions, marks):
+        taken, classes = (", ".join(result.grade.get(key, ())) for key in ("taken", "classes"))
+        file, notes = result.grade["file"], "; ".join(result.grade["notes"])
+        rows.append([one.student, _points(result, points), first_mistake(result), taken, file, classes, one.id, notes])
+    return rows
+
+
+def files(course: Course, marks: list[Mark]) -> Rows:
+    """A row for each file."""
+    rows = [[file, "", fate] for file, fate in course.others.items()]
+    for one, mark in zip(course.submissions, marks):
+        rows += [[file, one.student, fate.removeprefix(f"{file} ")] for file, fate in mark.files.items()]
+    return [["file", "student", "result"], *sorted(rows)]
+
+
+def for_import(course: Course, marks: list[Mark], points: float, assignment: str) -> Rows:
+    """What the platform imports; no rows if that is not known. Students without a grade are left out, because an empty
+    cell could remove a grade that was given by hand."""
+    graded = [(one, result) for one, (result, _) in zip(course.submissions, marks) if result.grade["score"] is not None]
+    if course.layout == "moodle":
+        rows = [[f"Participant {one.id}", one.student, _points(result, points), ""] for one, result in graded]
+        return [["Identifier", "Full name", "Grade", "Last modified (grade)"], *rows]
+    if course.layout == "canvas":
+        return [
+            ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", assignment],
+            ["Points Possible", "", "", "", "", f"{points:g}"],
+            *[[one.student, one.id, "", "", "", _points(result, points)] for one, result in graded],
+        ]
+    return []
+
+
+def _points(result: Result, points: float) -> str:
+    score = result.grade["score"]
+    return "" if score is None else f"{float(f'{points * score:.4g}'):g}"
+
+
+def first_mistake(result: Result) -> str:
+    """The first part that failed and why, or why nothing was graded."""
+    if "error" in result.grade:
+        return str(result.grade["error"])
+    failed = next((part for part in result.grade["parts"] if not part["passed"]), None)
+    return f"{failed['name']}: {failed['text'].splitlines()[0]}" if failed else ""
+
+
+def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
+    """Write the table, to a new file if ``path`` cannot be written: Excel locks what it shows. Returns the file."""
+    try:
+        _write(path, rows, encoding)
+        return path
+    except OSError as error:
+        print(f"{path} cannot be written ({error.strerror}). Is it open in another program?", file=sys.stderr)
+    numbered = (path.with_stem(f"{path.stem}-{number}") for number in itertools.count(2))
+    other = next(one for one in numbered if not os.path.lexists(one))
+    try:
+        _write(other, rows, encoding)
+    except OSError:  # the whole folder cannot be written
+        other = Path(tempfile.mkdtemp(prefix="groupkit-"), path.name)
+        _write(other, rows, encoding)
+    print(f"The table is in {other} instead.", file=sys.stderr)
+    return other
+
+
+def _write(path: Path, rows: Rows, encoding: str) -> None:
+    with open(path, "w", newline="", encoding=encoding, errors="backslashreplace") as file:
+        csv.writer(file).writerows([map(as_text, row) for row in rows])
+
+
+def as_text(value: str) -> str:
+    """A spreadsheet would compute ``=1+1``. After an apostrophe it is text."""
+    value = " ".join(value.split())
+    return f"'{value}" if value.startswith(("=", "+", "-", "@")) else value

@@ -1,0 +1,25 @@
+"""Grading in the process of the tests, which is quicker than the command."""
+
+import sys
+
+import pytest
+
+from groupkit.exercises.file_formats import read
+from groupkit.exercises.loading import Loaded
+
+
+@pytest.fixture
+def load(tmp_path, monkeypatch):
+    """Loads a file with this content. Afterwards the modules of the temporary folder are forgotten."""
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    before = set(sys.modules)
+
+    def loaded(content, name="mine.ipynb"):
+        path = tmp_path / name
+        path.write_bytes(content if isinstance(content, bytes) else content.encode())
+        return Loaded(path, tmp_path / "written").load(read(path))
+
+    yield loaded
+    for name in set(sys.modules) - before:
+        if str(getattr(sys.modules[name], "__file__", "")).startswith(str(tmp_path)):
+            del sys.modules[name]

@@ -1,0 +1,92 @@
+"""Every usual mistake is found in every legitimate style, by the run that is about it. No style costs points."""
+
+import pytest
+
+from groupkit import exercises
+from groupkit.exercises import Exercise, Section, paxos_runs, raft_runs
+from tests.exercises.styles import Paxos, Raft, made
+
+STYLES = {
+    Raft: (
+        "heartbeats slow one-entry pre-vote", "", "heartbeats", "slow", "one-entry", "fast-backup", "no-op", "pre-vote",
+        "nacks", "heartbeats slow one-entry fast-backup no-op pre-vote nacks",
+    ),
+    Paxos: (
+        "nacks slow waits announces learners", "", "nacks", "slow", "waits", "announces", "learners",
+        "early-value",
+    ),
+}  # fmt: skip
+FOUND_BY = {
+    Raft: {
+        "votes twice": "repeated_requests",
+        "compares lengths": "long_old_log",
+        "compares terms": "short_log",
+        "keeps votes": "one_at_a_time",
+        "old votes": "slow_vote",
+        "counts twice": "half",
+        "half elects": "half",
+        "heartbeat clears vote": "vote_and_heartbeat",
+        "no timer after leading": "deposed",
+        "answers lost commands": "lost_commands",
+        "keeps match": "second_leadership",
+        "old answers": "second_leadership",
+        "follows old leaders": "old_leader",
+        "fits by length": "differing_entries",
+        "cuts its log": "old_message",
+        "acknowledges its length": "longer_log",
+        "assumes its length": "longer_log",
+        "half commits": "half_commits",
+        "figure 8": "figure_8",
+        "term of the last entry": "figure_8",
+        "forgets term": "vote_and_crash",
+        "forgets vote": "vote_and_crash",
+        "forgets log": "all_crash",
+    },
+    Paxos: {
+        **{
+            f"{one} value": "highest_number"
+            for one in ("greatest", "smallest", "first", "last", "most frequent", "own")
+        },
+        "lowest ballot": "highest_number",
+        "keeps promises": "mixed_promises",
+        "old promises": "old_promise",
+        "promises always": "old_request",
+        "counts twice": "promised_twice",
+        "accepts always": "old_proposal",
+        "accepts without promise": "old_proposal",
+        "counts by value": "mixed_acceptances",
+        "forgets promised": "forgotten_promise",
+        "forgets number": "forgotten_number",
+        "forgets value": "restarts",
+    },
+}
+# Each message that a follower accepts ends with an entry of the leader's own term, so these changes break nothing.
+HARMLESS = {"no-op": ["acknowledges its length", "figure 8", "term of the last entry"]}
+CASES = [
+    pytest.param(protocol, style, id=f"{protocol.__name__} {style}", marks=[pytest.mark.long] if number else [])
+    for protocol, styles in STYLES.items()
+    for number, style in enumerate(styles)
+]
+
+
+@pytest.mark.parametrize("protocol, style", CASES)
+def test_a_style_gets_full_marks_and_comes_into_every_situation(protocol, style):
+    grade = (exercises.raft if protocol is Raft else exercises.paxos).check(made(protocol, style))
+    assert grade and not any(part.missed for part in grade.parts), str(grade)
+
+
+@pytest.mark.parametrize("protocol, style", CASES)
+def test_every_mistake_is_found(protocol, style):
+    whole, runs = (exercises.raft, raft_runs) if protocol is Raft else (exercises.paxos, paxos_runs)
+    unnoticed = []
+    for mistake, name in FOUND_BY[protocol].items():
+        run = getattr(runs, name)
+        assert any(run in part.runs for part in whole._parts)
+        (part,) = (
+            Exercise("one", "", "", whole._trial, [Section(name, "", [run])])
+            .check(made(protocol, style, mistake))
+            .parts
+        )
+        if part.passed or part.missed:
+            unnoticed.append(mistake)
+    assert unnoticed == HARMLESS.get(style, []), str(unnoticed)
