@@ -89,7 +89,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline as Timeline
     from groupkit.timeline.violation import Violation as Violation
 
-__version__ = "0.2.1"
+__version__ = "0.3.0"
 
 _HOMES = {
     "groupkit.cluster.cluster": ("Cluster",),

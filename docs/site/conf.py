@@ -81,6 +81,7 @@ docs/guide
 docs/protocols
 docs/machines
 docs/[!r]*
+docs/real-systems
 docs/recording
 docs/site/reference
 ```

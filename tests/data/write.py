@@ -48,7 +48,24 @@ async def faults() -> Timeline:
         await c.clock.advance(6)
         await c[one].group.execute_many([Counter.Increment(2), Counter.Increment(3)])
         await c[other].group.query(Counter.Value())
+        if hasattr(c, "slow_disk"):
+            await format_5(c)
         return c.timeline
+
+
+async def format_5(c: Cluster) -> None:
+    """Faults of disks, and a line that an app prints."""
+
+    @c.on_leader
+    async def job(group: Any) -> None:
+        print("leads")
+
+    c.slow_disk("a", 0.1)
+    c.unsynced_disk("b", 10)
+    await c["b"].group.execute(Counter.Increment(1))
+    c.kill("b")
+    c.mend_disk("a")
+    await c.clock.advance(1)
 
 
 async def bonded() -> Timeline:
