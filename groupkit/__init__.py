@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.when import When as When
     from groupkit.experiments.explore import Exploration as Exploration
     from groupkit.experiments.explore import explore as explore
+    from groupkit.experiments.explore.stepping import Stepping as Stepping
     from groupkit.experiments.storm import Storm as Storm
     from groupkit.experiments.storm import storm as storm
     from groupkit.experiments.sweep import SweepWarning as SweepWarning
@@ -106,6 +107,7 @@ _HOMES = {
     "groupkit.cluster.replay": ("ReplayDiverged", "replay"),
     "groupkit.cluster.when": ("CursorWatcher", "When"),
     "groupkit.experiments.explore": ("Exploration", "explore"),
+    "groupkit.experiments.explore.stepping": ("Stepping",),
     "groupkit.experiments.sweep.rerun": ("rerun",),
     "groupkit.experiments.storm": ("Storm", "storm"),
     "groupkit.experiments.sweep": ("SweepWarning", "sweep"),

@@ -101,12 +101,25 @@ class Model(Protocol):
             found = self.known[key] = self.act(*key)
         return found
 
+    def outcome(self, state: int, action: Action) -> Outcome:
+        """That of the draws which ``action`` names. A start needs no ``state``."""
+        found = self.begin()[action.peer] if action.kind == "start" else self.outcomes(state, action)
+        return next(outcome for one, outcome in found.items() if one.draws == action.draws)
+
+    def starts(self, way: Sequence[Action]) -> list[Action]:
+        """The start of each peer on this way."""
+        chosen = {action.peer: action for action in way if action.kind == "start"}
+        return [chosen.get(peer) or next(iter(found)) for peer, found in self.begin().items()]
+
     def timers(self, state: int) -> Sequence[tuple[Action, int]]:
         """The timers that can run out in ``state``, each with how many it counts as."""
         return self.states.values[state].due  # type: ignore[no-any-return]
 
     def request(self, peer: str, value: Any) -> Action:
         """A client's request."""
+
+    def asked(self, request: Action) -> Any:
+        """What the client asks for."""
 
     def view(self, state: int) -> Any:
         """The node in ``state``, for invariants."""

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from groupkit.experiments.explore.model import Action, Model
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import LONGEST
+from groupkit.timeline.sentences import counted
 
 INSTANT: Final = 1e-9  # seconds that a message takes at least
 
@@ -16,7 +17,7 @@ def assumptions(search: Search) -> Iterator[str]:
     """What the search took for granted."""
     limits, model, goal = search.limits, search.model, search.goal
     names = ("losses", "duplicates", "crashes", "timers", *(["down"] if goal else []))
-    sizes = [_counted(len(model.peers), "peer"), _counted(len(limits.requests) + len(limits.voters), "request")]
+    sizes = [counted(len(model.peers), "peer"), counted(len(limits.requests) + len(limits.voters), "request")]
     yield "the limits are " + ", ".join([*sizes, *[f"{name}={getattr(limits, name)}" for name in names]])
     if search.subject.ordered:
         yield "links keep the order of messages: ordered=False tries any order"
@@ -27,10 +28,6 @@ def assumptions(search: Search) -> Iterator[str]:
         yield "the faults end, and an unlucky order of events does not repeat for ever"
         if goal.excused:
             yield f"{goal.name} counts as reached where it asks for a peer that is down"
-
-
-def _counted(number: int, thing: str) -> str:
-    return f"{number} {thing}{'' if number == 1 else 's'}"
 
 
 def notes(search: Search, verdict: str) -> Iterator[str]:
@@ -67,8 +64,7 @@ class _Timer(NamedTuple):
 
 def overtaken(model: Model, way: Sequence[Action]) -> Iterator[str]:
     """Names the first step in which a timer runs out while one that is due earlier still waits."""
-    chosen = {action.peer: action for action in way if action.kind == "start"}
-    starts = [(0, chosen.get(peer) or next(iter(found))) for peer, found in model.begin().items()]
+    starts = [(0, action) for action in model.starts(way)]
     states: dict[str, int] = {}
     timers: dict[Action, _Timer] = {}
     for step, action in [*starts, *[one for one in enumerate(way, 1) if one[1].kind != "start"]]:
@@ -88,8 +84,7 @@ def overtaken(model: Model, way: Sequence[Action]) -> Iterator[str]:
         if action.kind == "stop":
             timers = {one: timer for one, timer in timers.items() if one.peer != peer}
         elif action.kind != "lose":
-            outcomes = model.outcomes(states[peer], action) if step else model.begin()[peer]
-            outcome = next(found for one, found in outcomes.items() if one.draws == action.draws)
+            outcome = model.outcome(states.get(peer, -1), action)
             if outcome.error:
                 return
             states[peer] = outcome.state

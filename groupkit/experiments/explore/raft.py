@@ -176,6 +176,10 @@ class RaftModel(Model):
         self._commands.append(value if isinstance(value, Wanted) else checked(value))
         return Action("request", peer, len(self._commands) - 1)
 
+    def asked(self, request: Action) -> Any:
+        """See ``Model``."""
+        return opened(self._commands[request.what])
+
     def under_way(self, link: Link, message: int) -> UnderWay:
         """See ``Model``."""
         found = self._messages.values[message]

@@ -16,7 +16,7 @@ from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.timeline.timeline import Timeline
 
 
-def _check_same(given: Any, before: Any, defaults: Any) -> None:
+def check_same(given: Any, before: Any, defaults: Any) -> None:
     """Refuse what differs from an earlier search. What was left out has its default."""
     for name, now, earlier, default in zip(given._fields, given, before, defaults):
         if now not in (earlier, default):
@@ -47,6 +47,7 @@ class Exploration:
         self._model = search.model
         self._subject = search.subject
         self._limits = search.limits
+        self._left, self._earlier = search.left, search.earlier
         self._invariants = search.invariants
         self._actions = search.way() if verdict == "broken" else []
         self.steps = [self._model.sentence(action) for action in self._actions]
@@ -70,12 +71,7 @@ class Exploration:
 
     def plot(self, **options: Any) -> Any:
         """Draw the steps as a space-time diagram, see ``groupkit.plot.spacetime``. Its axis has their numbers."""
-        from groupkit import plot
-        from groupkit.plot.spacetime_diagram import number_steps
-
-        if not options.keys() & {"start", "end", "around", "messages"}:
-            options |= {"start": 0.0, "end": STEP * (len(self.steps) + 0.5)}
-        return number_steps(plot.spacetime(self.timeline, **options), STEP, len(self.steps))
+        return plot_steps(self.timeline, len(self.steps), options)
 
     def _lines(self) -> tuple[str, list[str]]:
         """A headline, and what else there is to know."""
@@ -108,15 +104,25 @@ class Exploration:
         return f'<img alt="space-time diagram of the steps" src="data:image/svg+xml;base64,{data}">'
 
 
+def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:
+    """A space-time diagram of so many steps, with their numbers on its axis."""
+    from groupkit import plot
+    from groupkit.plot.spacetime_diagram import number_steps
+
+    if not options.keys() & {"start", "end", "around", "messages"}:
+        options |= {"start": 0.0, "end": STEP * (steps + 0.5)}
+    return number_steps(plot.spacetime(timeline, **options), STEP, steps)
+
+
 def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
     """The search that begins at an earlier result."""
     if start.verdict == "holds":
         raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")
     if start._stopped:
         raise ValueError("start ended with an exception in a handler: mend it, and begin again without start")
-    _check_same(subject, start._subject, Subject())
+    check_same(subject, start._subject, Subject())
     if start._search is None:
         judge = new_judge(start._model, start._subject, limits, start._actions)
         return Search(judge, start._subject, limits, start._actions)
-    _check_same(limits, start._limits, Limits())
+    check_same(limits, start._limits, Limits())
     return start._search

@@ -150,14 +150,11 @@ class Space:
         for starts in product(*self.model.begin().values()):
             yield [start for start in starts if start.draws], self.started(starts, left)
 
-    def started(self, starts: Iterable[Action], left: Left) -> State:
+    def started(self, starts: Sequence[Action], left: Left) -> State:
         """The state after these starts. The other peers draw the first of their results."""
-        chosen = {start.peer: start for start in starts}
         state, past = 0, Past()
-        for side in self._sides:
-            outcomes = self.model.begin()[side.peer]
-            start = chosen.get(side.peer) or next(iter(outcomes))
-            outcome = outcomes[start]
+        for side, start in zip(self._sides, self.model.starts(starts)):
+            outcome = self.model.outcome(-1, start)
             if outcome.error:
                 raise HandlerFailed(outcome.error, -1, start)
             past = self._with_calls(past, outcome)
@@ -172,8 +169,7 @@ class Space:
         state = space.started(starts, Left(requests, count, count, count, count))
         for step in steps:
             if step.kind not in ("start", "stop"):
-                option = next(option for option in space.options(state) if option.action == step.event)
-                state = space.take(state, option._replace(action=step))
+                state = space.step(state, step)
         return self.adopt(space, state, left, space.past(state))
 
     def adopt(self, other: Space, state: State, left: Left, past: Past) -> State:
@@ -235,6 +231,11 @@ class Space:
         if action.draws:
             return state + option.change + self._react(key, action, 0)[0]
         return state + option.change + (option.reactions.get(key) or self._react(key, action, 0))[0]
+
+    def step(self, state: State, action: Action) -> State:
+        """The state after an action that can happen. Raises ``HandlerFailed``."""
+        option = next(option for option in self.options(state) if option.action == action.event)
+        return self.take(state, option._replace(action=action))
 
     def _key(self, state: State, option: Option) -> int:
         """All that the reaction of a peer depends on."""

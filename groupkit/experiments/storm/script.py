@@ -52,13 +52,17 @@ class Code(NamedTuple):
         )
 
     def _imports(self, *more: str) -> list[str]:
-        homes = _homes(self.values)
         changes = any("suppress(" in line for line in self.lines)
         return [
             *(["from contextlib import suppress"] if changes else []),
             f"from groupkit import {', '.join([*(['ChangeFailed'] if changes else []), *self.names, *more])}",
-            *[import_line(home, homes[home]) for home in homes if home not in ("__main__", "builtins")],
+            *import_lines(self.values),
         ]
+
+
+def import_lines(values: Iterable[Any]) -> list[str]:
+    """The imports of the classes and functions in these values."""
+    return [import_line(home, names) for home, names in _homes(values).items() if home not in ("__main__", "builtins")]
 
 
 def _homes(values: Iterable[Any]) -> dict[str, list[str]]:

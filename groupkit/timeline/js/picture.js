@@ -12,7 +12,7 @@ const REFRESH = 2000; // milliseconds between two drawings at most: a browser ma
 export const NOTEBOOK = ".jp-NotebookPanel"; // of JupyterLab, Notebook 7 and JupyterLite
 
 // A click in a picture leaves the selected cell selected, and does not focus a button: Space would press it again.
-function keepReadersCell(root) {
+export function keepReadersCell(root) {
   root.addEventListener("focusin", (event) => event.stopPropagation());
   root.addEventListener("mousedown", (event) => {
     event.stopPropagation();
@@ -24,7 +24,7 @@ function keepReadersCell(root) {
 }
 
 // Gives the focus to the selected cell, and with it `event`, a key such as Shift+Enter. Returns whether there is a cell.
-function backToCell(root, event = null) {
+export function backToCell(root, event = null) {
   const cell = root.closest(NOTEBOOK)?.querySelector(".jp-Notebook .jp-Cell.jp-mod-active");
   cell?.focus({ preventScroll: true });
   if (event) cell?.dispatchEvent(new KeyboardEvent(event.type, event));
