@@ -8,6 +8,7 @@ import pytest
 from groupkit import Node, Rules, Stepping, check, explore
 from tests.experiments import course
 from tests.experiments.test_explore_random import case, logs
+from tests.experiments.test_explore_settled import Counts, far
 
 TWICE = {"rules": Rules().without("pre_vote", "check_quorum", "one_vote_a_term"), "timers": 2}
 BLOCKS = {"node": course.TwoPhaseAsking, "requests": {"a": 1}, "settled": course.nobody_blocked, "down": 1}
@@ -105,6 +106,11 @@ def test_undo_and_another_way():
 
 def test_a_search_that_gives_up_does_not_say_safe():
     assert "there may be one" in Stepping(course.Ring, requests={"a": 1}, most_states=2).hint().text
+
+
+def test_a_goal_that_is_too_far_away_does_not_pass_silently():
+    with pytest.warns(RuntimeWarning, match="not reached in 1,000 states"):
+        assert not Stepping(Counts, 1, settled=far).violation
 
 
 def test_nodes_are_copies():

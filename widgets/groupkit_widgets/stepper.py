@@ -27,7 +27,7 @@ class Stepper(Stepping, SavedWidget):
     _css = bundle("stepper.min.css")
     _channel = traitlets.Bool().tag(sync=True)  # whether pages send to the BroadcastChannel named _uid
 
-    @wraps(Stepping.__init__)
+    @wraps(Stepping.__init__)  # type: ignore[misc]  # so that help() shows the arguments
     def __init__(self, *arguments: Any, **options: Any) -> None:
         Stepping.__init__(self, *arguments, **options)
         self._hints_asked = 0  # in this position: the first one says how far, the second one which step

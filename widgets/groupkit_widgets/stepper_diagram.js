@@ -6,7 +6,7 @@ import { TimeAxis } from "../../groupkit/timeline/js/time_axis.js";
 /** @import { Message, View } from "./stepper_types.js" */
 
 const MARGIN = 0.4; // steps before the first one, and behind the last one
-const ON_ITS_WAY = 0.35; // the part of its way that a message has behind it until it arrives
+const NAMED = 2; // of the newest changes the text is written
 
 /** What the diagram reads of a store. */
 class Steps {
@@ -21,27 +21,13 @@ class Steps {
 
   lookAt() {}
 
-  /** @param {Message} message */
-  lossOf(message) {
-    return message.lost ? { fate: "lost" } : null;
-  }
-
   /** @param {View} view */
   read({ place, peers, messages, changes, crashes }) {
     this.place = place;
     this.latest = { peers: new Map(peers.map((peer) => [peer.name, peer])) };
-    this.messages = messages.map((message) => ({ ...message, arrival: this.arrivalOf(message) }));
+    this.messages = messages;
     const downtimes = crashes.map(({ peer, step, restarts }) => ({ peer, start: restarts ? step - MARGIN : step, end: restarts ? step : Infinity }));
-    this.history = { start: -MARGIN, changes: changes.toReversed(), downtimes }; // the newest text has room first
-  }
-
-  /**
-   * The diagram ends a lost message in the middle of its way.
-   * @param {Message} message
-   */
-  arrivalOf({ sent, ended, lost }) {
-    if (ended === null) return sent + (this.now() - sent) / ON_ITS_WAY;
-    return lost ? sent + 2 * Math.max(ended - sent, MARGIN) : ended;
+    this.history = { start: -MARGIN, changes: changes.toReversed().map((one, age) => (age < NAMED ? one : { ...one, text: "" })), downtimes };
   }
 }
 
@@ -64,6 +50,17 @@ export class Diagram extends SpaceTimePanel {
     super(steps, requestDraw, new StepAxis(steps));
     this.steps = steps;
     for (const name of ["click", "keydown"]) this.element.addEventListener(name, requestDraw); // it may have zoomed
+  }
+
+  /**
+   * A message that has not arrived ends between two lines, half a line before its receiver.
+   * @param {Message} message
+   */
+  wayOf({ src, dst, sent, ended, lost }) {
+    const lines = [...(this.lanes?.values() ?? [])];
+    const [from, to] = [src, dst].map((name) => this.lanes?.get(name) ?? 0);
+    const short = ended === null || lost ? (Math.sign(to - from) * (lines[1] - lines[0])) / 2 : 0;
+    return [this.axis.x(sent), from, this.axis.x(ended ?? this.steps.now()), to - short, lost];
   }
 
   /**

@@ -23,7 +23,7 @@ def view(board: Board, positions: Sequence[Position], place: int) -> Data:
     space, stuck = now.judge.space, board.stuck(now, QUICK)
     left = space.left(now.state)._asdict() | {"down": board.limits.down - len(space.down)}
     violation = now.violation or stuck or ""
-    notes = [*overtaken(model, now.actions), *model.warnings()] if violation else []
+    notes = [*overtaken(model, now.actions), *(model.assumptions() if stuck else model.warnings())] if violation else []
     return {
         "name": model.name,
         "steps": [position.sentence for position in positions[1:]],
@@ -87,7 +87,7 @@ def _events(model: Model, now: Position) -> list[Data]:
     timers = [action for state in space.locals(now.state).values() for action, _ in model.timers(state)]
     for action in [*messages, *timers]:
         if action not in listed:
-            why = "behind an earlier one" if action.sender else "needs more timers="
+            why = "behind an earlier one" if action.sender else "limit of timers"
             found.append({"step": model.sentence(action), "faults": [], "waits": why})
         listed.discard(action)
     return found

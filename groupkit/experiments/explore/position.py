@@ -19,8 +19,8 @@ from groupkit.experiments.explore.space import HandlerFailed, Left, Space, State
 class Position(NamedTuple):
     """The state after ``actions``; ``sentence`` has the last of them in words.
 
-    ``verdicts``: for each invariant, why it does not hold, and what it remembers. ``violation``: the first one on the way
-    here. ``error``: the exception that ended the last step; then ``state`` is the one before it."""
+    ``verdicts``: for each invariant, why it does not hold, and what it remembers. ``violation``: the first one on the
+    way here. ``error``: the exception that ended the last step; then ``state`` is the one before it."""
 
     judge: Judge
     state: State
@@ -65,7 +65,7 @@ class Board:
             elif action.kind == "stop":
                 fewer = Space(self.model, space.ordered, space.with_history, (*space.down, action.peer))
                 judge = Judge(fewer, judge.invariants)
-                state = fewer.adopt(space, state, space.left(state), space.past(state))
+                state = fewer.adopt(space, state) + fewer.rest(space.left(state), space.past(state))
             else:
                 state = space.step(state, action)
         except HandlerFailed as error:

@@ -180,6 +180,10 @@ class RaftModel(Model):
         """See ``Model``."""
         return opened(self._commands[request.what])
 
+    def attributes(self, state: int) -> dict[str, str]:
+        """See ``Model``. Also the vote, which invariants do not see."""
+        return {**super().attributes(state), "vote": short_repr(self.states.values[state].peer.vote)}
+
     def under_way(self, link: Link, message: int) -> UnderWay:
         """See ``Model``."""
         found = self._messages.values[message]

@@ -17,6 +17,7 @@ from groupkit.experiments.explore.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
 
 SHOWN: Final = 6  # events of a trap that are named
+FEW: Final = 1_000  # states that are tried at least to reach the goal from one state
 OFTEN: Final = 256  # states between two looks at the clock
 Steps = dict[State, list[tuple[Action, State]]]  # what can happen in each state, and the state after it
 
@@ -56,6 +57,7 @@ class Calm:
         self._goal = goal
         self._space = Space(old.model, old.ordered, "history" in goal.wanted, (*old.down, *down))
         self._judge = Judge(self._space, before.invariants)
+        self._rests: dict[int, int] = {}
         self._good: set[State] = set()  # from which the goal can be reached
         self._busy: set[State] = set()  # in which timers do not wait for messages
         self.stops = [Action("stop", peer) for peer in down]
@@ -66,11 +68,17 @@ class Calm:
     def of(self, state: State) -> State:
         """A state of the search, when the faults end."""
         before = self._before
-        past = Past(before.past(state).history if "history" in self._goal.wanted else ())
-        return self._space.adopt(before, state, Left(before.left(state).requests, 0, 0, None), past)
+        rest = self._rests.get(state & before.rest_mask)
+        if rest is None:
+            past = Past(before.past(state).history if "history" in self._goal.wanted else ())
+            left = Left(before.left(state).requests, 0, 0, None)
+            rest = self._rests[state & before.rest_mask] = self._space.rest(left, past)
+        return self._space.adopt(before, state) + rest
 
     def is_stuck(self, state: State, most: int, between: Callable[[], None]) -> bool:
         """Whether the goal cannot be reached. Raises ``FailedLater``, or ``Undecided`` after ``most`` states."""
+        if state in self._good or self._judge.reached(state, self._goal):
+            return False
         while state not in self._good and state not in self.stuck:
             try:
                 steps = self._follow(state, most, between, broad=False)
@@ -223,8 +231,9 @@ class Settling:
             for place in waiting.popleft() if waiting else ():
                 if place < calm.cleared:
                     continue
+                most = FEW if self.undecided else self.most  # it cannot hold any more, but a small trap says more
                 try:
-                    if states[place] >= 0 and calm.is_stuck(state := calm.of(states[place]), self.most, between):
+                    if states[place] >= 0 and calm.is_stuck(state := calm.of(states[place]), most, between):
                         ways[state] = Ending(place, calm.stops)
                     elif place == calm.cleared:
                         calm.cleared += 1

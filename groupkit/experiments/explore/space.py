@@ -132,6 +132,7 @@ class Space:
         self._past_shift = self._left_shift + WIDTH
         self.nodes_mask = sum(MASK << side.shift + WIDTH for side in self._sides)
         self.past_mask = MASK << self._past_shift
+        self.rest_mask = BOTH << self._left_shift
         self._left = Numbers()
         self._past = Numbers()
         self._plans: list[Plan | None] = []
@@ -159,7 +160,7 @@ class Space:
                 raise HandlerFailed(outcome.error, -1, start)
             past = self._with_calls(past, outcome)
             state += self._worth(side, outcome.state, self._sent(((),) * len(self._sides), outcome))
-        return state + self._left_worth(left) + self._past_worth(past)
+        return state + self.rest(left, past)
 
     def _after(self, steps: Sequence[Action], left: Left) -> State:
         """The state after ``steps``, in which ``left`` may happen."""
@@ -170,11 +171,15 @@ class Space:
         for step in steps:
             if step.kind not in ("start", "stop"):
                 state = space.step(state, step)
-        return self.adopt(space, state, left, space.past(state))
+        return self.adopt(space, state) + self.rest(left, space.past(state))
 
-    def adopt(self, other: Space, state: State, left: Left, past: Past) -> State:
+    def rest(self, left: Left, past: Past) -> int:
+        """What a state has besides its nodes and messages. ``rest_mask`` has its bits."""
+        return self._left_worth(left) + self._past_worth(past)
+
+    def adopt(self, other: Space, state: State) -> int:
         """The nodes and messages of a state of another space, without the messages to peers that are down here."""
-        found = self._left_worth(left) + self._past_worth(past)
+        found = 0
         for side, theirs in zip(self._sides, other._sides):
             number = state >> side.shift & BOTH
             worth = side.adopted.get((theirs, number))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -20,7 +21,8 @@ from groupkit.experiments.explore.live import STEP, run_live
 from groupkit.experiments.explore.model import Action, Limits
 from groupkit.experiments.explore.position import Board, Position
 from groupkit.experiments.explore.result import Exploration, check_same, plot_steps
-from groupkit.experiments.explore.search import Search, Subject, states_behind
+from groupkit.experiments.explore.search import Search, Subject
+from groupkit.experiments.explore.settle import FEW
 from groupkit.experiments.explore.space import HandlerFailed, Left, allowed
 from groupkit.nodes.node import Nodes
 from groupkit.plain import short_repr
@@ -133,8 +135,19 @@ class Stepping:
     @property
     def violation(self) -> str:
         """The first invariant that the steps have broken, or why the goal cannot be reached; else an empty text."""
+        why = self._violation()
+        if why is None:
+            text = f"the goal was not reached in {FEW:,} states after these steps, so it may be lost: ask hint()"
+            warnings.warn(text, RuntimeWarning, stacklevel=2)
+        return why or ""
+
+    def _violation(self) -> str | None:
+        """None if it is not known whether the goal can be reached."""
+        now, board = self._now, self._board
+        if now.violation or board.goal is None or board.open_starts(now):
+            return now.violation
         with self._in_time():
-            return self._now.violation or self._board.stuck(self._now, states_behind(self._most)) or ""
+            return board.stuck(now, FEW)
 
     def take(self, *steps: str) -> None:
         """Let these steps happen. Each is one of the ``choices``, or a beginning that only one of them has."""
@@ -164,7 +177,7 @@ class Stepping:
     def hint(self) -> Hint:
         """How many steps the nearest violation is away. ``hint().steps`` has them."""
         with self._turn:
-            if why := self.violation:
+            if why := self._violation():
                 return Hint(f"You have found a violation: {why}.", [])
             return self._hints.get(self._now.actions) or self._search(self._now)
 
@@ -194,12 +207,13 @@ class Stepping:
         for place, position in enumerate(positions):
             steps = [later.sentence for later in positions[place + 1 :]]
             text = f"The nearest violation is {'' if shortest else 'at most '}{counted(len(steps), 'step')} away."
+            text = text if steps else "The goal can no longer be reached."
             self._hints[position.actions] = Hint(text, steps)
         return self._hints[now.actions]
 
     def as_cell(self) -> str:
         """A test that repeats the steps, as Python."""
-        return as_cell(self._board, self.steps, self.violation)
+        return as_cell(self._board, self.steps, self._violation() or "")
 
     @property
     def timeline(self) -> Timeline:
@@ -262,7 +276,7 @@ def _widened(
     free = {action for state in model.states.values for action, cost in state.due if not cost}
     before, needed = [Counter(action.kind for action in steps if action not in free) for steps in (earlier, way)]
     kinds = {"losses": "lose", "duplicates": "repeat", "crashes": "restart", "timers": "timer", "down": "stop"}
-    counts = {name: max(getattr(limits, name) + before[kind], needed[kind]) for name, kind in kinds.items()}
+    counts: Any = {name: max(getattr(limits, name) + before[kind], needed[kind]) for name, kind in kinds.items()}
     limits = limits._replace(**counts)
     requests = (
         *sorted((one.event for one in earlier if one.kind == "request"), key=lambda one: one.what),

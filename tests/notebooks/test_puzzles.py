@@ -1,0 +1,46 @@
+"""The solutions of the lessons' puzzles work, and none is shorter than its lesson says."""
+
+import json
+
+import pytest
+
+from groupkit import Stepping
+from tests.repository import tree
+
+A, C = "the election timeout runs out at a", "the election timeout runs out at c"
+X, Y, Z = (f"a client asks {peer}" for peer in "abc")
+SOLUTIONS = {
+    "06_break_it": {
+        "six": [A, C, "ab", "cb", "ba", "bc"],
+        "seven": [A, C, "ab", "b crashes", "cb", "ba", "bc"],
+        "twelve": [A, "ab", "ba", X, "ab", "ba", "ab", "ba", "ac", C, "cb", "bc"],
+    },
+    "10_paxos": {
+        "three": [X, Y, Z],
+        "ten": [X, Y, *["ac", "bc", "ca", "cb"] * 2],
+        "eleven": [X, *["ac", "ca"] * 2, "c crashes", Y, *["bc", "cb"] * 2],
+    },
+}
+
+
+def puzzles(lesson):
+    """The text and the stepper of each. Only the cells that define something run."""
+    cells = json.loads((tree.ROOT / "notebooks" / f"{lesson}.ipynb").read_text(encoding="utf-8"))["cells"]
+    names, text = {"Stepping": Stepping}, ""
+    for cell in cells:
+        source = "".join(cell["source"])
+        if cell["cell_type"] == "markdown":
+            text = source
+        elif "Stepper(" in source:
+            exec(source.replace("Stepper(", "play = Stepping("), names)
+            yield text, names["play"]
+        elif "def " in source and "await" not in source:
+            exec(source, names)
+
+
+@pytest.mark.parametrize("lesson", SOLUTIONS)
+def test_puzzles(lesson):
+    for (text, play), (number, steps) in zip(puzzles(lesson), SOLUTIONS[lesson].items(), strict=True):
+        assert f"in {number} moves" in text and len(play.hint().steps) == len(steps)
+        play.take(*[" -> ".join(step) if len(step) == 2 else step for step in steps])
+        assert play.violation
