@@ -9,16 +9,14 @@
 ``python -m groupkit.exercises raft solution.py`` grades a file. ``Exercise`` makes an exercise of your own.
 """
 
-from groupkit.exercises.exercise import Exercise
-from groupkit.exercises.exercise import Section as Section
+from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.grade import Grade, Part
 from groupkit.exercises.paxos_exercise import paxos
 from groupkit.exercises.raft_exercises import append, commit, disk, raft, timeout, vote
-from groupkit.exercises.runs import Mistake, NotReached
-from groupkit.exercises.runs import Trial as Trial
+from groupkit.exercises.runs import Mistake, NotReached, Trial
 from groupkit.exercises.two_phase_commit_exercise import two_phase_commit
 
 __all__ = [
     "vote", "timeout", "append", "commit", "disk", "two_phase_commit", "paxos", "raft", "Exercise", "Grade", "Part",
-    "Mistake", "NotReached",
+    "Section", "Trial", "Mistake", "NotReached",
 ]  # fmt: skip

@@ -22,7 +22,7 @@ from tests.repository.cells import check_text, run_cell
 ROOT = Path(__file__).parents[2]
 TEXTS = {
     page: (ROOT / "docs" / page).read_text(encoding="utf-8")
-    for page in ("disks.md", "guide.md", "histories.md", "machines.md", "members.md", "tasks.md")
+    for page in ("disks.md", "guide.md", "histories.md", "machines.md", "members.md", "when.md", "tasks.md")
 }
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
@@ -35,7 +35,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mpl.use("agg")
 
 
-@pytest.mark.parametrize("page", ["disks.md", "guide.md", "histories.md", "machines.md", "members.md"])
+@pytest.mark.parametrize("page", ["disks.md", "guide.md", "histories.md", "machines.md", "members.md", "when.md"])
 def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
 

@@ -35,7 +35,9 @@ class Trait:
 anywidget, traitlets = ModuleType("anywidget"), ModuleType("traitlets")
 anywidget.AnyWidget = AnyWidget
 traitlets.__getattr__ = lambda name: Trait  # whatever kind of trait a widget declares
-sys.modules.update(anywidget=anywidget, traitlets=traitlets)
+ipywidgets = ModuleType("ipywidgets")
+ipywidgets.Widget = AnyWidget
+sys.modules.update(anywidget=anywidget, ipywidgets=ipywidgets, traitlets=traitlets)
 
 from groupkit import Cluster, ConsensusConfig, Counter
 from groupkit_widgets import Dashboard
