@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import sys
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from fnmatch import fnmatchcase
 from itertools import permutations
@@ -86,11 +87,16 @@ def _without_running(wanted: Wanted, name: str, path: Path) -> Result | None:
         text = "\n".join([block.text for block in read(path, name)])
     except Unreadable as error:
         return ungraded(exercise, str(error), name, "unreadable" if path.stat().st_size > 4 else "nothing")
-    if own and path.name == own.name and "Exercise(" in text:
+    if own and path.name == own.name and "Exercise(" in text and _classes(path) <= _classes(own):
         return ungraded(exercise, f"{name} is a copy of the exercise", name, "nothing")
     if not re.search(r"class\s+\w+\s*\(", text):
         return ungraded(exercise, f"{name} defines no class that inherits from Node", name, "nothing")
     return None
+
+
+def _classes(path: Path) -> Counter[str]:
+    """How often the text of a file defines each class. A student may add a solution to the file of the exercise."""
+    return Counter([name for block in read(path) for name in re.findall(r"class\s+(\w+)\s*\(", block.text)])
 
 
 def _builds_on(user: Result, module: Result, path: Path) -> bool:

@@ -6,7 +6,9 @@ import ast
 import os
 import re
 import traceback
+import warnings
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager
 from html import escape
 from inspect import cleandoc, isawaitable
 from textwrap import dedent
@@ -19,6 +21,7 @@ from groupkit.cluster.network import protocol_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.grade import Grade, Part
 from groupkit.exercises.runs import Mistake, NotReached, Trial
+from groupkit.experiments.storm.unchecked import cannot_fail
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.printing import silence
@@ -83,6 +86,8 @@ class Exercise:
         self.names = tuple(names)
         self.own = tuple(own or methods)
         self._invariants = [check for check, _ in checked_invariants(invariants)]
+        for text in cannot_fail(self._invariants, start):
+            warnings.warn(f"in the exercise {name}, {text}", RuntimeWarning, stacklevel=2)
         self._trial = trial
         self._parts = parts
         self.attributes = attributes  # that every node must have
@@ -94,7 +99,7 @@ class Exercise:
         """Run the solution, a ``Node`` class, and return a ``Grade``. ``seed`` changes what clients send."""
         self._check_arguments(solution, seed)
         # What nodes print is in the timeline.
-        with silence():
+        with silence(), _all_awaited():
             parts = run(self._check, solution, seed, seed=0)
         written = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
         return Grade(self.name, parts, taken(solution[0], written), tuple([one.__name__ for one in solution]))
@@ -191,6 +196,18 @@ class Exercise:
         return f"<div>{''.join(_html(self.task))}<pre>{escape(self.begin)}</pre></div>"
 
 
+@contextmanager
+def _all_awaited() -> Iterator[None]:
+    """``assert run.until(...)`` without ``await`` is always true. Python only warns of it; here there is no grade."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.filterwarnings("always", "coroutine .* was never awaited")
+        yield
+    for one in caught:
+        if str(one.message).endswith("was never awaited"):
+            raise TypeError(f"{one.message}: write await in {os.path.basename(one.filename)}, line {one.lineno}")
+        warnings.warn_explicit(one.message, one.category, one.filename, one.lineno)
+
+
 def _is_ours(value: object) -> bool:
     return str(getattr(value, "__module__", "")).startswith("groupkit.exercises.")
 
@@ -262,13 +279,14 @@ def _own_frames(error: BaseException | None) -> list[traceback.FrameSummary]:
     return [frame for frame in frames if not frame.filename.startswith(NOT_OF_STUDENTS)]
 
 
-def line_of(error: BaseException | None) -> str:
+def line_of(error: BaseException | None, with_file: bool = False) -> str:
     """Where in the student's code an exception was raised."""
     own = _own_frames(error)
     if not own:
         return ""
     cell = re.search(r"cell \d+$", own[-1].filename)  # of a notebook that is graded as a file
-    return f" ({cell[0]}, line {own[-1].lineno})" if cell else f" (line {own[-1].lineno})"
+    place = cell[0] if cell else os.path.basename(own[-1].filename) if with_file else ""
+    return f" ({place}, line {own[-1].lineno})" if place else f" (line {own[-1].lineno})"
 
 
 def _named_by_function(text: str, error: BaseException | None) -> str:

@@ -110,7 +110,7 @@ def work() -> None:
     try:
         result = judge(entry.exercise, loaded, job.shown, job.names, job.seed, progress.report)
     except Exception as error:
-        why = f"the check of {job.shown} raised {type(error).__name__}: {error}{line_of(error)}"
+        why = f"the check of {job.shown} raised {type(error).__name__}: {error}{line_of(error, with_file=True)}"
         result = ungraded(entry.exercise, why, job.shown)
     progress.end(result=result._replace(imports=loaded.imports()))
 

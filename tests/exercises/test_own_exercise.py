@@ -61,9 +61,10 @@ def test_all_commands_take_it(lock, capsys):
     assert command.main(["my.py:lock", "lock.ipynb"]) == 1
     assert "Mine.on_client_request is not written yet" in capsys.readouterr().out
     files = {"ann/lock.py": RIGHT, "bob/lock.py": WRONG, "bob/my.py": MY.replace("<= 1", "<= 3")}
+    files["cy/my.py"] = MY + RIGHT.replace("from my import lock", "")
     Path("all.zip").write_bytes(packed(files))
     assert command.main(["class", "my.py:lock", "all.zip"]) == 0
-    assert [row[:2] for row in table("grades.csv")[1:]] == [["ann", "10"], ["bob", "0"]]
+    assert [row[:2] for row in table("grades.csv")[1:]] == [["ann", "10"], ["bob", "0"], ["cy", "10"]]
 
 
 @pytest.mark.parametrize("name", ["in_turn", "every_order", "partitions"])
@@ -114,3 +115,17 @@ def test_mistakes_of_the_author_are_named(name, text, words, lock, capsys):
     with pytest.raises(SystemExit):
         command.main(["new", f"{name}.py:lock"])
     assert words in capsys.readouterr().err
+
+
+def test_checks_that_cannot_fail_are_named():
+    def forgets_await(run):
+        run.start()
+        assert run.until(lambda nodes: False)
+
+    def forgets_return(nodes):
+        len(nodes)
+
+    with pytest.warns(RuntimeWarning, match="forgets_return cannot fail"):
+        exercise = Exercise("one", "", "", parts=[Section("x", "", [forgets_await])], invariants=[forgets_return])
+    with pytest.raises(TypeError, match="was never awaited: write await"):
+        exercise.check(type("Idle", (Node,), {}))

@@ -156,7 +156,8 @@ def test_a_goal_may_assert_and_take_messages_or_the_history():
 
 
 def test_a_goal_about_a_peer_that_is_down_is_named():
-    result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1)
+    with pytest.warns(RuntimeWarning, match="counted as reached"):
+        result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1)
     assert "assumed: the goal counts as reached where it asks for a peer that is down" in repr(result)
 
 

@@ -155,6 +155,10 @@ class Model(Protocol):
     def assumptions(self) -> Iterable[str]:
         """What the search took for granted about this protocol, in sentences."""
 
+    def samples(self) -> Iterable[str]:
+        """The draws of which not all results were tried, in sentences."""
+        return ()
+
     def warnings(self) -> Iterable[str]:
         """Those of the notes that make "holds" doubtful."""
         return ()

@@ -121,7 +121,9 @@ class Board:
         calm = self._calms[position.judge]
         state = calm.of(position.state)
         try:
-            return calm.explain(state, Ending(0, [])).why if calm.is_stuck(state, most, lambda: None) else ""
+            if not calm.is_stuck(state, most, lambda: None):
+                return ""
+            return "; but ".join([calm.explain(state, Ending(0, [])).why, *self.model.samples()])
         except FailedLater as error:
             return f"on the way to {self.goal.name}, {error}"
         except Undecided:
