@@ -34,8 +34,9 @@ class Follower:
         self._timer: asyncio.TimerHandle | None = None
         self._pause_ends = 0.0
         self._errors: set[type] = set()
-        if self._key in self.active:
-            self.active[self._key].stop()
+        for key, other in list(self.active.items()):
+            if key == self._key or other._loop.is_closed():  # a script may end without closing its cluster
+                other.stop()
         self.active[self._key] = self
         widget.observe(self.stop, "comm")  # close() removes it
         latest.ended.add_done_callback(self._ended)
