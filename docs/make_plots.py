@@ -6,6 +6,7 @@ The runs come from seeds: the same figures each time. What they show: five peers
 are left stand for election at once; later the leader is cut off with one other, and the network heals.
 """
 
+import json
 import math
 import sys
 from collections.abc import Callable
@@ -18,6 +19,7 @@ import matplotlib as mpl
 mpl.use("agg")
 
 import matplotlib.pyplot as plt
+import pandas as pd
 from matplotlib.axes import Axes
 from PIL import Image
 
@@ -92,6 +94,13 @@ async def waiting(seed: int, leader_lost_by: str, timeout: float = 2.0) -> dict[
         return {"seconds": cluster.clock.now - begun}
 
 
+def beside_etcd() -> Axes:
+    """The figures of ``dev.py bench --only etcd --json docs/plots/etcd.json``."""
+    measured = json.loads((Path(__file__).parent / "plots" / "etcd.json").read_text(encoding="utf-8"))
+    rows = [(system, one) for system, seconds in next(iter(measured["etcd"].values())).items() for one in seconds]
+    return plot.cdf(pd.DataFrame(rows, columns=["system", "seconds"]), "seconds", by="system")
+
+
 def figures() -> dict[str, Callable[[], Axes]]:
     """What to draw, by name."""
     timeline = run(story, seed=SEED)
@@ -114,6 +123,7 @@ def figures() -> dict[str, Callable[[], Axes]]:
         ),
         "transfer": partial(plot.cdf, lost, "seconds", by="leader_lost_by", log=True),
         "unavailable": partial(plot.cdf, crashes, "seconds", by="timeout"),
+        "etcd": beside_etcd,
         "history": check.linearizable(SEATS, check.KeyValueModel).plot,
         "heatmap": partial(plot.heatmap, grid, "downtime", "timeout", "peers"),
     }
