@@ -80,7 +80,7 @@ def test_the_raft_of_the_textbook_holds(first: int) -> None:
         assert found, str(found)
         history = found.cluster.history()
         verdict = linearizable(history, RegisterModel())
-        assert verdict, f"{found}\n{verdict}"
+        assert verdict.linearizable, f"{found}\n{verdict}"  # a single storm may get no answer: they are counted
         answered += sum(operation.ret is not None for operation in history)
     assert answered > 20
 
