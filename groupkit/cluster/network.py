@@ -265,7 +265,8 @@ class Network(HelpfulHandle):
         self._run.do("isolate", peer)
 
     def heal(self, a: Any = None, b: Any = None) -> None:
-        """Repair all links, or that between ``a`` and ``b``. Latency and loss that ``link`` has set stay."""
+        """Repair all cut links, or that between ``a`` and ``b``. Other faults stay, such as the loss that ``link`` has
+        set: ``recover`` ends them all."""
         self._run.do("heal", a, b)
 
     def link(self, a: Any, b: Any) -> Link:
@@ -329,6 +330,17 @@ class Network(HelpfulHandle):
         """End the random faults, and repair what they broke."""
         self._run.do("end_random_faults")
 
+    def recover(self) -> None:
+        """End all faults: peers are restarted and thawed, disks and clocks work again, links are as they were built,
+        and drop rules and random faults end. Faults that ``at`` has planned still come.
+
+        It does not wait for the protocol: ``await cluster.when().converged()`` does."""
+        self._pump.check_caller("recover()")
+        for rule in list(self._world.rules):
+            Dropping(self._run, rule).remove()
+        for call in faults.repairs(self._world):
+            self._run.do(*call)
+
     # -- later, and from other threads
 
     def at(self, seconds_from_now: float, verb: str | Callable[..., object], *arguments: Any) -> None:
@@ -342,6 +354,7 @@ class Network(HelpfulHandle):
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
         if callable(verb) and getattr(verb, "__self__", None) is self:
             verb = verb.__name__  # such as cluster.kill
+        verb = Network.recover if verb == "recover" else verb  # its verbs are known only then
         if callable(verb):
             self._call_at(after, verb, arguments)
             return
@@ -376,6 +389,7 @@ class Network(HelpfulHandle):
         It may be async. Its exception fails a script, or appears below the cell that made the network.
         """
         loop = self._pump.loop_for_threads()
+        verb = self.recover if verb == "recover" else verb
         if callable(verb):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
             loop.call_soon_threadsafe(posted.call, self._pump, verb, arguments)

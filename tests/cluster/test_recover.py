@@ -1,0 +1,88 @@
+"""``recover()`` ends all faults, whatever they are."""
+
+import asyncio
+from itertools import permutations
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, Network, Timeline, replay, textbook
+from groupkit.cluster.actions import do
+from groupkit.cluster.network import run_of
+from tests.helpers import virtual
+
+PLACES = {"places": {"north": ["a", "b"], "south": ["c"]}, "latency": {("north", "south"): 0.02}}
+
+
+def settings(network):
+    """Everything that a fault can set."""
+    world = run_of(network).world
+    parts = [*world.processes.values(), *[world.link(*ends) for ends in permutations(world.processes, 2)]]
+    changing = ("boots", "lives", "hosts", "last")
+    values = [{name: repr(getattr(part, name)) for name in part.__slots__ if name not in changing} for part in parts]
+    return values, list(world.rules), world.random_faults, world.latency
+
+
+def some_fault(random, raft):
+    a, b = random.sample("abc", 2)
+    faults = [
+        ("kill", a), ("freeze", a), ("drift", a, 3), ("slow_disk", a, 50), ("unsynced_disk", a, 0.001), ("isolate", a),
+        ("cut", a, b, True), ("partition", [a]), ("set_latency", 0.2), ("random_faults", 3),
+        *[("link", a, b, name, 0.5) for name in ("loss", "duplicate", "reorder", "latency")],
+    ]  # fmt: skip
+    return random.choice(faults + [("fail_disk", a)] * raft)
+
+
+@pytest.mark.parametrize("options", [{}, PLACES, {"node": textbook.Raft}], ids=["raft", "places", "nodes"])
+@virtual
+async def test_after_any_faults_all_is_as_it_was_built_and_the_run_replays(options, tmp_path):
+    node = {name: value for name, value in options.items() if name == "node"}
+    for seed in range(10):
+        cluster, random = Cluster(3, seed=seed, **options), Random(seed)
+        built = settings(cluster)
+        for _ in range(seed + 2):
+            do(cluster, *some_fault(random, raft=not node))
+            await cluster.clock.advance(random.random() / 3)
+        cluster.recover()
+        assert settings(cluster) == built
+        await cluster.clock.advance(8)
+        assert settings(cluster) == built and cluster.leader()
+        cluster.timeline.save(tmp_path / f"{seed}.jsonl")
+        assert replay(Timeline.load(tmp_path / f"{seed}.jsonl"), **node).timeline.digest() == cluster.timeline.digest()
+
+
+@virtual
+async def test_without_faults_it_records_nothing():
+    cluster = Cluster(3)
+    await cluster.when().converged()
+    before = len(cluster.recorder.rows), len(cluster.recorder.inputs)
+    cluster.recover()
+    assert (len(cluster.recorder.rows), len(cluster.recorder.inputs)) == before
+
+
+@virtual
+async def test_a_network_without_a_record_recovers_and_its_drop_rules_end():
+    network = Network(record=False)
+    peers = network.peer("alice"), network.peer("bob")
+    built, rule = settings(network), network.drop(lambda message: True)
+    network.freeze(peers[0])
+    network.recover()
+    assert settings(network) == built and not rule.active
+
+
+@virtual
+async def test_it_can_be_planned_and_posted_like_a_verb():
+    cluster = Cluster(3)
+    built = settings(cluster)
+    for verb in ("recover", cluster.recover):
+        cluster.at(2, verb)
+        cluster.at(1, "kill", "a")
+        await cluster.clock.advance(1.5)
+        assert settings(cluster) != built
+        await cluster.clock.advance(1)
+        assert settings(cluster) == built
+        cluster.freeze("b")
+        cluster.post(verb)
+        await asyncio.sleep(0)
+        assert settings(cluster) == built
+    assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
