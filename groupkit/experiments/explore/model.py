@@ -45,13 +45,14 @@ class Outcome(NamedTuple):
 
     ``calls``: (0, its number) for each request that was made, (1, its number) for each reply that arrived. ``error``:
     the exception that stopped the peer, in words; then ``state`` is -1. ``timers``: those that it has set, with their
-    least and most seconds."""
+    least and most seconds. ``notes``: what else it did, each as (kind, *details), for a ``Stepping`` to show."""
 
     state: int
     sent: Sequence[tuple[str, int]] = ()
     calls: Sequence[tuple[int, int]] = ()
     error: str = ""
     timers: Mapping[Action, tuple[float, float]] = {}
+    notes: Sequence[tuple[Any, ...]] = ()
 
 
 class Wanted(tuple[str, ...]):

@@ -19,7 +19,7 @@ from groupkit.nodes.node import Nodes
 from groupkit.plain import checked, opened, short_repr
 from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.raft.messages import ChangeVoters, Forward
-from groupkit.raft.protocol import LEADER, SPREAD, Raft
+from groupkit.raft.protocol import HEARD, LEADER, SPREAD, Raft
 from groupkit.sim import faults, links
 
 
@@ -93,7 +93,6 @@ class RaftModel(Model):
 
     def _make(self, name: str) -> Raft:
         peer = Raft(name, self._config, self._rules)
-        peer.notes = None
         for other in self.peers:
             if other != name:
                 peer.connected(other)
@@ -146,12 +145,14 @@ class RaftModel(Model):
     def _settle(self, peer: Raft) -> Outcome:
         """What the host of a peer does after an event, as far as others notice it."""
         sent: list[tuple[str, int]] = []
+        timer = [("timer",)] if peer.news & HEARD else []
         while peer.out or peer.news & SPREAD:
             sent += [(receiver, self._number(message)) for receiver, message in peer.out]
             peer.out = []
             if peer.news & SPREAD:
                 peer.news = 0
                 peer.end_moment()
+        notes, peer.notes = (*(peer.notes or ()), *timer), []
         peer.news, peer.lowest, peer.cut_log = 0, -1, False
         peer.changes, peer.steps, peer.placed, peer.reads = [], [], [], []
         attributes: dict[str, Any] = peer.__getstate__()[1]  # type: ignore[index]
@@ -166,7 +167,7 @@ class RaftModel(Model):
         log = [(int(term), opened(command)) for term, command, _ in peer.log.entries]
         shown = {"id": peer.id, "role": peer.role, "term": peer.term, "leader": peer.leader, "log": log}
         view = ReadOnly(peer.id, {**shown, "committed": peer.commit})
-        return Outcome(self.states.of(content(attributes), _RaftState(peer, view, due)), sent)
+        return Outcome(self.states.of(content(attributes), _RaftState(peer, view, due)), sent, notes=notes)
 
     def _number(self, message: Any) -> int:
         return self._messages.of((message.kind, int(message.term), content(message.payload)), message)
