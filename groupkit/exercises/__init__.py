@@ -6,11 +6,11 @@
     >>> exercises.vote.check(Mine)
     <vote: 2 of 4 parts passed; failed: ...>
 
-``python -m groupkit.exercises raft solution.py`` grades a file. ``Exercise`` makes an exercise of your own.
+``groupkit exercises raft solution.py`` grades a file. ``Exercise`` makes an exercise of your own.
 """
 
 from groupkit.exercises.exercise import Exercise, Section
-from groupkit.exercises.grade import Grade, Part
+from groupkit.exercises.grade import Grade, NotGraded, Part
 from groupkit.exercises.paxos_exercise import paxos
 from groupkit.exercises.raft_exercises import append, commit, disk, raft, timeout, vote
 from groupkit.exercises.runs import Mistake, NotReached, Trial
@@ -18,5 +18,5 @@ from groupkit.exercises.two_phase_commit_exercise import two_phase_commit
 
 __all__ = [
     "vote", "timeout", "append", "commit", "disk", "two_phase_commit", "paxos", "raft", "Exercise", "Grade", "Part",
-    "Section", "Trial", "Mistake", "NotReached",
+    "Section", "Trial", "Mistake", "NotReached", "NotGraded",
 ]  # fmt: skip

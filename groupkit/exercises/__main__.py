@@ -1,8 +1,8 @@
 """The command line of the exercises: grades a file or a whole class, or writes a notebook with a task.
 
-    python -m groupkit.exercises vote solution.py --json grade.json
-    python -m groupkit.exercises class vote submissions.zip
-    python -m groupkit.exercises new vote
+    groupkit exercises vote solution.py --json grade.json
+    groupkit exercises class vote submissions.zip
+    groupkit exercises new vote
 
 In place of ``vote``, ``my.py:lock`` names an exercise of your own.
 
@@ -29,7 +29,7 @@ from groupkit.exercises.file_grading import LIMIT, grade_file
 from groupkit.exercises.handed_out import classes_in
 from groupkit.exercises.layouts import LAYOUTS, UnclearLayout
 
-PROGRAM = "python -m groupkit.exercises"
+PROGRAM = "groupkit exercises"
 EXERCISES = f"{', '.join(ALL)}; or one of your own: my.py:lock"
 
 

@@ -15,6 +15,7 @@ from textwrap import dedent
 from typing import Any, Final, NamedTuple
 
 from groupkit.arguments import whole
+from groupkit.cluster.apps import AppFailed
 from groupkit.cluster.errors import CommandError, NodeFailed, SafetyViolated
 from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.network import protocol_of
@@ -102,16 +103,27 @@ class Exercise:
         with silence(), _all_awaited():
             parts = run(self._check, solution, seed, seed=0)
         written = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
-        return Grade(self.name, parts, taken(solution[0], written), tuple([one.__name__ for one in solution]))
+        classes = tuple([one.__name__ for one in solution])
+        return Grade(self.name, parts, taken(solution[0], written), classes, self.inherited(solution[0]))
+
+    def inherited(self, solution: type[Node]) -> tuple[str, ...]:
+        """What a class inherits from ``textbook.Raft``, although the task is to write it."""
+        whole = self._built_in and not hasattr(self, "Start")
+        methods = [name for name, value in vars(Raft).items() if whole and callable(value)]
+        return tuple([name for name in dict.fromkeys([*self.own, *methods]) if owner(solution, name) is Raft])
 
     def failed(self, text: str) -> Grade:
         """The grade of a solution that cannot be run at all; ``text`` says why."""
         return Grade(self.name, tuple([Part(part.name, False, text) for part in self._parts]))
 
     @property
+    def _built_in(self) -> bool:
+        return _is_ours(self._parts[0].runs[0])
+
+    @property
     def _called(self) -> str:
         """The exercise in a student's code."""
-        return f"exercises.{self.name}" if _is_ours(self._parts[0].runs[0]) else self.name
+        return f"exercises.{self.name}" if self._built_in else self.name
 
     def _check_arguments(self, solution: tuple[Any, ...], seed: int) -> None:
         call = f"{self._called}.check({', '.join(self.takes)})"
@@ -244,29 +256,47 @@ def _explained(wrong: str, steps: Steps, part: Section) -> str:
     return "\n".join(filter(None, [wrong, story and f"The run: {story}", part.source and f"Read {part.source}."]))
 
 
-async def _run(trial: Trial, steps: Steps) -> None:
-    await trial.prepare()
+async def _wrong(trial: Trial, steps: Steps) -> str:
+    """What is wrong in this run; "" if nothing is. An exception that shows no mistake of the solution is raised."""
+    errors: list[Exception] = []
     try:
+        await trial.prepare()
         result: Any = steps(trial)
         result = await result if isawaitable(result) else result
-    except NotReached:
-        trial.check()
-        raise
-    trial.check()
-    if result is not None and not result:  # such as a storm that failed
-        raise Mistake(f"the run returned {short_repr(result)}")
-
-
-async def _wrong(trial: Trial, steps: Steps) -> str:
-    """What is wrong in this run; "" if nothing is."""
+        if result is not None and not result:  # such as a storm that failed
+            trial.check()
+            raise Mistake(f"the run returned {short_repr(result)}")
+    except Exception as error:
+        errors.append(error)
+    trial.limit.watch(None)
     try:
-        await _run(trial, steps)
-    except SafetyViolated as error:
-        return f"{error.violation.text}."
-    except NodeFailed as error:
-        return f"{_named_by_function(str(error), error.__cause__)}{line_of(error.__cause__)}."
-    except (Mistake, AssertionError, CommandError, TimeoutError) as error:
-        return f"{str(error) or traceback.extract_tb(error.__traceback__)[-1].line}."
+        trial.check()
+    except Exception as error:
+        errors.append(error)
+    if text := _first_mistake(errors):
+        return text if text.endswith((".", "?")) else f"{text}."
+    if errors:
+        raise errors[0]
+    return ""
+
+
+def _first_mistake(errors: Sequence[BaseException]) -> str:
+    return next(filter(None, map(_mistake, errors)), "")
+
+
+def _mistake(error: BaseException | None) -> str:
+    """The mistake of a solution that this exception shows; "" if it shows none."""
+    match error:
+        case ExceptionGroup():
+            return _first_mistake(error.exceptions)
+        case AppFailed():
+            return _mistake(error.__cause__)
+        case SafetyViolated():
+            return str(error.violation.text)
+        case NodeFailed(__cause__=cause) | Mistake(__cause__=NodeFailed(__cause__=cause)):
+            return f"{_named_by_function(str(error), cause)}{line_of(cause)}"
+        case Mistake() | AssertionError() | CommandError() | TimeoutError():
+            return str(error) or traceback.extract_tb(error.__traceback__)[-1].line or type(error).__name__
     return ""
 
 

@@ -131,7 +131,7 @@ class _Classes:
         for base in [owner(cls, name) for name in exercise.own] if start else cls.__mro__:
             if base in self.answers:
                 return f"{one.name} inherits from {base.__name__} of a lesson"
-        if inherited := [name for name in exercise.own if owner(cls, name) is Raft]:
+        if inherited := exercise.inherited(cls):
             return f"{one.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
         if start is not None:
             fits = issubclass(cls, start) or (issubclass(cls, Raft) and issubclass(start, Raft))

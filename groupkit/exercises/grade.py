@@ -15,6 +15,10 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 
+class NotGraded(Exception):
+    """A check has not shown how many points a solution earns. The text says why."""
+
+
 @dataclass(frozen=True, repr=False)
 class Part:
     """One part of a grade: its ``name``, whether it ``passed``, and a ``text`` that says what went wrong.
@@ -62,19 +66,36 @@ class Part:
 class Grade:
     """The result of ``check``: true if every part passed. ``score`` is the fraction of the parts that did.
 
-    ``taken`` names the methods that are the same as in ``groupkit.textbook.Raft``. ``classes`` names what was
-    checked. ``print`` shows everything.
+    ``taken`` names the methods that are the same as in ``groupkit.textbook.Raft``. ``inherited`` names what the task
+    asks for and the solution inherits from there. ``classes`` names what was checked. ``print`` shows everything.
     """
 
     exercise: str
     parts: tuple[Part, ...]
     taken: tuple[str, ...] = ()
     classes: tuple[str, ...] = field(default=(), compare=False)
+    inherited: tuple[str, ...] = field(default=(), compare=False)
 
     @property
     def score(self) -> float:
         """From 0 to 1."""
         return sum(part.passed for part in self.parts) / len(self.parts)
+
+    @property
+    def doubt(self) -> str:
+        """Why ``score`` is no mark; "" if it is one."""
+        if self.inherited and self.score:
+            return f"{self.classes[0]} inherits {', '.join(self.inherited)} from groupkit.textbook.Raft"
+        failed = [part for part in self.parts if not part.passed]
+        if failed and all(part.missed for part in failed):
+            return failed[0].text
+        return next((part.text.splitlines()[0] for part in failed if "ModuleNotFoundError" in part.text), "")
+
+    def points(self, most: float = 1.0) -> float:
+        """The mark, from 0 to ``most``. ``NotGraded`` if there is a ``doubt``."""
+        if self.doubt:
+            raise NotGraded(self.doubt)
+        return most * self.score
 
     def __bool__(self) -> bool:
         return all(part.passed for part in self.parts)

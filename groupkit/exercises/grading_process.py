@@ -58,28 +58,25 @@ def judge(
     report(classes=classes)
     grade = replace(exercise.check(*[one.cls for one in solution], seed=seed), classes=classes)
     report()
-    if not grade and (doubt := _doubt(grade, loaded) or _better(exercise, grade, solution, others, seed)):
+    if doubt := grade.doubt or _undefined(grade, loaded) or _better(exercise, grade, solution, others, seed):
         return ungraded(exercise, f"{file}: {doubt}", file)
     notes = [f"Not counted: {_label(one)}" for one in others]
     return as_result(grade, file, notes + [f"Left out, because it does not end: {one}" for one in loaded.skipped])
 
 
-def _doubt(grade: Grade, loaded: Loaded) -> str:
-    """Why lost points may not be the fault of the solution."""
-    failed = [part for part in grade.parts if not part.passed]
-    if all(part.missed for part in failed):
-        return failed[0].text
-    for part in failed:
+def _undefined(grade: Grade, loaded: Loaded) -> str:
+    """Names a definition that the solution needs, and that could not be loaded."""
+    for part in grade.parts:
         name = re.search(r"NameError.*name '(\w+)' is not defined", part.text)
         if name and (cause := loaded.undefined.get(name[1]) or loaded.undefined.get("*")):
             return f"{grade.classes[0]} needs {name[1]}, which could not be loaded: {cause}"
-        if "ModuleNotFoundError" in part.text:
-            return part.text.splitlines()[0]
     return ""
 
 
 def _better(exercise: Exercise, grade: Grade, solution: Solution, others: Sequence[Solution], seed: int) -> str:
     """Names another attempt in the file that would get more points."""
+    if grade:
+        return ""
     advice = "Name the class that is to be graded, or remove the others"
     if len(others) > MOST_OTHERS:
         return f"{_label(solution)} has mistakes, and there are {len(others)} other attempts. {advice}"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import warnings
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import permutations
@@ -11,7 +13,8 @@ from groupkit.arguments import whole
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.invariants import copied_invariants
-from groupkit.cluster.network import Link
+from groupkit.cluster.network import Link, nodes_of, run_of
+from groupkit.exercises.limit import Limit
 from groupkit.experiments.explore import explore
 from groupkit.experiments.storm import storm
 
@@ -25,22 +28,7 @@ class NotReached(Exception):
 
 
 PATIENCE: Final = 20.0  # virtual seconds within which a solution must make progress
-MOST: Final = 100_000  # events of one run: three times what a correct solution needs that polls its clock
 SLOW: Final = 0.001  # the rate of a clock that stands still, nearly: no timer runs out
-
-
-class Limit:
-    """An invariant that ends runs in which messages or timers multiply."""
-
-    def __init__(self) -> None:
-        self.events = 0
-
-    def __call__(self, nodes: Any) -> None:
-        self.events += 1
-        if self.events > MOST:
-            raise Mistake(
-                f"the run was stopped after {MOST:,} messages and timers: does a message cause another one without end?"
-            )
 
 
 class Trial:
@@ -56,6 +44,7 @@ class Trial:
         self.seed = seed
         self.variant = variant  # decides what clients send, and nothing else
         self.cluster: Any = None  # the latest one: it is shown if the run fails
+        self.limit = Limit()  # of that cluster
         self.given: Sequence[Any] = ()  # the invariants of the exercise
         self.shared: dict[str, Any] = {}  # by all runs of one check
         self.used_seed = False  # if not, a second run would be the same
@@ -81,28 +70,39 @@ class Trial:
     def check_answers(self) -> None:
         """``Mistake`` if a client has got a wrong answer."""
 
-    def start(self, peers: int = 3, **options: Any) -> Cluster:
-        """The next cluster of this run. Its first violation ends the run."""
+    def start(self, peers: int = 3, *, most_events: int | None = None, **options: Any) -> Cluster:
+        """The next cluster of this run. The run fails at its first violation, or after ``most_events`` messages and
+        timers (default: 100,000). The options are those of ``Cluster``."""
         self.check()
         self.cluster = None
-        self.limit = Limit()
         options.setdefault("seed", self.seed)
         self.used_seed = True
-        invariants = [*self._watched(options), self.limit]
-        self.cluster = cluster = self.make(peers, strict=True, invariants=invariants, **options)
+        invariants = self._watched(options)
+        self.limit = Limit(invariants, most_events)
+        self.cluster = cluster = self.make(peers, strict=True, invariants=[*invariants, self.limit], **options)
+        self.limit.watch(run_of(cluster).pump)
         return cluster
 
-    def storm(self, seeds: int = 5, peers: int = 3, **options: Any) -> None:
-        """So many storms; ``Mistake`` if one of them fails. The options are those of ``groupkit.storm``."""
+    def storm(self, seeds: int = 5, peers: int = 3, *, most_events: int | None = None, **options: Any) -> None:
+        """So many storms; ``Mistake`` if one of them fails. The options are those of ``groupkit.storm``.
+
+        ``most_events`` as for ``start``; its default grows beyond 20 seconds and beyond five peers."""
         if whole(seeds, "seeds") == 0:
             raise ValueError("seeds must be at least 1, got 0")
+        count = peers if isinstance(peers, int) else len(peers)
+        size = max(1, (options.get("seconds") or 40) / 20) * max(1, count / 5) ** 2
         for seed in range(seeds):
             more = {"shrink": False, **self.nodes(peers), **options}
             invariants = self._watched(more)
-            result = storm(seed, invariants=invariants, **more)
-            if not result:
+            with warnings.catch_warnings():
+                warnings.filterwarnings("ignore", "no .*request was answered")  # it is in the grade
+                result = storm(seed, invariants=[*invariants, Limit(invariants, most_events, size)], **more)
+            if result.doubt and "requests" not in options:
+                raise NotReached(f"an answer in storm {seed} ({result.doubt})")
+            if wrong := result.harm or result.doubt:
                 self.cluster = result.cluster
-                raise Mistake(f"in storm {seed}, {result.harm.splitlines()[0].rstrip('.')}")
+                text = re.sub(r".*Limit does not hold: (?=the run was stopped)", "", wrong.splitlines()[0])
+                raise Mistake(f"in storm {seed}, {text.rstrip('.')}") from self._node_failure()
 
     def explore(self, peers: int = 3, **options: Any) -> None:
         """A search with the options of ``groupkit.explore``. ``Mistake`` if it finds one, ``NotReached`` if it gives
@@ -112,7 +112,7 @@ class Trial:
         result = explore(invariants=invariants, **more)
         if result.verdict == "broken":
             self.cluster = result.cluster
-            raise Mistake(f"{result.why}, after these steps: {'; '.join(result.steps)}")
+            raise Mistake(f"{result.why}, after these steps: {'; '.join(result.steps)}") from self._node_failure()
         if not result:
             raise NotReached(f"the end of the search ({result.why})")
 
@@ -129,11 +129,18 @@ class Trial:
             raise NotReached(situation)
 
     def check(self) -> None:
-        """Raise a violation that the last event has caused (nothing was awaited since), and check the answers."""
+        """Raise what has gone wrong, also if no ``await`` has raised it or the run has caught it."""
         if self.cluster is not None:
             if self.cluster.violations:
                 raise SafetyViolated(self.cluster.violations[0])
+            if failure := self._node_failure():
+                raise failure
+            if self.limit.why:
+                raise Mistake(self.limit.why)
             self.check_answers()
+
+    def _node_failure(self) -> BaseException | None:
+        return next((host.failure for host in nodes_of(self.cluster).hosts.values() if host.failure), None)
 
     async def wait(self, seconds: float) -> None:
         """Let so many virtual seconds pass."""

@@ -7,6 +7,8 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
+import pytest
+
 from groupkit import exercises
 from tests.exercises.mistakes import IgnoresTheLog
 
@@ -41,4 +43,12 @@ def test_otter_gives_as_many_points_as_nbgrader(monkeypatch) -> None:
             points += worth
         except AssertionError as error:
             assert "Leader Completeness" in str(error)
-    assert points == 5 == 10 * exercises.vote.check(IgnoresTheLog).score
+    assert points == 5 == exercises.vote.check(IgnoresTheLog).points(10)
+
+    class NeedsAModule(exercises.vote.Start):
+        def grants_vote(self, **arguments):
+            return __import__("only_at_home").grants(self, **arguments)
+
+    for _, case in cases:
+        with pytest.raises(exercises.NotGraded, match="only_at_home"):
+            case(NeedsAModule)

@@ -27,7 +27,7 @@ ANSWER = """
         newest = self.term_at(len(self.log)), len(self.log)
         return term == self.term and self.vote in (None, candidate) and (last_term, last_index) >= newest
 """
-CHECK = "result = exercises.vote.check(Mine)\nprint(result)\n10 * result.score"
+CHECK = "result = exercises.vote.check(Mine)\nprint(result)\nresult.points(10)"
 STUDENTS = {
     "alice": (ANSWER, 10.0),
     "bob": ("        return term == self.term and self.vote in (None, candidate)", 5.0),

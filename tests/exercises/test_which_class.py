@@ -27,7 +27,7 @@ PARTS = {
 }  # fmt: skip
 TASKS = {
     "04": {"two_phase_commit": "MyCoordinator"},
-    "05": {name: f"My{name.title()}" for name in [*PARTS, "raft"]},
+    "05": {name: f"My{name.title()}" for name in PARTS},
     "10": {"paxos": "MyPaxos"},
 }
 
@@ -38,7 +38,7 @@ def definitions(path, solved=()):
     kinds = ast.ClassDef | ast.FunctionDef | ast.Import | ast.ImportFrom
     statements = [one for cell in cells for one in ast.parse(cell).body if isinstance(one, kinds)]
     classes = {one.name: one for one in statements if isinstance(one, ast.ClassDef)}
-    for name in set(solved) - {"raft"}:
+    for name in solved:
         gap = TASKS[path.name[:2]][name]
         answer = ast.parse(inspect.getsource(PARTS[name])).body[0] if name in PARTS else classes[gap[2:]]
         classes[gap].body += answer.body
@@ -61,7 +61,7 @@ def chosen(loaded):
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.name)
 def test_every_lesson_against_every_exercise(path, load):
     tasks = TASKS.get(path.name[:2], {})
-    for solved in [[], *[[name] for name in tasks if name != "raft"], [*tasks]]:
+    for solved in [[], *[[name] for name in tasks], [*tasks]]:
         loaded = load(notebook(*definitions(path, solved)))
         assert chosen(loaded) == {name: (gap, name in solved) for name, gap in tasks.items()}
 
@@ -84,6 +84,18 @@ def test_every_template_against_every_exercise(name, load):
 def test_what_is_inherited_from_another_exercise_earns_nothing(name):
     grade = ALL[name].check(vote.StepByStep)
     assert grade.score == 0 and "it is inherited from groupkit.textbook.Raft" in str(grade)
+
+
+def test_the_five_parts_are_no_whole_raft(load, monkeypatch):
+    monkeypatch.setattr(exercises.raft, "_parts", exercises.raft._parts[:1])
+    loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / "05_write_a_part_of_raft.ipynb", PARTS)))
+    for names in ("", "MyRaft"):
+        grade = judge(exercises.raft, loaded, "05.ipynb", names).grade
+        assert grade["score"] is None and "MyRaft inherits" in grade["error"]
+    result = exercises.raft.check(next(one.cls for one in loaded.defined if one.name == "MyRaft"))
+    assert result, "the lesson shows that the parts work together"
+    with pytest.raises(exercises.NotGraded, match="MyRaft inherits"):
+        result.points(10)
 
 
 @pytest.mark.parametrize("durable", [(), ("term", "vote"), ("term", "log"), ("vote", "log")])

@@ -1,0 +1,161 @@
+"""However a lecturer writes a run, a wrong solution loses that part and no other."""
+
+import asyncio
+import threading
+from contextlib import suppress
+
+import pytest
+
+from groupkit import Node, check
+from groupkit.exercises import Exercise, NotGraded, Section, Trial
+
+
+class Right(Node):
+    def on_client_request(self, request, value):
+        self.answer(request, None)
+
+
+class Late(Node):
+    def on_client_request(self, request, value):
+        self.after(45, self.answer, request, None)
+
+
+class Silent(Node):
+    def on_client_request(self, request, value):
+        self.asked = True
+
+
+class Ticks(Silent):
+    def on_start(self):
+        self.after(1, self.on_start)
+
+
+class Raises(Node):
+    def on_client_request(self, request, value):
+        raise KeyError("oh")
+
+
+class Echoes(Node):
+    copies = 1
+
+    def on_client_request(self, request, value):
+        self.on_echo(self.id)
+
+    def on_echo(self, sender):
+        for _ in range(self.copies):
+            self.broadcast("echo")
+
+
+class Bursts(Echoes):
+    copies = 500
+
+
+async def ask(peer):
+    await peer.request(1)
+
+
+async def awaits(run):
+    await run.start()["a"].request(1)
+
+
+async def gathers(run):
+    await asyncio.gather(*map(ask, run.start()), return_exceptions=True)
+
+
+async def waits(run):
+    await asyncio.wait([peer.request(1) for peer in run.start()])
+
+
+async def in_a_group(run):
+    async with asyncio.TaskGroup() as tasks:
+        for peer in run.start():
+            tasks.create_task(ask(peer))
+
+
+async def catches(run):
+    with suppress(Exception):
+        await awaits(run)
+    run.start()
+
+
+async def holds(run):
+    cluster = run.start()
+    await run.wait(50)
+    await cluster.clock.sleep(50)
+    cluster["a"].request(1)
+    await cluster.when().holds(lambda nodes: cluster.history()[0].ret is not None)
+
+
+def storms(run):
+    invariants = [check.Linearizable(check.RegisterModel())]
+    run.storm(seeds=1, seconds=50, faults=[], requests=lambda random: ("read",), invariants=invariants)
+
+
+@pytest.fixture(autouse=True)
+def as_in_a_kernel(monkeypatch):
+    """Beside other threads, the event loop cannot know that nothing more will happen."""
+    monkeypatch.setattr("groupkit.exercises.limit.MOST", 1000)
+    done = threading.Event()
+    thread = threading.Thread(target=done.wait)
+    thread.start()
+    yield
+    done.set()
+    thread.join()
+
+
+def graded(run, solution, **options):
+    parts = [Section("this", "", [run]), Section("other", "", [Trial.start])]
+    return Exercise("one", "", "", parts=parts, **options).check(solution)
+
+
+@pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, storms])
+def test_a_mistake_costs_its_part(run):
+    assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10
+    waiting = "was answered" if run is storms else "waited for"
+    flood = "messages and timers"
+    line = f"(line {Raises.on_client_request.__code__.co_firstlineno + 1})"
+    wrong = {Silent: waiting, Ticks: waiting, Raises: line, Echoes: flood, Bursts: flood}
+    for solution, words in wrong.items():
+        grade = graded(run, solution)
+        assert grade.points(10) == 5 and words in grade.parts[0].text, str(grade)
+        assert grade.parts[0].timeline is not None
+
+
+def test_an_invariant_does_not_read_a_flood_again_and_again():
+    read = []
+    assert graded(awaits, Echoes, invariants=[lambda nodes, messages: not read.append(len(messages))]).score == 0.5
+    assert sum(read) < 1000
+
+
+def test_a_long_run_can_have_more_events():
+    async def long(run, **options):
+        run.start(**options)
+        await run.wait(500)
+
+    assert not graded(long, Ticks)
+    assert graded(lambda run: long(run, most_events=2000), Ticks)
+    assert graded(lambda run: run.storm(1, seconds=500), Ticks)
+    assert not graded(lambda run: run.storm(1, seconds=500, most_events=100), Ticks)
+
+
+def test_a_search_names_the_line():
+    grade = graded(lambda run: run.explore(requests={"a": 1}), Raises, invariants=[lambda nodes: len(nodes) == 3])
+    assert "(line " in grade.parts[0].text
+
+
+def test_a_mistake_of_the_lecturer_gives_no_grade():
+    async def misspelt(run):
+        async with asyncio.TaskGroup():
+            run.strat()
+
+    with pytest.raises(ExceptionGroup):
+        graded(misspelt, Right)
+
+
+def test_what_was_not_checked_has_no_points():
+    async def never(run):
+        run.start()
+        await run.reach("a miracle", lambda nodes: False)
+
+    with pytest.raises(NotGraded, match="a miracle"):
+        graded(never, Right).points(10)
