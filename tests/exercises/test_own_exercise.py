@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from groupkit import Node
+from groupkit import Node, explore, storm
 from groupkit.exercises import Exercise, Section, Trial
 from groupkit.exercises import __main__ as command
 from groupkit.exercises.catalogue import look_up
@@ -47,6 +47,82 @@ class Mine(Node):
             self.send(self.queue[0], "grant")
 """
 WRONG = RIGHT.replace("== 1", ">= 1").replace("if self.queue:", "if False:")
+ASKS_ALL = """
+from groupkit import Node
+
+class Mine(Node):  # Ricart and Agrawala
+    def __init__(self):
+        self.inside, self.requests, self.clock, self.stamp, self.missing, self.later = False, [], 0, None, 0, []
+
+    def on_client_request(self, request, value):
+        self.requests.append(request)
+        self.begin()
+
+    def begin(self):
+        if self.requests and self.stamp is None:
+            self.clock += 1
+            self.stamp, self.missing = self.clock, len(self.others)
+            self.broadcast("want", stamp=self.stamp)
+
+    def on_want(self, sender, stamp):
+        self.clock = max(self.clock, stamp)
+        if self.stamp and (self.stamp, self.id) < (stamp, sender):
+            self.later.append(sender)
+        else:
+            self.send(sender, "yes")
+
+    def on_yes(self, sender):
+        self.missing -= 1
+        if not self.missing:
+            self.inside = True
+            self.answer(self.requests.pop(0), None)
+            self.after(0.1, self.leave)
+
+    def leave(self):
+        self.send(self.later, "yes")
+        self.inside, self.stamp, self.later = False, None, []
+        self.begin()  # the next client
+"""
+RING = """
+from groupkit import Node
+
+class Mine(Node):
+    def __init__(self):
+        self.inside, self.requests = False, []
+
+    def on_start(self):
+        if self.id == "a":
+            self.leave()
+
+    def on_client_request(self, request, value):
+        self.requests.append(request)
+
+    def on_token(self, sender):
+        if not self.requests:
+            return self.leave()
+        self.inside = True
+        self.answer(self.requests.pop(0), None)
+        self.after(0.1, self.leave)
+
+    def leave(self):
+        self.inside = False
+        self.send({"a": "b", "b": "c", "c": "a"}[self.id], "token")
+"""
+MISTAKES = {
+    "both wait": (ASKS_ALL, " and (self.stamp, self.id) < (stamp, sender)", ""),
+    "both wait at a tie": (ASKS_ALL, "(self.stamp, self.id) < (stamp, sender)", "self.stamp <= stamp"),
+    "both enter at a tie": (ASKS_ALL, "(self.stamp, self.id) < (stamp, sender)", "self.stamp < stamp"),
+    "no second client": (ASKS_ALL, "self.begin()  # the next client", ""),
+    "one request is kept": (RING, "self.requests.append(request)", "self.requests = [request]"),
+    "all clients of a peer": (RING, "self.answer(", "while self.requests: self.answer("),
+    "no answer": (RIGHT, "self.answer(self.requests.pop(0), None)", ""),
+    "one place for a peer": (
+        RIGHT,
+        "self.queue.append(",
+        "if sender in self.queue: return\n        self.queue.append(",
+    ),
+    "impatient": (ASKS_ALL, "self.clock += 1", "self.clock += 1; self.after(3, self.on_yes, None)"),
+}
 
 
 @pytest.fixture
@@ -67,13 +143,43 @@ def test_all_commands_take_it(lock, capsys):
     assert [row[:2] for row in table("grades.csv")[1:]] == [["ann", "10"], ["bob", "0"], ["cy", "10"]]
 
 
-@pytest.mark.parametrize("name", ["in_turn", "every_order", "partitions"])
+@pytest.mark.parametrize("name", ["in_turn", "at_once", "slow_message", "every_order", "partitions"])
 def test_each_kind_of_run_finds_the_mistake(name, lock, load):
     import my
 
     one = Exercise("one", "", "", parts=[Section("x", "", [getattr(my, name)])], invariants=[my.one_inside])
     (part,) = one.check(load(WRONG).defined[0].cls).parts
     assert not part.passed and "one_inside does not hold" in part.text and part.cluster is not None
+
+
+@pytest.mark.parametrize("code", [RIGHT, ASKS_ALL, RING], ids=["central", "asks all", "ring"])
+def test_right_locks_pass_and_are_right(code, lock, load):
+    import my
+
+    right = load(code).defined[0].cls
+    assert lock.check(right).points(10) == 10
+    for peers in ("aab", "bbc"):
+        limits = {"requests": [(peer, "lock") for peer in peers], "timers": 3, "ordered": False, "progress": False}
+        assert explore(right, invariants=[my.one_inside], settled=my.all_answered, **limits)
+    for seed in range(3):
+        options = {"requests": lambda random: "lock", "settled": lambda nodes: not any(one.requests for one in nodes)}
+        assert storm(seed, node=right, seconds=1, faults=["reorder"], invariants=[my.one_inside], **options)
+
+
+@pytest.mark.parametrize("name", MISTAKES)
+def test_wrong_locks_lose_points(name, lock, load):
+    code, old, new = MISTAKES[name]
+    assert old in code
+    grade = lock.check(load(code.replace(old, new)).defined[0].cls)
+    assert grade.points(10) < 10 and "raised" not in grade.parts[0].text
+
+
+def test_the_search_alone_finds_a_deadlock(lock, load):
+    import my
+
+    one = Exercise("one", "", "", parts=[Section("x", "", [my.every_order])])
+    grade = one.check(load(str.replace(*MISTAKES["both wait"])).defined[0].cls)
+    assert "all_answered can no longer be reached" in str(grade)
 
 
 async def never(run):
@@ -104,7 +210,7 @@ def test_a_run_that_may_miss_its_situation_is_named():
     [
         ("other", MY.replace("lock = ", "mutex = "), "names no exercise: write other.py:mutex"),
         ("my-course", MY, "students could not import my-course.py"),
-        ("other", MY.replace("[in_turn, partitions]", "in_turn"), "the runs of 'partitions' must be a list"),
+        ("other", MY.replace("[in_turn, at_once, partitions]", "in_turn"), "the runs of 'partitions' must be a list"),
         ("other", MY.replace('["inside"]', '"inside"'), "write attributes=['inside']"),
         ("other", MY.replace("...", "your code"), "the template must be Python code"),
     ],
