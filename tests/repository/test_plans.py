@@ -1,0 +1,20 @@
+"""The plans on the page for teachers agree with its list of the lessons."""
+
+import re
+
+from tests.repository import tree
+
+LIST, PLANS, *_ = (tree.ROOT / "notebooks" / "README.md").read_text(encoding="utf-8").split("\n## ")
+LESSON = re.compile(r"\b[01]\d\b")
+
+
+def test_every_lesson_is_in_a_plan_and_comes_after_what_it_needs():
+    rows = re.findall(r"^\| (\d\d) \|.*?\|(.*?)\|", LIST, re.MULTILINE)
+    needs = {lesson: set(LESSON.findall(text)) for lesson, text in rows}
+    plans = [LESSON.findall(block) for block in PLANS.split("\n\n") if block.startswith("|")]
+    assert {lesson for plan in plans for lesson in plan} == {
+        path.name[:2] for path in tree.ROOT.glob("notebooks/*.ipynb")
+    }
+    for plan in plans:
+        for place, lesson in enumerate(plan):
+            assert needs[lesson] <= set(plan[:place]), f"{lesson} in {plan}"
