@@ -12,6 +12,7 @@ Exit status: 0 if everything held, 1 if something failed, 2 for a wrong call or 
 from __future__ import annotations
 
 import argparse
+import csv
 import json
 import os
 import re
@@ -22,7 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from groupkit.console import print_any_text
-from groupkit.exercises import class_grading, submissions, tables
+from groupkit.exercises import class_grading, gradebooks, submissions, tables
 from groupkit.exercises.archives import with_long_paths
 from groupkit.exercises.catalogue import ALL, Entry, look_up
 from groupkit.exercises.file_grading import LIMIT, grade_file
@@ -116,6 +117,7 @@ def _class(arguments: list[str]) -> int:
     parser.add_argument("--assignment", metavar="NAME", default="", help="which of several; for Canvas, its title")
     parser.add_argument("--file", metavar="PATTERN", default="*", help="grade only such files, for example '*.ipynb'")
     parser.add_argument("--class", metavar="NAME", dest="names", default="", help="grade the class with this name")
+    parser.add_argument("--worksheet", metavar="FILE", help="Moodle's grading worksheet, which says who is who")
     options = parser.parse_args(arguments)
     if not 0 < options.points < 10**6:
         parser.error(f"--points must be above 0 and below a million, not {options.points:g}")
@@ -123,6 +125,7 @@ def _class(arguments: list[str]) -> int:
     if not source.is_dir() and not zipfile.is_zipfile(source):
         parser.error(f"{str(source)!r} is {'no zip archive' if source.exists() else 'no folder or zip archive'}")
     _check_options(parser, options.csv, options.seed)
+    worksheet = _worksheet(parser, Path(options.worksheet), Path(options.csv)) if options.worksheet else None
     temporary = with_long_paths(Path(tempfile.gettempdir()))
     with tempfile.TemporaryDirectory(dir=temporary, ignore_cleanup_errors=True) as folder:
         name = options.exercise.exercise.name
@@ -132,15 +135,34 @@ def _class(arguments: list[str]) -> int:
             parser.error(str(error))
         except (zipfile.BadZipFile, OSError) as error:
             parser.error(f"{str(source)!r} cannot be read ({error}): download it again")
+        if worksheet is not None and course.layout != "moodle":
+            parser.error(f"--worksheet is for Moodle, but the layout is {LAYOUTS[course.layout]}: leave it out")
         count = len(course.submissions)
         print(f"Layout: {LAYOUTS[course.layout]}, {count} student{'s' * (count != 1)}", flush=True)
         wanted = class_grading.Wanted(options.exercise, options.seed, options.file, options.names)
         marks = class_grading.grade_all(wanted, course.submissions)
-    _save(Path(options.csv), course, marks, options.points, options.assignment or name)
+    path = _save(Path(options.csv), course, marks, options.points)
+    graded = [(one, tables.points_of(mark.result, options.points)) for one, mark in zip(course.submissions, marks)]
+    if course.layout == "moodle":
+        _save_import(path, "moodle", gradebooks.for_moodle(graded, worksheet), options.points)
+    elif course.layout == "canvas":
+        _save_import(path, "canvas", gradebooks.for_canvas(graded, options.assignment or name), options.points)
     return 0
 
 
-def _save(path: Path, course: submissions.Course, marks: list[class_grading.Mark], points: float, title: str) -> None:
+def _worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -> list[gradebooks.Participant]:
+    if not path.is_file():
+        parser.error(f"there is no file {str(path)!r}")
+    written = [grades.with_stem(grades.stem + end) for end in ("", "-files", "-moodle")]
+    if any(one.exists() and one.samefile(path) for one in written):
+        parser.error(f"{path} would be overwritten: name another table with --csv")
+    try:
+        return gradebooks.read_worksheet(path)
+    except (OSError, ValueError, csv.Error) as error:
+        parser.error(f"{path} cannot be read: {error}. Set Moodle to English, and download the grading worksheet again")
+
+
+def _save(path: Path, course: submissions.Course, marks: list[class_grading.Mark], points: float) -> Path:
     path = tables.save_table(path, tables.grades(course, marks, points))
     without = sum(mark.result.grade["score"] is None for mark in marks)
     print(f"{path}: {len(marks)} submissions{f', {without} of them without a grade' if without else ''}")
@@ -149,9 +171,18 @@ def _save(path: Path, course: submissions.Course, marks: list[class_grading.Mark
     for file, why in course.others.items():
         if why != submissions.OF_THE_SYSTEM:
             print(f"  {file} {why}")
-    if rows := tables.for_import(course, marks, points, title):
-        saved = tables.save_table(path.with_stem(f"{path.stem}-{course.layout}"), rows, "utf-8")
-        print(f"{saved}: to import into {LAYOUTS[course.layout]}")
+    return path
+
+
+def _save_import(grades: Path, layout: str, table: gradebooks.Import, points: float) -> None:
+    path = grades.with_stem(f"{grades.stem}-{layout}")
+    if table.rows:
+        path = tables.save_table(path, table.rows, "utf-8")
+        print(f"{path}: to import into {LAYOUTS[layout]}, for an assignment with {points:g} points (--points)")
+    else:
+        print(f"There is no table for {LAYOUTS[layout]}." + f" Do not import the older {path}." * path.exists())
+    for note in table.notes:
+        print(f"  {note}")
 
 
 # -- notebooks

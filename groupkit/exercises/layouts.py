@@ -20,10 +20,11 @@ LAYOUTS: Final = {
     "files": "a file for each student",
 }
 PATTERNS: Final = {
-    "moodle": r"(?P<student>.+?)_(?P<id>\d+)_assignsubmission_[a-z]+_?(?P<file>.*)",
+    "moodle": r"(?P<student>.+?)(_(?P<id>\d+))?_assignsubmission_[a-z]+_?(?P<file>.*)",
     "blackboard": r"(?P<id>.+?_.+?)_[^\W\d_]+_(?P<time>\d{4}(-\d\d){5})(_(?P<file>.+)|\.txt)",
     "ilias": r"(?P<student>[^_]+_.+)_[^_]+_(?P<id>\d+)",
-    "canvas": r"(?P<student>[^_]+(_[^_\d]+)*?)(_LATE|_late)?_(?P<id>\d+)_(\d+_|(?=(text|link)\.html$))(?P<file>.+)",
+    "canvas": r"((LATE_)?(?P<anonymous>anon_[A-Za-z\d]{5})|(?P<student>[^_]+(_[^_\d]+)*?)(_LATE|_late)?_(?P<id>\d+))"
+    r"_(\d+_|(?=(text|link)\.html$))(?P<file>.+)",
 }
 LISTS: Final = re.compile(r".*\.(xlsx?|ods|csv|tsv)|index\.html?|readme(\.\w+)?", re.IGNORECASE)
 WORK: Final = re.compile(r".*\.(py|ipynb|zip)", re.IGNORECASE)
@@ -120,8 +121,8 @@ def _of_platform(files: Mapping[Name, Path], layout: str, stated: bool, assignme
         file = tuple(filter(None, [match.groupdict().get("file"), *name[depth + 1 :]]))
         aside = "" if place in (None, places[name]) else "another assignment"
         student = match["student"].replace("_", " ") if layout == "ilias" else match["student"]
-        found[name] = Owner(student, match["id"], file, aside)
-    students = {(one.student, one.id) for one in found.values()}
+        found[name] = Owner(student or match["anonymous"], match["id"] or "", file, aside)
+    students = {(one.student, one.id) for one in found.values() if one.id}
     if layout != "moodle" and not stated:
         shared_id = len({id for _, id in students}) < len(students)
         one_name = len({student for student, _ in students}) == 1 and len(found) > 1

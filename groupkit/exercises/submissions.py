@@ -28,6 +28,11 @@ class Submission:
     files: dict[str, Path] = field(default_factory=dict)
     aside: dict[str, str] = field(default_factory=dict)
 
+    @property
+    def name(self) -> str:
+        """``student`` without the id that tells namesakes apart."""
+        return self.student.removesuffix(f" ({self.id})")
+
 
 class Course(NamedTuple):
     """The submissions of all students. ``others`` has the files of no student, with the reason."""

@@ -1,4 +1,4 @@
-"""The CSV tables of a class: the grades, what became of each file, and what Moodle and Canvas import."""
+"""The CSV tables of a class: the grades, and what became of each file."""
 
 from __future__ import annotations
 
@@ -22,7 +22,9 @@ def grades(course: Course, marks: list[Mark], points: float) -> Rows:
     for one, (result, _) in zip(course.submissions, marks):
         taken, classes = (", ".join(result.grade.get(key, ())) for key in ("taken", "classes"))
         file, notes = result.grade["file"], "; ".join(result.grade["notes"])
-        rows.append([one.student, _points(result, points), first_mistake(result), taken, file, classes, one.id, notes])
+        rows.append(
+            [one.student, points_of(result, points), first_mistake(result), taken, file, classes, one.id, notes]
+        )
     return rows
 
 
@@ -34,23 +36,8 @@ def files(course: Course, marks: list[Mark]) -> Rows:
     return [["file", "student", "result"], *sorted(rows)]
 
 
-def for_import(course: Course, marks: list[Mark], points: float, assignment: str) -> Rows:
-    """What the platform imports; no rows if that is not known. Students without a grade are left out, because an empty
-    cell could remove a grade that was given by hand."""
-    graded = [(one, result) for one, (result, _) in zip(course.submissions, marks) if result.grade["score"] is not None]
-    if course.layout == "moodle":
-        rows = [[f"Participant {one.id}", one.student, _points(result, points), ""] for one, result in graded]
-        return [["Identifier", "Full name", "Grade", "Last modified (grade)"], *rows]
-    if course.layout == "canvas":
-        return [
-            ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", assignment],
-            ["Points Possible", "", "", "", "", f"{points:g}"],
-            *[[one.student, one.id, "", "", "", _points(result, points)] for one, result in graded],
-        ]
-    return []
-
-
-def _points(result: Result, points: float) -> str:
+def points_of(result: Result, points: float) -> str:
+    """The points as text; "" if there is no grade."""
     score = result.grade["score"]
     return "" if score is None else f"{float(f'{points * score:.4g}'):g}"
 

@@ -124,7 +124,6 @@ def test_canvas_gets_its_table_and_every_file_is_accounted_for(tmp_path, monkeyp
     assert [row[0] for row in table("grades-files.csv")[1:]] == sorted(files)
     assert table("grades-canvas.csv") == [
         ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", "Sheet 2"],
-        ["Points Possible", "", "", "", "", "10"],
         ["ann", "101", "", "", "", "10"],
     ]
 
