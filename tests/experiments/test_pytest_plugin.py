@@ -246,3 +246,31 @@ def test_what_a_test_never_looked_at_is_reported(tmp_path: Path) -> None:
         "in a task that the test did not await", "a task raised KeyError('wrong')", "or ask group.status()",
     ):  # fmt: skip
         assert text in printed
+
+
+OWN_SEED = """
+import logging, unittest, pytest
+
+class TestIt:
+    @pytest.fixture(autouse=True)
+    def prepare(self):
+        self.uses = getattr(self, "uses", 0) + 1
+
+    @pytest.mark.seeds(9)
+    async def test_it(self, seed):
+        print("printed", seed), logging.warning("logged %s", seed)
+        assert self.uses == 1 and seed < 3
+
+class Case(unittest.TestCase):
+    @pytest.mark.seeds(3)
+    def test_it(self):
+        assert not hasattr(self, "used")
+        self.used = True
+"""
+
+
+def test_each_seed_has_its_own_output_and_instance(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(OWN_SEED, encoding="utf-8")
+    printed = pytest_in(tmp_path)
+    assert re.findall(r"(?:printed|logged) \d", printed) == ["printed 3", "logged 3"]
+    assert "1 failed, 1 passed" in printed
