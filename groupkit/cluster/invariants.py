@@ -38,6 +38,8 @@ class ReadOnly:
         self.__dict__.update(attributes, _name=name, _class=cls)
 
     def __getattr__(self, name: str) -> Any:
+        if "_class" not in self.__dict__:  # copy and pickle ask before they have set any attribute
+            raise AttributeError(name)
         if not name.startswith("_"):
             for owner in self._class.__mro__:
                 if name in vars(owner) and owner is not Node:

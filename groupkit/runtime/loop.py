@@ -16,7 +16,7 @@ from typing import Any, Final, Generic, TypeVar
 from groupkit.runtime import browser, internals, interrupts
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
 from groupkit.runtime.oversights import oversights
-from groupkit.runtime.unnoticed import pending_errors, raise_first
+from groupkit.runtime.unnoticed import main_tasks, pending_errors, raise_first
 
 T = TypeVar("T")
 inside_run: ContextVar[int | None] = ContextVar("groupkit_run_seed", default=None)  # the seed given to run(), else None
@@ -42,8 +42,8 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
 
     This works anywhere, also in a running notebook, where it blocks the cell. Inside, networks have pace ``inf`` and
     this ``seed``, unless they name their own. Its default is 0, or the seed of the test or run around this call. An
-    interrupt (Ctrl-C, the stop button) ends it. An error that no ``await`` has raised, such as a violation in the last
-    step with ``strict=True``, is raised at the end.
+    interrupt (Ctrl-C, the stop button) ends it. A failure that ``main`` has not received, such as that of an app or a
+    violation with ``strict=True``, is raised at the end.
 
     >>> async def main(peers):
     ...     return await Cluster(peers).when().leader_elected()
@@ -76,11 +76,19 @@ def run_here(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
     """Run ``main()`` to its end on a new event loop in this thread."""
     if browser.IN_BROWSER:
         with browser.suspend_running_loop(), asyncio.Runner(loop_factory=internals.InnerLoop) as runner:
-            return runner.run(main(), context=context)
+            return runner.run(_as_main_task(main), context=context)
     # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.
     with asyncio.Runner() as runner:
         oversights.watch_tasks(runner.get_loop())
-        return runner.run(main(), context=context)
+        return runner.run(_as_main_task(main), context=context)
+
+
+async def _as_main_task(main: Callable[[], Coroutine[Any, Any, T]]) -> T:
+    coroutine = main()
+    if not asyncio.iscoroutine(coroutine):
+        raise ValueError(f"run takes a function made by 'async def', not one that returns {coroutine!r}")
+    main_tasks.add(asyncio.current_task())
+    return await coroutine
 
 
 def _run_on_thread(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
@@ -200,6 +208,7 @@ class SyncWait(Generic[T]):
         """Run ``loop`` until the result is there. Nested waits end in the reverse order of their beginning."""
         waits = sync_waits.setdefault(loop, [])
         task = loop.create_task(self._wait())
+        main_tasks.add(task)
         waits.append(self)
         try:
             return loop.run_until_complete(task)

@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine, Generator
 from contextvars import Context, copy_context
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit import printing
 from groupkit.runtime import internals
 from groupkit.runtime.futures import PassiveWait, current_app
+from groupkit.runtime.timers import Timers
 
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
@@ -39,7 +41,8 @@ def guard(pump: Pump) -> asyncio.Task[None]:
 class AppTasks:
     """One call of an app's function, with all tasks that it creates.
 
-    ``printed`` gets each line that they print, and ``failed`` an exception that no other task awaits."""
+    ``printed`` gets each line that they print, and ``failed`` an exception that the app does not handle.
+    ``virtual_time``: asyncio's timers follow the clock of the process."""
 
     def __init__(
         self,
@@ -48,6 +51,7 @@ class AppTasks:
         guard: asyncio.Task[Any],
         printed: Callable[[str], None],
         failed: Callable[[BaseException], None],
+        virtual_time: bool,
     ) -> None:
         self.pump = pump
         self.process = process
@@ -58,6 +62,17 @@ class AppTasks:
         self._ended = False
         self._calls = 0
         self._frozen: list[PassiveWait[None]] = []
+        self.timers = Timers(self, guard.get_loop()) if virtual_time else None
+
+    @property
+    def active(self) -> bool:
+        """Whether it has a task or a timer."""
+        return bool(self.tasks or (self.timers is not None and self.timers.pending))
+
+    @property
+    def frozen(self) -> bool:
+        """Whether it has to stand still."""
+        return self.process.frozen and not self.ended
 
     @property
     def ended(self) -> bool:
@@ -69,25 +84,29 @@ class AppTasks:
         context = context.copy()
         context.run(current_app.set, self)
         self._create_task(self._guard.get_loop(), coroutine, context=context)
-        self.pump.let_apps_run()
+        self.pump.let_tasks_run()
 
-    def thaw(self) -> None:
-        """Let the tasks continue that were woken while the process was frozen."""
-        while self._frozen:
+    def follow(self) -> None:
+        """The process may have changed. After a thaw, the tasks continue that were woken during the freeze."""
+        if self.timers is not None:
+            self.timers.follow()
+        while self._frozen and not self.process.frozen:
             self._frozen.pop(0).resolve(None)
-            self.pump.let_apps_run()
+            self.pump.let_tasks_run()
 
     def end(self) -> None:
-        """Cancel all tasks."""
+        """Cancel all tasks and timers."""
         self._ended = True
+        if self.timers is not None:
+            self.timers.pending.clear()
         if self.tasks and not self._guard.get_loop().is_closed():
             for task in list(self.tasks):
                 task.cancel()
-            self.pump.let_apps_run()
+            self.pump.let_tasks_run()
 
     def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
         options.pop("eager_start", None)
-        task: asyncio.Task[Any] = asyncio.Task(_Steps(self, coroutine), loop=loop, **options)
+        task: asyncio.Task[Any] = _task_class(asyncio.Task)(_Steps(self, coroutine), loop=loop, **options)
         internals.may_stay_pending(task)
         self.tasks[task] = None
         if self.ended:
@@ -112,6 +131,7 @@ class AppTasks:
         """Run a coroutine up to its next await. Tasks that it creates and lines that it prints belong to this app."""
         loop, output = self._guard.get_loop(), printing.Capture()
         factory, self._calls = loop.get_task_factory(), 0
+        self.pump.catch_up()  # if the wall clock has woken it
         loop.set_task_factory(self._create_task)
         try:
             return output.call(method, (argument,), {})
@@ -120,47 +140,87 @@ class AppTasks:
             if self.process.alive:
                 for line in output.text.splitlines():
                     self._printed(line)
-            self.pump.let_apps_run()
+            self.pump.let_tasks_run()
+
+    def call(self, function: Callable[[], object]) -> None:
+        """Run the callback of a timer as a step."""
+        try:
+            self.step(lambda _: function(), None)
+        except (Exception, EndlessLoop) as error:
+            self.fail(error)
 
     def finished(self, error: BaseException) -> None:
-        """The current task has returned or raised. An exception that no other task awaits ends the app on this peer."""
+        """The current task has returned or raised. An exception that the app does not read ends it on this peer."""
         task = asyncio.current_task()
         assert task is not None
         self.tasks.pop(task, None)
-        usual = StopIteration | asyncio.CancelledError | KeyboardInterrupt | SystemExit
-        if not isinstance(error, usual) and not internals.callbacks_of(task):
-            task.add_done_callback(lambda task: task.exception())  # or asyncio would report it a second time
-            frames = error.__traceback__
-            while frames is not None and frames.tb_frame.f_code.co_filename in (__file__, printing.__file__):
-                frames = frames.tb_next
-            self._failed(error.with_traceback(frames))
-            self.end()
+        if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt | SystemExit):
+            return
+        callbacks = [callback for callback, _ in internals.callbacks_of(task)]
+        if not callbacks:
+            task.add_done_callback(lambda task: task.exception())  # or it would be reported a second time
+            self.fail(error)
+        elif not any(map(internals.combines, callbacks)):
+            task.add_done_callback(self._fail_if_unread)  # after the other callbacks
+        elif isinstance(error, AssertionError):  # other errors may be read long after asyncio.wait: see _task_class
+            self.pump.world.alarm(self.pump.world.now, partial(self._fail_if_unread, task))
+
+    def _fail_if_unread(self, task: asyncio.Task[Any]) -> None:
+        if internals.has_unread_exception(task) and (error := task.exception()) is not None:
+            self.fail(error)
+
+    def fail(self, error: BaseException) -> None:
+        """Report ``error``, and end."""
+        frames = error.__traceback__
+        while frames is not None and frames.tb_frame.f_code.co_filename in (__file__, printing.__file__):
+            frames = frames.tb_next
+        self._failed(error.with_traceback(frames))
+        self.end()
+
+
+@cache
+def _task_class(base: Any) -> Any:
+    """The class of the tasks of apps. nest-asyncio replaces its ``base``, ``asyncio.Task``."""
+
+    class Task(base):  # type: ignore[misc]
+        def __del__(self) -> None:
+            """An exception that was never read fails the app. One that has ended had no chance to read it."""
+            if internals.has_unread_exception(self) and not self.get_loop().is_closed():
+                app, error = self.get_coro().app, self.exception()
+                if not app.ended:
+                    self.get_loop().call_soon_threadsafe(app.fail, error)
+            super().__del__()
+
+    return Task
 
 
 class _Steps(Coroutine[Any, Any, Any]):
     """Stands between a task and the user's coroutine, and decides when it takes a step."""
 
     def __init__(self, app: AppTasks, coroutine: Coroutine[Any, Any, Any]) -> None:
-        self._app = app
+        self.app = app
         self._coroutine: Any = coroutine
         self._error: Any = None  # to be raised at the next step
         self._last_steps = 0
 
     def send(self, value: None) -> Any:
-        app = self._app
-        if app.process.frozen and not app.ended:
+        app = self.app
+        if app.frozen:
             return app.until_thawed()
         error, self._error = self._error, None
         try:
             awaited = app.step(self._coroutine.send if error is None else self._coroutine.throw, error)
             if app.ended:
                 self._cancel_again()
-            elif awaited is not None and "sleep" in internals.awaited_functions(self._coroutine, asyncio.tasks):
+            elif awaited is not None and app.timers is None and self._sleeps():
                 app.pump.hints.app_sleeps()
         except BaseException as raised:
             app.finished(raised)
             raise
         return awaited
+
+    def _sleeps(self) -> bool:
+        return "sleep" in internals.awaited_functions(self._coroutine, asyncio.tasks)
 
     def _cancel_again(self) -> None:
         """The coroutine awaits something after its end."""
@@ -175,6 +235,9 @@ class _Steps(Coroutine[Any, Any, Any]):
     def throw(self, error: Any, *_: Any) -> Any:
         self._error = error
         return self.send(None)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._coroutine, name)  # anyio reads ``cr_running`` and the like
 
     def close(self) -> None:
         self._coroutine.close()

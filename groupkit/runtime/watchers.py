@@ -117,3 +117,8 @@ class Latest(Handle, Generic[T]):
 class _Change(PassiveWait[None]):
     def happened(self, value_or_error: object) -> None:
         self.resolve(None)
+
+
+def source_of(latest: Latest[T]) -> Source[T]:
+    """What ``latest`` follows."""
+    return latest._source

@@ -116,6 +116,7 @@ class World:
         self.woken = False  # a task outside was woken: it runs before the next event
         self.after_event: Callable[[], None] | None = None  # checks invariants and conditions
         self.watchers: dict[Watcher, None] = {}  # an ordered set
+        self.before_end: dict[Callable[[], None], None] = {}  # displays, which read the last state
         self.busy = False  # an event is running: calls of users from inside are refused
         self.processes: dict[str, Process] = {}
         self.writing: set[str] = set()  # the processes that wait for a slow disk
@@ -207,6 +208,8 @@ class World:
 
     def end_watchers(self, error: BaseException) -> None:
         """Nothing will change any more. They can still read the last state."""
+        while self.before_end:
+            self.before_end.popitem()[0]()
         for watcher in list(self.watchers):
             watcher.end(error)
 

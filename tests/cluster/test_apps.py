@@ -215,7 +215,7 @@ async def test_asyncio_sleep_in_an_app_gets_one_warning():
     async def app(group):
         await asyncio.sleep(100)
 
-    with pytest.warns(RuntimeWarning, match="Use await cluster.clock.sleep") as caught:
+    with pytest.warns(RuntimeWarning, match=r'Use await cluster.clock.sleep.*app_time="virtual"') as caught:
         await cluster.clock.sleep(1)
     assert len(caught) == 1
 

@@ -34,6 +34,18 @@ def test_callbacks_parts_and_exception_of_a_future(loop):
     loop.run_until_complete(gathered)
 
 
+def test_the_ready_tasks_and_the_parent_of_a_task(loop):
+    async def main():
+        async with asyncio.TaskGroup() as group:
+            child = group.create_task(asyncio.sleep(0))
+            assert id(child) in internals.ready_tasks(loop, bytes)
+            assert internals.parent_of(child) is asyncio.current_task()
+            assert internals.parent_of(asyncio.current_task()) is None
+        assert id(child) not in internals.ready_tasks(loop, bytes)
+
+    loop.run_until_complete(main())
+
+
 def test_a_task_that_sleeps(loop):
     assert internals.planned_callbacks(loop) == [] and internals.due_count(loop) == 0
     task = loop.create_task(asyncio.sleep(1000))

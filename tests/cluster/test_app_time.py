@@ -1,0 +1,154 @@
+"""``app_time="virtual"``: asyncio's timers inside apps follow the clock of the peer."""
+
+import asyncio
+import math
+import threading
+from contextlib import suppress
+from random import Random
+
+import anyio
+import pytest
+import tenacity
+
+from groupkit import AppFailed, Cluster, CommandError, Counter, replay
+from groupkit.runtime import timers
+from tests.fake_time import in_wall_time
+from tests.helpers import INC, virtual
+
+
+@pytest.mark.parametrize("seed", range(20))
+@virtual
+async def test_a_sleep_follows_drift_freeze_and_kill(seed):
+    cluster, random, ticks = Cluster(1, app_time="virtual"), Random(seed), []
+
+    @cluster.on_each_peer
+    async def app(group):
+        while True:
+            await asyncio.sleep(0.7001)
+            ticks.extend([cluster.clock.now, asyncio.get_running_loop().time()])
+
+    await cluster.clock.sleep(0)
+    expected, own, due, rate, peer = [], 0.0, 0.7001, 1.0, cluster["a"]
+    for second in range(40):
+        verb = random.choice(["drift", "drift", "freeze", "thaw", "kill"] if peer.alive else ["drift", "restart"])
+        getattr(cluster, verb)("a", *([rate := random.choice([0.5, 1, 3])] if verb == "drift" else []))
+        due = own + 0.7001 if verb == "restart" else max(due, own)
+        while peer.alive and not peer.frozen and due < own + rate:
+            expected += [second + (due - own) / rate, due]
+            due += 0.7001
+        own += rate
+        await cluster.clock.sleep(1)
+    assert ticks == pytest.approx(expected)
+
+
+async def with_tenacity():
+    @tenacity.retry(wait=tenacity.wait_exponential(), stop=tenacity.stop_after_attempt(4), reraise=True)
+    async def call():
+        raise TimeoutError
+
+    await call()
+
+
+async def with_anyio():
+    with anyio.fail_after(7):
+        async with anyio.create_task_group() as tasks:
+            tasks.start_soon(anyio.sleep, 10)
+            tasks.start_soon(anyio.sleep_forever)
+
+
+async def with_a_thread():
+    await asyncio.sleep(await asyncio.wait_for(asyncio.to_thread(sum, [3, 4]), 1))
+
+
+@pytest.mark.parametrize("body", [with_tenacity, with_anyio, with_a_thread])
+@virtual
+async def test_libraries_work_unchanged(body):
+    cluster, ends = Cluster(1, app_time="virtual"), []
+
+    @cluster.on_each_peer
+    async def app(group):
+        with suppress(TimeoutError):
+            await body()
+        ends.append(cluster.clock.now)
+
+    await cluster.clock.sleep(30)
+    assert ends == [7]
+
+
+@pytest.mark.parametrize("app_time", ["real", "virtual"])
+def test_a_run_with_apps_is_the_same_at_every_pace(app_time):
+    digests = set()
+
+    async def main(loop):
+        for pace in (math.inf, 0.5, 1, 40):
+            digests.add(await one(loop, Cluster(3, machine=Counter, pace=pace, app_time=app_time)))
+
+    async def one(loop, cluster):
+        loop.block(0.003)
+
+        @cluster.on_each_peer
+        async def app(group):
+            while True:
+                await (asyncio.sleep if app_time == "virtual" else cluster.clock.sleep)(0.3)
+                loop.block(0.002)
+                with suppress(CommandError):
+                    await group.execute(INC(), timeout=1)
+
+        cluster.random_faults(1)
+        await cluster.clock.sleep(15)
+        await cluster.close()
+        await replay(cluster.timeline).close()
+        return cluster.timeline.digest()
+
+    in_wall_time(main)
+    assert len(digests) == 1
+
+
+@pytest.mark.parametrize("app_time", ["real", "virtual"])
+def test_other_code_keeps_the_wall_clock(app_time):
+    async def app(group):
+        pass
+
+    async def main(loop):
+        async with Cluster(1, app_time=app_time) as cluster:
+            cluster.on_each_peer(app)
+            await asyncio.sleep(1)
+            assert loop.time() == pytest.approx(1001) and cluster.clock.now == 0
+            assert ("time" in vars(loop)) is (app_time == "virtual")
+
+    in_wall_time(main)
+
+
+@virtual
+async def test_a_callback_of_a_timer_is_a_part_of_the_app():
+    cluster = Cluster(2, app_time="virtual")
+
+    @cluster.on_each_peer
+    async def app(group):
+        asyncio.get_running_loop().call_later(2, divmod, 1, 0)
+
+    await cluster.clock.sleep(1)
+    cluster.kill("a")
+    assert app.peers == ("b",)
+    with pytest.raises(AppFailed, match=r"on b at 2\.000 s: it raised ZeroDivisionError"):
+        await cluster.clock.sleep(5)
+
+
+@pytest.mark.parametrize("what", ["a thread", "a real connection"])
+@virtual
+async def test_what_cannot_be_simulated_is_named(what, monkeypatch):
+    monkeypatch.setattr(timers, "THREAD_WAIT", 0)
+    cluster, event = Cluster(1, app_time="virtual"), threading.Event()
+
+    @cluster.on_each_peer
+    async def app(group):
+        if what == "a thread":
+            await asyncio.to_thread(event.wait, 60)
+        else:
+            (await asyncio.start_server(print, "127.0.0.1", 0)).close()
+
+    with pytest.warns(RuntimeWarning, match=f"an app uses {what}.*cannot be simulated"):
+        await cluster.clock.sleep(1)
+    event.set()
+    with pytest.raises(ValueError, match='app_time is "real" or "virtual", not True'):
+        Cluster(1, app_time=True)

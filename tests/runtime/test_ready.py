@@ -1,0 +1,122 @@
+"""Virtual time passes only when no task can run."""
+
+import asyncio
+import math
+from pathlib import Path
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit.runtime import internals
+from tests.fake_time import in_wall_time
+from tests.helpers import INC, led, virtual
+from tests.runtime import programs
+
+
+@pytest.mark.parametrize("place", programs.PLACES)
+def test_programs_take_the_time_that_arithmetic_gives(place):
+    assert run(programs.late, range(100), [place]) == []
+
+
+@pytest.mark.parametrize("pace", [1, 50])
+def test_programs_at_a_finite_pace(pace):
+    async def main(loop):
+        assert await programs.late(range(100, 115), pace=pace) == []
+
+    in_wall_time(main)
+
+
+def test_programs_on_a_loop_that_does_not_show_its_queue(monkeypatch):
+    monkeypatch.setattr(internals, "ready_queue", lambda loop: None)
+    assert run(programs.late, range(15)) == []
+
+
+@virtual
+async def test_programs_of_several_clusters_at_once():
+    assert all(await asyncio.gather(*[programs.is_on_time(n, place) for n in range(5) for place in programs.PLACES]))
+
+
+@pytest.mark.slow
+def test_programs_in_a_kernel_and_under_nest_asyncio():
+    from nbclient import NotebookClient
+    from nbformat import v4
+
+    cells = [
+        Path(programs.__file__).read_text(encoding="utf-8"),
+        "await late(range(10)) + await late(range(3), pace=2000)",
+        "from groupkit import run_sync\nrun_sync(late(range(10)))",
+        "await late(range(10))",
+    ]
+    notebook = NotebookClient(v4.new_notebook(cells=list(map(v4.new_code_cell, cells))), timeout=120).execute()
+    assert [cell.outputs[-1]["data"]["text/plain"] for cell in notebook.cells[1:]] == ["[]"] * 3
+
+
+@virtual
+async def test_clients_in_the_background_commit_during_advance():
+    cluster, leader = await led()
+
+    async def client():
+        for _ in range(50):
+            await cluster[leader].group.execute(INC())
+
+    async def both():
+        await asyncio.gather(client(), client())
+
+    task = asyncio.create_task(both())
+    await cluster.clock.advance(10)
+    assert task.done() and cluster[leader].group.committed() == 100
+
+
+@virtual
+async def test_a_task_that_a_planned_function_wakes_runs_at_that_moment():
+    cluster, event = Cluster(3), asyncio.Event()
+    cluster.at(2, lambda _: event.set())
+    cluster.clock.advance(100)
+    await event.wait()
+    assert cluster.clock.now == 2
+
+
+@pytest.mark.parametrize("pace", [math.inf, 10_000])
+@pytest.mark.parametrize("in_app", [False, True])
+@pytest.mark.parametrize("how", ["sleep", "wait", "gather"])
+@virtual
+async def test_a_spinning_task_does_not_stop_the_world(how, in_app, pace):
+    cluster = Cluster(1, machine=Counter, pace=pace)
+    never = cluster.clock.sleep(1e6)
+
+    async def spin(group=None):
+        while True:
+            if how == "wait":
+                await asyncio.wait([never], timeout=0)
+            else:
+                await (asyncio.sleep(0) if how == "sleep" else asyncio.gather(asyncio.sleep(0)))
+
+    _kept = cluster.on_each_peer(spin) if in_app else asyncio.create_task(spin())
+    for _ in range(20):
+        await asyncio.gather(programs.in_a_row([lambda: cluster.clock.sleep(1)]))
+    assert cluster.clock.now == 20
+
+
+def test_a_task_that_computes_in_slices_delays_the_world_only_once():
+    async def main(loop):
+        async with Cluster(3, pace=1) as cluster:
+            for _ in range(2000):
+                loop.block(0.005)
+                await asyncio.sleep(0)
+            assert 7 < cluster.clock.now < 10
+
+    in_wall_time(main)
+
+
+@virtual
+async def test_a_busy_cluster_does_not_stop_another():
+    busy, other = Cluster(1), Cluster(1)
+
+    async def tick(cluster, count):
+        for _ in range(count):
+            await cluster.clock.sleep(1)
+
+    task = asyncio.create_task(tick(busy, 10**6))
+    await tick(other, 50)
+    task.cancel()
+    assert 40 < busy.clock.now < 60
