@@ -20,10 +20,8 @@ from groupkit import run
 from tests.repository.cells import check_text, run_cell
 
 ROOT = Path(__file__).parents[2]
-TEXTS = {
-    page: (ROOT / "docs" / page).read_text(encoding="utf-8")
-    for page in ("disks.md", "guide.md", "histories.md", "machines.md", "members.md", "when.md", "tasks.md")
-}
+PAGES = ["apps.md", "disks.md", "guide.md", "histories.md", "machines.md", "members.md", "when.md"]
+TEXTS = {page: (ROOT / "docs" / page).read_text(encoding="utf-8") for page in [*PAGES, "tasks.md"]}
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
 
@@ -35,7 +33,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mpl.use("agg")
 
 
-@pytest.mark.parametrize("page", ["disks.md", "guide.md", "histories.md", "machines.md", "members.md", "when.md"])
+@pytest.mark.parametrize("page", PAGES)
 def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -49,6 +50,31 @@ def test_programs_in_a_kernel_and_under_nest_asyncio():
     ]
     notebook = NotebookClient(v4.new_notebook(cells=list(map(v4.new_code_cell, cells))), timeout=120).execute()
     assert [cell.outputs[-1]["data"]["text/plain"] for cell in notebook.cells[1:]] == ["[]"] * 3
+
+
+IN_PYODIDE = """
+const [url, root] = process.argv.slice(1);
+const python = await (await import(url)).loadPyodide();
+python.mountNodeFS("/project", root);
+await python.runPythonAsync(`
+import sys
+sys.path.insert(0, "/project")
+from tests.runtime.programs import late
+print(sys.platform, await late(range(5)) + await late([5], pace=2000))
+`);
+process.exit();
+"""
+
+
+@pytest.mark.slow
+def test_programs_in_pyodide():
+    import browser  # docs/site/browser.py
+
+    if reason := browser.why_no_pyodide():
+        pytest.skip(reason)
+    arguments = [IN_PYODIDE, (browser.PYODIDE / "pyodide.mjs").as_uri(), Path(__file__).parents[2]]
+    done = subprocess.run(["node", "--input-type=module", "-e", *arguments], capture_output=True, timeout=200)
+    assert done.stdout.strip() == b"emscripten []", done.stderr[-2000:]
 
 
 @virtual
