@@ -83,7 +83,7 @@ class AppTasks:
         """Run ``coroutine`` before the next event, in a copy of ``context``."""
         context = context.copy()
         context.run(current_app.set, self)
-        self._create_task(self._guard.get_loop(), coroutine, context=context)
+        self._create_task(coroutine, context=context)
         self.pump.let_tasks_run()
 
     def follow(self) -> None:
@@ -104,9 +104,9 @@ class AppTasks:
                 task.cancel()
             self.pump.let_tasks_run()
 
-    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+    def _create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         options.pop("eager_start", None)
-        task: asyncio.Task[Any] = _task_class(asyncio.Task)(_Steps(self, coroutine), loop=loop, **options)
+        task: asyncio.Task[Any] = _task_class(asyncio.Task)(_Steps(self, coro), loop=self._guard.get_loop(), **options)
         internals.may_stay_pending(task)
         self.tasks[task] = None
         if self.ended:
@@ -129,14 +129,17 @@ class AppTasks:
 
     def step(self, method: Callable[[Any], Any], argument: Any) -> Any:
         """Run a coroutine up to its next await. Tasks that it creates and lines that it prints belong to this app."""
-        loop, output = self._guard.get_loop(), printing.Capture()
-        factory, self._calls = loop.get_task_factory(), 0
+        of_loop, output = vars(self._guard.get_loop()), printing.Capture()
+        outer, self._calls = of_loop.get("create_task"), 0
         self.pump.catch_up()  # if the wall clock has woken it
-        loop.set_task_factory(self._create_task)
+        of_loop["create_task"] = self._create_task  # with a task factory, Pyodide's own method raises
         try:
             return output.call(method, (argument,), {})
         finally:
-            loop.set_task_factory(factory)
+            if outer is None:
+                del of_loop["create_task"]
+            else:
+                of_loop["create_task"] = outer
             if self.process.alive:
                 for line in output.text.splitlines():
                     self._printed(line)
