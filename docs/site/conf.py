@@ -14,6 +14,7 @@ from pathlib import Path
 
 from docutils import nodes
 from docutils.utils.math.latex2mathml import tex2mathml
+from sphinx import addnodes
 from sphinx.errors import ExtensionError
 
 HERE = Path(__file__).parent
@@ -32,7 +33,7 @@ gc.set_threshold(100_000)  # pages are many small objects that all stay
 project, release = "groupkit", __version__
 extensions = ["myst_nb", "sphinx.ext.autodoc", "sphinx.ext.githubpages"]
 root_doc = "README"
-include_patterns = ["*.md", "docs/*.md", "docs/site/*.rst", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"]
+include_patterns = ["*.md", "docs/*.md", "docs/site/**.rst", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"]
 exclude_patterns = [".*", "build", "dist", "node_modules", "tests", "groupkit", "widgets"]
 
 html_theme = "furo"
@@ -62,8 +63,14 @@ nb_mime_priority_overrides = [("html", "application/vnd.jupyter.widget-view+json
 autodoc_member_order = "bysource"
 autodoc_typehints = "signature"
 autodoc_preserve_defaults = True
+toc_object_entries_show_parents = "hide"
 
 CONTENTS = """
+
+```{toctree}
+:hidden:
+docs/installing
+```
 
 ```{toctree}
 :hidden:
@@ -77,10 +84,12 @@ notebooks/[0-9]*
 :caption: Guide
 :glob:
 docs/when
+docs/widgets
+docs/apps
 docs/guide
 docs/protocols
 docs/machines
-docs/[!r]*
+docs/[!ir]*
 docs/real-systems
 docs/recording
 docs/site/reference
@@ -148,6 +157,15 @@ def mark_examples(app, what, name, thing, options, lines):
     lines[:] = "\n".join(lines).split("\n")
 
 
+def hide_inner_names(app, domain, kind, content):
+    """Users neither import nor make the classes of inner modules: the reference shows no module and no arguments."""
+    for signature in content.parent.children[:-1]:
+        if kind == "class" and signature["module"].count(".") > 1:
+            for part in [*signature]:
+                if isinstance(part, addnodes.desc_addname | addnodes.desc_parameterlist):
+                    signature.remove(part)
+
+
 def write_formula(translator, node):
     """MathML: browsers show it without a library."""
     translator.body.append(tex2mathml(node.astext(), as_block=isinstance(node, nodes.math_block)))
@@ -177,5 +195,6 @@ def setup(app):
     app.connect("env-get-outdated", changed)
     app.connect("source-read", prepare)
     app.connect("autodoc-process-docstring", mark_examples)
+    app.connect("object-description-transform", hide_inner_names)
     app.connect("build-finished", finish)
     app.add_html_math_renderer("mathml", (write_formula, None), (write_formula, None))

@@ -1,14 +1,77 @@
-"""The page with the reference has every public name."""
+"""The reference has every public name, and every class that something public returns."""
 
+import ast
 import inspect
+import re
+import sys
+from functools import cache
+from pkgutil import resolve_name
 
 import groupkit
 from tests.repository import tree
 
-PAGE = (tree.ROOT / "docs" / "site" / "reference.rst").read_text(encoding="utf-8")
+SPECIAL = ("__getitem__", "__iter__", "__aiter__", "__anext__", "__await__", "__aenter__", "__enter__", "__call__")
+
+
+def is_ours(thing):
+    return str(getattr(thing, "__module__", "")).startswith("groupkit")
+
+
+@cache
+def entries():
+    """What the pages describe."""
+    found = []
+    for page in tree.ROOT.glob("docs/site/**/*.rst"):
+        text = page.read_text(encoding="utf-8")
+        for kind, name, options in re.findall(r"^\.\. auto(\w+):: (\S+)\n((?:   :.*\n)*)", text, re.MULTILINE):
+            found.append(thing := resolve_name(name))
+            if kind == "module" and ":members:" in options:
+                found += [getattr(thing, member) for member in thing.__all__]
+    return found
+
+
+@cache
+def source_of(module):
+    return list(ast.walk(ast.parse(inspect.getsource(sys.modules[module]))))
+
+
+def look_up(name, module):
+    """What a name means in a module, also if it is imported for type checkers only."""
+    for node in source_of(module):
+        if isinstance(node, ast.ImportFrom) and node.module.startswith("groupkit"):
+            for alias in node.names:
+                if name == (alias.asname or alias.name):
+                    return resolve_name(f"{node.module}.{alias.name}")
+    return getattr(sys.modules[module], name, None)
+
+
+def annotations(thing):
+    """The types of what a function returns, or of the public members of a class, each with the one that states it."""
+    if inspect.isfunction(thing := inspect.unwrap(thing)) and is_ours(thing):
+        yield thing.__annotations__.get("return", ""), thing
+    for base in filter(is_ours, thing.__mro__ if inspect.isclass(thing) else ()):
+        yield from [(text, base) for name, text in inspect.get_annotations(base).items() if name[0] != "_"]
+        for name, member in vars(base).items():
+            if name[0] != "_" or name in SPECIAL:
+                yield from annotations(getattr(member, "fget", None) or getattr(member, "func", member))
+
+
+def returned(thing):
+    for text, owner in annotations(thing):
+        for first, rest in re.findall(r"(\w+)(?:\.(\w+))?", str(text)):
+            found = look_up(first, owner.__module__)
+            found = getattr(found, rest, None) if rest else found
+            if inspect.isclass(found) and is_ours(found):
+                yield found, owner.__qualname__
 
 
 def test_every_public_name_is_in_the_reference():
-    for name in groupkit.__all__:
-        written = f":: groupkit.{name}\n" if inspect.ismodule(getattr(groupkit, name)) else f":: {name}\n"
-        assert written in PAGE, f"docs/site/reference.rst needs a line for {name}"
+    missing = [name for name in groupkit.__all__ if getattr(groupkit, name) not in entries()]
+    assert not missing, f"a page in docs/site/reference/ needs a line for {missing}"
+
+
+def test_every_class_that_a_public_call_returns_is_in_the_reference():
+    classes = dict(pair for thing in entries() for pair in returned(thing))
+    assert {"Clock", "ClusterWhen", "Link", "GroupBuilder", "Latest"} <= {one.__name__ for one in classes}
+    missing = [f"{one.__module__}.{one.__name__} (of {call})" for one, call in classes.items() if one not in entries()]
+    assert not missing, "a page in docs/site/reference/ needs a line for\n" + "\n".join(missing)
