@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from tests.browser.lab import Lab
 
 SCREENS = Path(__file__).parents[2] / ".screens"
+OUTPUT = ".jp-OutputArea-output:not(.jp-OutputArea-output *)"  # without those inside an Output widget
 PANEL = "window.jupyterapp.shell.currentWidget"
 WAIT_SECONDS = 60  # how long tests wait for something to appear in the page; a busy computer may need many of them
 # JupyterLab draws outputs shortly after it has received them. Whether all are drawn: plain text must be equal, and
@@ -21,7 +22,7 @@ WAIT_SECONDS = 60  # how long tests wait for something to appear in the page; a 
 DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
   const plain = text => text.replace(/\\u001b\\[[0-9;]*m/g, '').replace(/\\s/g, '');
   const given = cell.model.outputs?.toJSON() ?? [];
-  const drawn = [...cell.node.querySelectorAll('.jp-OutputArea-output')];
+  const drawn = [...cell.node.querySelectorAll('{OUTPUT}')];
   return given.length === drawn.length && given.every((one, place) => {{
     const kinds = Object.keys(one.data ?? {{}});
     const text = one.text ?? (kinds.length === 1 ? one.data['text/plain'] : undefined);
@@ -128,7 +129,7 @@ class Notebook:
         """The text that the page shows below each cell, once everything is drawn; "" if there is none."""
         self.page.wait_for_function(DRAWN, timeout=WAIT_SECONDS * 1000)
         texts: list[str] = self.page.evaluate(
-            f"() => {PANEL}.content.widgets.map(c => [...c.node.querySelectorAll('.jp-OutputArea-output')]"
+            f"() => {PANEL}.content.widgets.map(c => [...c.node.querySelectorAll('{OUTPUT}')]"
             ".map(o => o.innerText.trim()).filter(t => t).join('\\n'))"
         )
         return texts
@@ -188,6 +189,16 @@ class Notebook:
     def click_on(self, css: str, nth: int = 0) -> None:
         """Click any element in an output."""
         self.locator(css).nth(nth).click()
+
+    def drag(self, description: str, to: float) -> None:
+        """Move the slider with this description by mouse; ``to`` is 0 at its left end and 1 at its right end."""
+        slider = self.locator(".widget-slider").filter(has_text=description).first
+        slider.locator(".noUi-handle").hover()
+        track = slider.locator(".noUi-base").bounding_box()
+        assert track
+        self.page.mouse.down()
+        self.page.mouse.move(track["x"] + to * track["width"], track["y"], steps=3)
+        self.page.mouse.up()
 
     def interrupt(self) -> None:
         """Interrupt the kernel, as the stop button does."""

@@ -1,12 +1,15 @@
 """``bind`` and ``LivePlot``, on an event loop whose wall clock is a number."""
 
 import asyncio
+import random
+from itertools import pairwise
 
 import matplotlib.pyplot as plt
 import pytest
 from ipywidgets import HTML, Button, IntProgress, Label
 
-from groupkit import Cluster, Counter, run
+from groupkit import Cluster, Counter, run, textbook
+from groupkit.cluster import status
 from groupkit_widgets import LivePlot, bind, live_plot
 from groupkit_widgets.follower import Follower
 from tests.fake_time import in_wall_time
@@ -62,6 +65,50 @@ def test_bindings_change_no_run():
             return cluster.timeline.digest()
 
     assert run(main, True) == run(main, False)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_after_any_call_a_binding_soon_equals_polling(seed):
+    async def main(loop):
+        cluster = Cluster(3, seed=seed, node=textbook.Raft if seed % 2 else None)
+        chance, shown = random.Random(seed), []
+        bind(Label(), cluster, shown.append)
+        for _ in range(40):
+            verb = chance.choice(["kill", "restart", "freeze", "thaw", "isolate", "recover", "", "", ""])
+            if verb:
+                getattr(cluster, verb)(*chance.sample("abc", verb != "recover"))
+            else:
+                await cluster.clock.sleep(chance.random())
+            await asyncio.sleep(0.1)
+            assert shown[-1] == cluster.status()
+        assert all(one != other for one, other in pairwise(shown))
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+def test_reading_a_large_status_counts_towards_the_share_of_the_bindings(monkeypatch):
+    async def main(loop):
+        read, reads = status.of_cluster, []
+        monkeypatch.setattr(status, "of_cluster", lambda *given: reads.append(loop.block(0.02)) or read(*given))
+        async with Cluster(3, node=textbook.Raft, pace=1) as cluster:
+            bind(Label(), cluster)
+            reads.clear()
+            await asyncio.sleep(30)
+            assert 0.5 < 0.02 * len(reads) <= 1
+
+    in_wall_time(main)
+
+
+@virtual
+async def test_a_plot_keeps_its_last_true_picture_when_the_cluster_is_closed(monkeypatch):
+    monkeypatch.setattr(live_plot, "_render", lambda draw, size: str(draw(None)).encode())
+    cluster, leader = await led()
+    plot = LivePlot(cluster, lambda ax: cluster.status()[leader].committed + cluster[leader].group.committed())
+    await cluster[leader].group.execute_many([ONE] * 3)
+    await cluster.close()
+    await asyncio.sleep(0)
+    assert (plot.png, plot.error) == (b"6", "")
 
 
 @pytest.mark.parametrize("plots", [1, 4])

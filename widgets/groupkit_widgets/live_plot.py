@@ -10,14 +10,17 @@ from typing import TYPE_CHECKING, Any
 import traitlets
 
 from groupkit.arguments import require
+from groupkit.runtime.interrupts import jupyter_shell
+from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
-from groupkit_widgets.follower import Follower, check_plain_function, latest_of
+from groupkit_widgets.follower import Follower, check_plain_function, checked_source
 from groupkit_widgets.saved import PICTURE, SavedWidget
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 SHARE = 1 / 7  # of the wall time, for all plots
+UNSEEN = 2  # after so many pictures that no page has shown, a plot rests
 
 
 class LivePlot(SavedWidget):
@@ -29,28 +32,57 @@ class LivePlot(SavedWidget):
     _esm = bundle("live_plot.min.js")
     _output: Any = traitlets.Dict().tag(sync=True)  # the picture, as an output of a notebook
     error = traitlets.Unicode().tag(sync=True)
-    png = b""
+    _png = b""
+    _unseen = 0
 
     def __init__(self, source: Any, draw: Callable[[Axes], object], *, figsize: tuple[float, float] = (6, 2.8)) -> None:
-        latest = latest_of(source, "LivePlot")
+        followed = checked_source(source, "LivePlot")
         check_plain_function(draw, "LivePlot takes a function of the axes, such as lambda ax: frame.plot(ax=ax)")
         require("matplotlib", "pandas")
         _render(lambda ax: None, figsize)  # refuses a wrong size; and to load fonts does not count as drawing
         super().__init__()
-        Follower(self, "png", latest, lambda _: self._draw(draw, figsize), SHARE)
+        self.on_msg(LivePlot._seen)
+        Follower(self, "png", followed, lambda _: self._draw(draw, figsize), SHARE, self._wanted, self._drop_still)
+
+    @property
+    def png(self) -> bytes:
+        """The last picture. A plot that rests draws it now."""
+        if self._follower is not None and not self._wanted():
+            self._follower.update()
+        return self._png
 
     def redraw(self, *_: object) -> None:
         """Draw again though the cluster has not changed, as in ``slider.observe(plot.redraw, "value")``."""
-        if (follower := Follower.active.get((self, "png"))) is not None:
-            follower.update_soon()
+        self._unseen = 0
+        if self._follower is not None:
+            self._follower.wake(anew=True)
+
+    @property
+    def _follower(self) -> Follower | None:
+        return Follower.active.get((self, "png"))
+
+    def _seen(self, *_: object) -> None:
+        """A page has the picture in view."""
+        self._unseen = 0
+        if self._follower is not None:
+            self._follower.wake()
+
+    def _wanted(self) -> bool:
+        """Whether a page shows the plot, or could not say so."""
+        return self._unseen < UNSEEN or jupyter_shell() is None or old_kernels.holds_messages()
+
+    def _drop_still(self) -> None:
+        self._output, self._drawn = {}, None
 
     def _draw(self, draw: Callable[[Axes], object], figsize: tuple[float, float]) -> None:
+        self._unseen += 1
+        self.send({"k": "seen?"})  # also if the picture stays the same
         try:
-            self.png = _render(draw, figsize)
+            self._png = _render(draw, figsize)
         except Exception as error:
             self.error = f"{type(error).__name__}: {error}"
             raise
-        picture = base64.b64encode(self.png).decode()
+        picture = base64.b64encode(self._png).decode()
         page = PICTURE.replace("svg+xml", "png").format(uid=self._uid, alt="A plot of the cluster", svg=picture)
         self.error, self._output = "", {"text/plain": repr(self), "text/html": page, "image/png": picture}
         self._update_still()

@@ -1,8 +1,8 @@
 """How clicks reach the kernel while a cell awaits.
 
 ipykernel from 7.4 on delivers them at once. Older kernels and JupyterLite keep all messages until the cell has ended.
-In JupyterLite pages use a ``BroadcastChannel``, and on ipykernel 6 the messages of live widgets bypass the kernel's
-queue. For ipykernel 7.0 to 7.3 no way is known.
+In JupyterLite pages use a ``BroadcastChannel``, and on ipykernel 6 the messages of widgets bypass the kernel's queue
+(``groupkit.runtime.kernels``). For ipykernel 7.0 to 7.3 no way is known.
 """
 
 from __future__ import annotations
@@ -10,17 +10,14 @@ from __future__ import annotations
 import sys
 import weakref
 from collections.abc import Callable
-from contextlib import suppress
-from functools import partial
 from typing import Any
 
 from anywidget import AnyWidget
 
 from groupkit.runtime.interrupts import jupyter_shell
+from groupkit.runtime.kernels import is_adapted
 
 Receive = Callable[[Any, dict[str, Any], Any], None]
-
-_widgets: weakref.WeakValueDictionary[str, AnyWidget] = weakref.WeakValueDictionary()  # by the id of their comm
 
 
 def needs_channel() -> bool:
@@ -32,10 +29,11 @@ def connect(widget: AnyWidget, uid: str, receive: Receive) -> None:
     """Where it is possible, let ``receive(widget, content, None)`` be called for a click also while a cell awaits."""
     if needs_channel():
         _open_channel(widget, uid, receive)
-    elif _version() < (7,) and jupyter_shell() is not None:
-        _widgets[str(widget.model_id)] = widget
-        with suppress(Exception):  # it uses internals of ipykernel 6; without it, clicks wait for the end of the cell
-            _bypass_queue()
+
+
+def holds_messages() -> bool:
+    """Whether ordinary messages of widgets wait for the end of the cell."""
+    return needs_channel() or (_version() < (7, 4) and not is_adapted(jupyter_shell().kernel))
 
 
 def kernel_note() -> str:
@@ -67,36 +65,3 @@ def _open_channel(widget: AnyWidget, uid: str, receive: Receive) -> None:
 
     channel.onmessage = create_proxy(message)
     weakref.finalize(widget, channel.close)
-
-
-def _bypass_queue() -> None:
-    """ipykernel 6 puts all messages into one queue, whose next one waits for the end of the cell."""
-    kernel: Any = jupyter_shell().kernel
-    if getattr(kernel, "_groupkit_bypass", False):
-        return
-    usual, session = partial(kernel.schedule_dispatch, kernel.dispatch_shell), kernel.session
-
-    def is_for_widget(parts: list[Any]) -> bool:
-        _, (_, header, _, _, content, *_) = session.feed_identities(parts, copy=False)
-        if session.unpack(header.bytes)["msg_type"] != "comm_msg":
-            return False
-        return session.unpack(content.bytes)["comm_id"] in _widgets
-
-    def receive(parts: list[Any]) -> None:
-        try:
-            bypasses = is_for_widget(parts)
-        except Exception:
-            bypasses = False
-        if not bypasses:
-            usual(parts)
-            return
-        identities, rest = session.feed_identities(parts, copy=False)
-        message = session.deserialize(rest, content=True, copy=False)  # checks the signature
-        kernel._publish_status("busy", "shell", parent=message)
-        try:
-            kernel.comm_manager.comm_msg(kernel.shell_stream, identities, message)
-        finally:
-            kernel._publish_status("idle", "shell", parent=message)
-
-    kernel.shell_stream.on_recv(receive, copy=False)
-    kernel._groupkit_bypass = True

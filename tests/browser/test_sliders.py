@@ -1,0 +1,91 @@
+"""Ordinary ipywidgets, moved by mouse in a real JupyterLab: with and without subshells, and on ipykernel 6."""
+
+import json
+import sys
+
+import pytest
+
+from tests.browser.notebook import PANEL
+from tests.front_end import other_ipykernel
+
+pytestmark = pytest.mark.browser
+
+SETUP = """
+import ipykernel, matplotlib.pyplot as plt
+from ipywidgets import Button, FloatSlider, IntSlider, Label, VBox, interact, interactive_output
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, LivePlot, bind
+from groupkit_widgets.follower import Follower
+cluster = Cluster(5, machine=Counter, seed=7, pace=5)
+leader = await cluster.when().leader_elected()
+group, subshells = cluster[leader].group, set()
+Dashboard(cluster, show="ring")
+"""
+WIDGETS = """
+@interact(loss=FloatSlider(max=0.5))
+def _(loss):
+    cluster.link("a", "b").loss = loss
+    subshells.add(get_ipython().get_parent()["header"].get("subshell_id"))
+    print("link", cluster.link("a", "b").loss)
+
+def show(size):
+    plot = LivePlot(group.when().committed(), lambda ax: ax.set_axis_off(), figsize=(1, 0.3))
+    display(VBox([plot, bind(Label(), cluster, lambda status: f"shown {size}")]))
+
+size, kill = IntSlider(max=1, description="size"), Button(description="Kill and write")
+size.observe(lambda _: group.execute(Counter.Increment(1)), "value")
+kill.on_click(lambda _: (cluster.kill(leader), group.execute(Counter.Increment(1))))
+written = bind(Label(), group, lambda status: f"written {status.committed}")
+VBox([size, kill, written, interactive_output(show, {"size": size})])
+"""
+WAIT = """
+fig, ax = plt.subplots(figsize=(1, 1))
+print("waiting")
+ax.set_title(await cluster.when().leader_changed());
+"""
+LOOK = "print(ipykernel.version_info[0], any(subshells), len(Follower.active))"
+
+
+def use_ipykernel(nb, version, folder):
+    spec = nb.lab.server.home / "data" / "kernels" / "older" / "kernel.json"
+    spec.parent.mkdir(parents=True, exist_ok=True)
+    argv = [sys.executable, "-m", "ipykernel_launcher", "-f", "{connection_file}"]
+    about = {"argv": argv, "display_name": "older", "language": "python", "env": other_ipykernel(version, folder)}
+    spec.write_text(json.dumps(about), encoding="utf-8")
+    nb.page.evaluate("() => window.jupyterapp.serviceManager.kernelspecs.refreshSpecs()")
+    nb.page.evaluate(f"() => {PANEL}.sessionContext.changeKernel({{ name: 'older' }}).then(() => null)")
+    nb.wait_open()
+
+
+@pytest.mark.parametrize(
+    ("older", "subshells"),
+    [
+        ("", "perCommTarget"),
+        pytest.param("", "disabled", marks=pytest.mark.long),
+        pytest.param("6.31.0", "perCommTarget", marks=pytest.mark.long),  # it has none
+    ],
+)
+def test_every_move_reaches_the_cluster_between_cells_and_while_one_awaits(notebook, tmp_path, older, subshells):
+    nb = notebook([SETUP, WIDGETS, WAIT, LOOK])
+    if older:
+        use_ipykernel(nb, older, tmp_path)
+    nb.page.evaluate(f"how => {{ {PANEL}.sessionContext.session.kernel.commsOverSubshells = how; }}", subshells)
+    nb.run_cell(0)
+    nb.run_cell(1)
+    for move in range(1, 6):
+        if move == 3:
+            nb.run_cell(2, wait=False)
+            nb.wait_output(2, "waiting")
+        nb.drag("loss", move / 5)
+        nb.wait_output(1, f"link 0.{move}")
+        nb.drag("size", move % 2)
+        nb.wait_output(1, rf"written {move}\s+shown {move % 2}")
+    nb.page.wait_for_function(f"() => {PANEL}.sessionContext.session.kernel.status === 'busy'")
+    nb.click("Kill and write")
+    nb.wait_output(1, "called by a widget, has failed: Offline")
+    nb.wait_done()
+    nb.run_cell(3)
+    assert nb.outputs()[3] == ("6 False 3" if older else f"7 {subshells != 'disabled'} 3")
+    nb.save()
+    pictures = [sum("image/png" in one.get("data", ()) for one in cell.outputs) for cell in nb.saved().cells]
+    assert pictures == [0, 1, 1, 0] and len(nb.saved().cells[1].outputs) == 4

@@ -1,0 +1,89 @@
+"""A real kernel, and a front end without a browser: it sends the messages of cells and widgets."""
+
+import os
+from contextlib import contextmanager
+
+import pytest
+from jupyter_client.manager import start_new_kernel
+
+from tests.repository.environments import uv
+
+
+def other_ipykernel(version, folder):
+    """Install this version into ``folder``. Returns the environment variables of a kernel that uses it."""
+    done = uv("pip", "install", "--no-deps", "--target", folder, f"ipykernel=={version}")
+    if done.returncode:
+        pytest.skip(f"ipykernel {version} cannot be installed here: {done.stderr}")
+    return {"PYTHONPATH": str(folder)}
+
+
+@contextmanager
+def front_end(folder, **variables):
+    inherited = {name: value for name, value in os.environ.items() if name != "MPLBACKEND"}
+    manager, client = start_new_kernel(120, env={**inherited, "IPYTHONDIR": str(folder), **variables})
+    try:
+        yield FrontEnd(manager, client)
+    finally:
+        client.stop_channels()
+        manager.shutdown_kernel(now=True)
+
+
+class FrontEnd:
+    """Requests are known by the id of their message."""
+
+    def __init__(self, manager, client):
+        self.interrupt, self._client, self._heard = manager.interrupt_kernel, client, []
+
+    def _send(self, kind, content, metadata):
+        message = self._client.session.msg(kind, content, metadata=metadata)
+        self._client.shell_channel.send(message)
+        return message["msg_id"]
+
+    def start(self, code, **metadata):
+        return self._send("execute_request", {"code": code, "silent": False, "stop_on_error": False}, metadata)
+
+    def run(self, code, **metadata):
+        """The text below the cell when it has ended."""
+        request = self.finish(self.start(code, **metadata))
+        assert not self.answers(request, "error"), self.text(request)
+        return self.text(request)
+
+    def id_of(self, widget):
+        return self.run(f"print({widget}.model_id)")
+
+    def tell(self, id, **content):
+        return self._send("comm_msg", {"comm_id": id, "data": {"method": "custom", "content": content}}, {})
+
+    def click(self, id):
+        return self.tell(id, event="click")
+
+    def move(self, id, value):
+        """As a page does, it waits for "idle"."""
+        data = {"method": "update", "state": {"value": value}, "buffer_paths": []}
+        return self.finish(self._send("comm_msg", {"comm_id": id, "data": data}, {}))
+
+    def finish(self, request):
+        self._listen(lambda: "idle" in self.states(request))
+        return request
+
+    def wait_text(self, request, text):
+        self._listen(lambda: text in self.text(request))
+
+    def _listen(self, enough):
+        while not enough():
+            self._heard.append(self._client.get_iopub_msg(timeout=60))
+
+    def answers(self, request, *kinds):
+        mine = [one for one in self._heard if one["parent_header"].get("msg_id") == request]
+        return [one["content"] for one in mine if one["msg_type"] in kinds]
+
+    def states(self, request):
+        return [answer["execution_state"] for answer in self.answers(request, "status")]
+
+    def text(self, request):
+        answers = self.answers(request, "stream", "error", "execute_result", "display_data")
+        return "".join(one["data"]["text/plain"] if "data" in one else _text(one) for one in answers).strip()
+
+
+def _text(answer):
+    return answer["text"] if "text" in answer else f"{answer['ename']}: {answer['evalue']}"

@@ -1,0 +1,212 @@
+"""Callbacks of ordinary ipywidgets, and the displays that they make, in real kernels."""
+
+import random
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit.runtime import kernels
+from tests.front_end import front_end, other_ipykernel
+
+pytestmark = pytest.mark.slow
+
+IMPORTS = """
+import asyncio, time
+from ipywidgets import Button, IntSlider, Label, Output, VBox, Widget, interact, interactive_output
+from groupkit import Cluster, Counter, run_sync
+from groupkit_widgets import LivePlot, bind
+from groupkit_widgets.follower import Follower
+ONE = Counter.Increment(1)
+"""
+SETUP = """
+cluster = Cluster(3, machine=Counter, seed=7, pace=20)
+group, go = cluster["b"].group, asyncio.Event()
+await cluster.when().converged()
+end = Button()
+end.on_click(lambda _: go.set())
+"""
+WAIT = "print('waiting', flush=True); await go.wait(); go.clear()"
+CONNECT = {  # ways to call act(value)
+    "interact": "interact(act, value=slider)",
+    "interactive_output": "interactive_output(act, {'value': slider})",
+    "observe": "out = Output(); slider.observe(out.capture(True)(lambda change: act(change.new)), 'value')",
+}
+
+
+@pytest.fixture(scope="module", params=["installed", pytest.param("6.29.5", marks=pytest.mark.long)])
+def kernel(request, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("kernel")
+    variables = {} if request.param == "installed" else other_ipykernel(request.param, folder)
+    with front_end(folder, **variables) as front:
+        front.run(IMPORTS)
+        yield front
+
+
+@pytest.fixture
+def front(kernel):
+    kernel.run(SETUP)
+    kernel.end = kernel.id_of("end")
+    yield kernel
+    kernel.run("cluster.close()")
+
+
+def waiting(front, code=WAIT):
+    cell = front.start(code)
+    front.wait_text(cell, "waiting")
+    return cell
+
+
+def release(front, cell):
+    front.click(front.end)
+    return front.text(front.finish(cell))
+
+
+def button(front, action):
+    """A button's cell, and its id."""
+    cell = front.start(f"button = Button(); button.on_click(lambda _: {action})")
+    return cell, front.id_of("button")
+
+
+@pytest.mark.parametrize("way", CONNECT)
+def test_every_move_arrives_between_cells_and_while_one_awaits(front, way):
+    front.run("def act(value): writes.append(group.execute(Counter.Increment(value))); print(value)")
+    front.run(f"slider, writes = IntSlider(), []; {CONNECT[way]}")
+    slider, chance, cell = front.id_of("slider"), random.Random(way), waiting(front)
+    values = chance.sample(range(1, 100), 12)
+    for value in values:
+        move = front.move(slider, value)
+        assert (front.text(move), front.states(move).count("idle")) == (str(value), 1)
+        if chance.random() < 0.3:
+            assert cell is None or release(front, cell) == "waiting"
+            cell = None if cell else waiting(front)
+    assert cell is None or release(front, cell) == "waiting"
+    assert front.run("(await writes[-1]).result") == str(sum(values))
+
+
+def test_the_figure_of_a_cell_that_awaits_stays_in_that_cell(front):
+    front.run("import matplotlib.pyplot as plt")
+    _, id = button(front, "plt.subplots(figsize=(2, 1), dpi=10)")
+    cell = waiting(front, f"_, ax = plt.subplots(figsize=(1, 1), dpi=10); {WAIT}; assert plt.gca() is ax")
+    assert front.text(front.finish(front.click(id))) == "<Figure size 20x10 with 1 Axes>"
+    assert release(front, cell) == "waiting\n<Figure size 10x10 with 1 Axes>"
+
+
+@pytest.mark.parametrize(
+    ("action", "text"),
+    [
+        ("cluster['a'].group.execute(ONE)", "execute() on a, called by a widget, has failed: Offline"),
+        ("group.execute(ONE, timeout=0.0001)", "execute() on b, called by a widget, has failed"),
+        ("asyncio.gather(cluster['a'].group.feed(ONE))", "feed() on a, called by a widget, has failed"),
+        ("asyncio.create_task(write())", "a task that a widget started has failed"),
+        ("cluster.kill('z')", "there is no peer 'z'"),
+    ],
+)
+def test_a_failure_stands_below_the_cell_of_the_widget(front, action, text):
+    front.run("cluster.kill('a')\nasync def write(): await cluster['a'].group.execute(ONE)")
+    home, id = button(front, action)
+    cell = waiting(front)
+    front.click(id)
+    front.wait_text(home, text)
+    assert release(front, cell) == "waiting" and front.text(home).count("has failed") == 1
+
+
+def test_a_failure_that_the_user_handles_is_not_shown(front):
+    front.run("cluster.kill('b')\nasync def careful(write):\n try: await write\n except Exception: pass")
+    handled = "asyncio.create_task(careful(group.execute(ONE)))"
+    home, id = button(front, f"({handled}, group.feed(ONE))")
+    front.click(id)
+    front.wait_text(home, "feed()")
+    assert "execute()" not in front.text(home)
+
+
+def test_the_stop_button_ends_a_callback_and_the_cell(front):
+    _, id = button(front, "(print('begun', flush=True), time.sleep(600))")
+    cell = waiting(front)
+    front.wait_text(click := front.click(id), "begun")
+    front.interrupt()
+    front.finish(click)
+    assert "CancelledError" in front.text(front.finish(cell))
+
+
+@pytest.mark.parametrize("way", CONNECT)
+def test_displays_end_when_their_output_or_their_cell_replaces_them(front, way):
+    front.run("log, outside = Output(), bind(Label(), cluster)")
+    front.run("def act(value): display(outside, VBox([bind(Label(), cluster, lambda _: value)])); log.clear_output()")
+    front.run(f"slider = IntSlider(); {CONNECT[way]}", cellId=way)
+    slider, active = front.id_of("slider"), "[label is outside or label.value for label, _ in Follower.active]"
+    for value in (1, 2, 3):
+        front.move(slider, value)
+    assert front.run(active) == "[True, '3']"
+    front.run("pass", cellId=way)
+    assert front.run(active) == "[True]"
+
+
+def test_a_binding_that_an_output_does_not_show_stays_when_that_is_cleared(front):
+    code = "log = Output()\nwith log: bind(Label(), cluster)\nlog.clear_output()\nlen(Follower.active)"
+    assert front.run(code) == "1"
+
+
+@pytest.mark.parametrize("name", [{"cellId": "lab"}, {"colab": {"cell_id": "colab"}}], ids=["lab", "colab"])
+def test_an_edited_cell_ends_its_former_cluster_and_bindings(front, name):
+    front.run("former = Cluster(1); bind(Label(), cluster)", **name)
+    front.run("first, second = Cluster(1), Cluster(1)", **name)
+    ended = "[one.view()['ended'] for one in (former, first, second)], len(Follower.active)"
+    assert front.run(ended) == "(['the cell that made it was run again', '', ''], 0)"
+
+
+def test_a_plot_rests_until_a_page_shows_it(front):
+    front.run("""
+from unittest.mock import patch
+quick = patch("groupkit_widgets.live_plot._render", lambda draw, size: draw(None) or b"")
+quick.start()
+drawn, more = [], asyncio.Event()
+plot = LivePlot(group.when().committed(), lambda ax: drawn.append(int(group.committed())) or more.set())
+label, shown = bind(Label(), group.when().committed()), asyncio.Queue()
+label.observe(shown.put_nowait, "value")
+""")
+    plot = front.id_of("plot")
+    writes = "for _ in range(6): await group.execute(ONE); await shown.get()"
+    cell = waiting(front, f"{writes}\nprint(len(drawn), 'waiting'); more.clear(); await more.wait(); drawn[2:]")
+    front.tell(plot, do="seen")
+    assert front.text(front.finish(cell)) == "2 waiting\n[6]"
+    front.run("quick.stop()")
+
+
+def test_a_cell_may_end_while_a_callback_is_in_run_sync(front):  # the last: nest-asyncio stays
+    _, id = button(front, "print(go.set(), run_sync(cluster.clock.sleep(4)), run_sync(group.execute(ONE)).result)")
+    cell = waiting(front, f"{WAIT}; 42")
+    assert front.text(front.finish(front.click(id))) == "None None 1"
+    assert front.text(front.finish(cell)) == "waiting\n42"
+
+
+CONFIRMS_ITSELF = """
+kernel = get_ipython().kernel
+async def dispatch(*arguments, usual=kernel.dispatch_shell, **options):
+    await usual(*arguments, **options)
+    if options.get("concurrent"):
+        kernel._publish_status("idle", "shell")
+kernel.dispatch_shell = dispatch
+"""
+
+
+@pytest.mark.long
+def test_the_switch_leaves_the_kernel_alone_and_one_that_confirms_by_itself_does_so_once(tmp_path):
+    with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL="0") as front:
+        front.run(f"{CONFIRMS_ITSELF}names = set(vars(kernel))\nimport groupkit\nassert names == set(vars(kernel))")
+        front.run("%env GROUPKIT_ADAPT_KERNEL=1\nimport importlib; importlib.reload(groupkit)")
+        front.run(f"{IMPORTS}{SETUP}assert names != set(vars(kernel))")
+        end, cell = front.id_of("end"), waiting(front)
+        click = front.click(end)
+        front.finish(cell)
+        assert (front.states(click), front.states(cell)) == (["idle"], ["busy", "idle"])
+
+
+@pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])
+def test_an_unknown_kernel_stays_as_it_is(monkeypatch, version):
+    monkeypatch.setitem(sys.modules, "ipykernel", SimpleNamespace(version_info=version))
+    comms = SimpleNamespace(comms={}, register_comm=print)
+    kernel = SimpleNamespace(comm_manager=comms, shell_handlers={"comm_msg": print}, _publish_status=print)
+    before = repr(kernel)
+    kernels.adapt(kernel, print, print)
+    assert repr(kernel) == before
