@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 from collections.abc import Sequence
 from typing import Any, Final
@@ -13,7 +14,7 @@ from groupkit.sim.links import in_flight
 from groupkit.sim.world import World
 
 MOST: Final = 100_000  # events of one run: three times what a correct solution needs that polls its clock
-FIRST_LOOK: Final = 1.0  # virtual seconds until it looks whether anything can still happen; then the time doubles
+LOOK_EVERY: Final = 1.0  # virtual seconds between two looks whether anything can still happen
 
 
 class Limit:
@@ -50,17 +51,22 @@ class Limit:
         """Also stop the run when it awaits something of this network, and nothing more can happen. None ends that."""
         self._pump = pump
         if pump is not None:
-            pump.world.alarm(2 * pump.world.now + FIRST_LOOK, self._look)
+            due = pump.world.next_time()
+            pump.world.alarm((due if due < math.inf else pump.world.now) + LOOK_EVERY, self._look)
 
     def _look(self) -> None:
         pump = self._pump
-        if pump is not None and pump.world.next_time() == math.inf and (awaited := self._awaited()):
+        if pump is None or pump.world.next_time() < math.inf:
+            self.watch(pump)
+            return
+        if awaited := self._awaited():
             self.why = f"the run waited for {awaited} in vain: no message is on its way, and no timer is set"
             pump.interrupt(AssertionError(self.why))
-        self.watch(pump)
+        # Not at once: ``clock.step()`` would run these alarms without end, in search of an event.
+        asyncio.get_running_loop().call_soon(lambda: self.watch(self._pump))
 
     def _awaited(self) -> str:
         """What the run awaits, unless the passing of time will wake it."""
         waits = list(self._pump.awaited) if self._pump else []
-        ends = any(wait.timed or wait.what.startswith("advance(") for wait in waits)
+        ends = any(wait.timed or wait.what.startswith(("advance(", "step(")) for wait in waits)
         return waits[0].what if waits and not ends else ""

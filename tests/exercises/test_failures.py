@@ -86,6 +86,16 @@ async def holds(run):
     await cluster.when().holds(lambda nodes: cluster.history()[0].ret is not None)
 
 
+async def steps(run):
+    cluster = run.start()
+    answer = cluster["a"].request(1)
+    cluster.clock.pause()
+    for _ in range(3):
+        await cluster.clock.step()
+    cluster.clock.resume()
+    await answer
+
+
 def storms(run):
     invariants = [check.Linearizable(check.RegisterModel())]
     run.storm(seeds=1, seconds=50, faults=[], requests=lambda random: ("read",), invariants=invariants)
@@ -108,7 +118,7 @@ def graded(run, solution, **options):
     return Exercise("one", "", "", parts=parts, **options).check(solution)
 
 
-@pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, storms])
+@pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, steps, storms])
 def test_a_mistake_costs_its_part(run):
     assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10
     waiting = "was answered" if run is storms else "waited for"
