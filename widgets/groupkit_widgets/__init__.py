@@ -25,13 +25,15 @@ __all__ = [
 ]
 
 
-def __getattr__(name: str) -> Any:
-    """``Stepper`` is loaded at its first use: it needs the search and its libraries, and a dashboard does not."""
-    if name != "Stepper":
-        raise AttributeError(f"groupkit_widgets has no {name!r}; it has {', '.join(__all__)}")
-    from groupkit_widgets.stepper import Stepper
+if not TYPE_CHECKING:  # or a type checker would accept every misspelt name
 
-    return Stepper
+    def __getattr__(name: str) -> Any:
+        """``Stepper`` is loaded at its first use: it needs the search and its libraries, and a dashboard does not."""
+        if name != "Stepper":
+            raise AttributeError(f"groupkit_widgets has no {name!r}; it has {', '.join(__all__)}")
+        from groupkit_widgets.stepper import Stepper
+
+        return Stepper
 
 
 def __dir__() -> list[str]:
