@@ -46,6 +46,7 @@ ENTRIES_SENT = 60  # of one row, the newest ones
 SENT = frozenset(
     {
         "state",
+        "applied",
         "log",
         "committed",
         "bond",

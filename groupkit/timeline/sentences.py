@@ -119,7 +119,7 @@ REASONS: Final[dict[str, str]] = {
     "committed_again": "{} committed {} again at index {}, which was committed before",
     "machines_differ": (
         "{} has another machine at index {} than {}: they applied different commands, or {}.apply depends on more than "
-        "its command"
+        "its command; query() must change nothing, and snapshot() and restore() must keep all state"
     ),
     "invariant": "{}",
     "vote_lost": "{} had written term {} and its vote for {}, and reads term {} and {}",
