@@ -28,7 +28,7 @@ from groupkit.timeline.spans import RoleSpan, role_spans
 from groupkit.timeline.state import Steps, shown_role
 from groupkit.timeline.timeline import Timeline
 from groupkit.timeline.timers import election_timeouts
-from groupkit.timeline.verbs import CUTTING, label_of
+from groupkit.timeline.verbs import CUTTING
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -38,6 +38,7 @@ Entry = Line2D | Patch  # of a legend
 WIDTH = 9.0  # inches, of a figure made here
 GAP = 4.0  # points around a title
 HATCH_DOWN, HATCH_FAILED = "xx", ".."
+FAULT_DASHES = ("-", ":", "--", "-.", (0, (1, 3)))
 
 
 def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:
@@ -237,20 +238,20 @@ def draw_cuts(at: Scene, label: bool = True, y: float = BAR * 1.4) -> list[Entry
 def draw_peer_faults(at: Scene, place: dict[str, int] | None = None) -> list[Entry]:
     """A line while a peer has a fault with a label, such as a slow disk: beside its lane in ``place``, or else at the
     top of the axes. Returns an entry for each verb, with its peers."""
-    by_verb: dict[str, list[Fault]] = {}
-    for fault in faults(at.rows, at.peers, at.timeline.end):
-        if fault.start < fault.end and at.inside(fault.start, fault.end) and label_of(fault.verb, fault.args):
-            by_verb.setdefault(fault.verb, []).append(fault)
+    by_verb: dict[str, list[Band]] = {}
+    for band, labels in history_of(at.timeline.recorder).faulty(at.timeline.end, at.start):
+        for verb in labels if at.inside(band.start, band.end) else ():
+            by_verb.setdefault(verb, []).append(band)
     legend: list[Entry] = []
     for number, (verb, found) in enumerate(sorted(by_verb.items())):
-        look: Look = {"color": at.theme.accent, "linewidth": 2, "linestyle": ("-", ":", "--")[number % 3]}
-        for fault in found:
-            times = at.clip(fault.start, fault.end)
-            if place is not None and fault.peer in place:
-                at.ax.plot(times, [place[fault.peer] + 0.45 - 0.08 * number] * 2, scaley=False, **look)
+        look: Look = {"color": at.theme.accent, "linewidth": 2, "linestyle": FAULT_DASHES[number % len(FAULT_DASHES)]}
+        for band in found:
+            times = at.clip(band.start, band.end)
+            if place is not None and band.label in place:
+                at.ax.plot(times, [place[band.label] + 0.45 - 0.08 * number] * 2, scaley=False, **look)
             else:
                 at.ax.plot(times, [0.985 - 0.02 * number] * 2, transform=at.ax.get_xaxis_transform(), **look)
-        peers = short_names(sorted({str(fault.peer) for fault in found}))
+        peers = short_names(sorted({band.label for band in found}))
         legend.append(Line2D([], [], label=literal(f"{verb.replace('_', ' ')}: {peers}"), **look))
     return legend
 

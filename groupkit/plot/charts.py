@@ -45,7 +45,7 @@ from groupkit.plot.axes import (
 from groupkit.timeline import spans
 from groupkit.timeline.colours import ink_on_term, term_colour
 from groupkit.timeline.periods import DOWN, FAILED, NOBODY, Election, Leadership, history_of
-from groupkit.timeline.sentences import command_text
+from groupkit.timeline.sentences import command_text, counted
 from groupkit.timeline.state import Steps, committed_steps, entries_at
 
 if TYPE_CHECKING:
@@ -453,7 +453,8 @@ def _draw_leadership(at: Scene, span: Leadership, lane: int) -> None:
     colour = term_colour(span.term, at.theme.dark)
     look: Look = {"facecolor": colour, "edgecolor": at.theme.gold, "linewidth": 1.5}
     bars(at, [(span.start, span.end)], (lane - 0.35, 0.7), zorder=2, **look)
-    texts = [f"term {span.term}, {span.followers_max} followed", f"term {span.term}", str(span.term)]
+    followers = counted(span.followers_max, "follower")
+    texts = [f"leads term {span.term} with {followers}", f"term {span.term}", str(span.term)]
     _write(at, span.start, span.end, lane, span.term, texts if "term" in at.has else [], 8)
 
 

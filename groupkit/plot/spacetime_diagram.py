@@ -31,7 +31,6 @@ from groupkit.plot.axes import (
     window,
 )
 from groupkit.timeline.colours import term_colour
-from groupkit.timeline.faults import faults
 from groupkit.timeline.feed import only_changes
 from groupkit.timeline.periods import DOWN
 from groupkit.timeline.protocols import carried, kind_of, recorded
@@ -210,10 +209,6 @@ def _lifelines(at: Scene, place: dict[str, int]) -> list[Entry]:
         elif spell.role == "candidate":
             look |= {"edgecolor": at.theme.ink, "linewidth": 0.8, "linestyle": (0, (2, 1.5))}
         bars(at, [(spell.start, spell.end)], (lane - high / 2, high), zorder=1, **look)
-    for fault in faults(at.rows, at.peers, at.timeline.end):
-        if fault.verb == "freeze" and fault.peer in place:
-            look = {"facecolor": at.theme.faint, "hatch": "||", "edgecolor": at.theme.ink, "linewidth": 0, "alpha": 0.7}
-            bars(at, [(fault.start, fault.end)], (place[str(fault.peer)] - 0.08, 0.16), zorder=1.1, **look)
     for band in away:
         look = {"facecolor": at.theme.red, "linewidth": 0.0, "alpha": 0.35}
         bars(at, [(band.start, band.end)], (place[band.label] - 0.015, 0.03), zorder=0.9, **look)

@@ -29,7 +29,7 @@ class Description(NamedTuple):
 WORLD_VERBS: Final[dict[str, Description]] = {
     "kill": Description("reason?", ended_by=("restart",), menu=("Kill",)),
     "restart": Description("wipe?"),
-    "freeze": Description("", ended_by=("thaw", "kill"), menu=("Freeze",), undo_menu="Thaw"),
+    "freeze": Description("", ended_by=("thaw", "kill"), menu=("Freeze",), undo_menu="Thaw", label="frozen"),
     "thaw": Description(""),
     "drift": Description(
         "rate",

@@ -1,4 +1,4 @@
-"""Who led, who was down, and which elections had no winner: found once, while the run goes.
+"""Who led, who was down or faulty, and which elections had no winner: found once, while the run goes.
 
 Frames, plots, pages and live widgets all show what ``History`` finds.
 """
@@ -14,6 +14,7 @@ from groupkit.timeline.links import UNKNOWN, Links
 from groupkit.timeline.reading import Reading
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.state import shown_role
+from groupkit.timeline.verbs import PeerFaults, faults_after, labels_of
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 LEADER: Final = "leader"  # a peer led
 NOBODY: Final = "nobody"  # there was no leader
 DOWN: Final = "down"  # a peer was down
+FAULTY: Final = "faulty"  # a peer was frozen, or had a faulty disk or clock
 FAILED: Final = "failed"  # an election had no winner
 CUT: Final = "cut"  # at least one link was cut
 REVERTED: Final = "reverted"  # a committed index went back, which only a bonded quorum allows
@@ -71,7 +73,7 @@ class Election(NamedTuple):
 
 class Finding:
     """Something that lasted from ``start`` to ``end`` (None: it still lasts). ``details``: of a leader its term; of a
-    committed index that went back, from where to where."""
+    committed index that went back, from where to where; of a faulty peer, the labels of its faults by their verbs."""
 
     __slots__ = ("details", "end", "kind", "peer", "start")
 
@@ -135,6 +137,7 @@ class History:
         self._asked: dict[tuple[str, int, bool], Candidacy] = {}  # votes after the end of an election are counted too
         self._won: dict[int, float] = {}  # term -> when it was won
         self._committed: dict[str, int] = {}
+        self._faults: dict[str, PeerFaults] = {}
         self._begin(NOBODY, None, start)
 
     def take(self, row: Row) -> None:
@@ -246,11 +249,19 @@ class History:
                 finding.start = known
                 self.changes.append(number)
 
-    # -- links and committed indexes
+    # -- faults and committed indexes
 
-    def _fault(self, time: float, *details: Any) -> None:
-        if self._links.take((time, *details)):
+    def _fault(self, time: float, _: str, peer: str | None, verb: str, args: tuple[Any, ...]) -> None:
+        if self._links.take((time, _, peer, verb, args)):
             (self._begin if self._links.cut else self._end)(CUT, None, time)
+        if peer is not None:
+            before = self._faults.get(peer, {})
+            self._faults[peer] = faults_after(before, verb, args)
+            labels = labels_of(self._faults[peer])
+            if labels != labels_of(before):
+                self._end(FAULTY, peer, time)
+            if labels:
+                self._begin(FAULTY, peer, time, labels)
 
     def _commit(self, time: float, _: str, peer: str, index: int) -> None:
         before = self._committed.get(peer, 0)
@@ -290,6 +301,14 @@ class History:
             if one.kind == kind and (first < last or (first == last and kind == DOWN)):
                 found.append(Band(str(one.peer or ""), first, last))
         return found
+
+    def faulty(self, end: float, start: float = 0.0) -> list[tuple[Band, dict[str, str]]]:
+        """As ``bands``: when a peer had the same faults, and their labels by verb."""
+        found = [one for one in self.since(start).values() if one.kind == FAULTY and one.start != one.end]
+        return [
+            (Band(str(one.peer), max(start, one.start), end if one.end is None else one.end), one.details[0])
+            for one in found
+        ]
 
     @property
     def reverted(self) -> list[tuple[float, int, int, str]]:

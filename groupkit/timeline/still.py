@@ -16,6 +16,7 @@ from groupkit.timeline.reading import seen_in
 from groupkit.timeline.recording import Recording, rules_note
 from groupkit.timeline.sentences import QUIET_ROLES, counted, value_text
 from groupkit.timeline.state import PeerState, RunState, Steps
+from groupkit.timeline.verbs import labels_of
 
 
 def headline(timeline: Recording) -> str:
@@ -44,6 +45,7 @@ STEP = 0.5  # pixels: changes that lie closer together are drawn as one
 MOST_LANES = 25
 MOST_MESSAGES = 400  # of more messages the newest
 MOST_LINKS = 30  # peers: between more of them links are not drawn
+FAULT_ROW = 17  # pixels for the bar of a faulty peer and its text
 NAME = 12  # characters of a peer's name
 
 
@@ -52,7 +54,7 @@ def still(timeline: Recording, *, ring: bool = False, plot: bool = True, since: 
 
     ``plot``: over virtual time, from ``since`` (seconds) on, committed indexes and who led; if its protocol commits
     nothing, a lane for each peer and the messages between them. Behind them: failed elections, cut links and peers that
-    were down. ``ring``: the peers as they were at the end.
+    were down or faulty. ``ring``: the peers as they were at the end.
     """
     width = WIDTH if plot else RING
     inside = _ring(timeline) if ring else []
@@ -91,7 +93,10 @@ def _colours(theme: Theme) -> str:
         ".off": f"fill:{theme.red}",
         ".down": f"fill:{theme.red}",
         ".failed": f"fill:{theme.amber}",
+        ".faulty": f"fill:{theme.accent}",
+        ".outlined": f"stroke:{theme.paper};stroke-width:3;paint-order:stroke",
         ".cut": f"fill:{theme.faint}",
+        ".sign": f"fill:{theme.amber}",
         ".on": "fill:#1c1c1c",
         ".peer": f"stroke:{theme.ink}",
         ".peer.first": f"stroke:{theme.gold};stroke-width:3",
@@ -120,6 +125,10 @@ class _Plot:
         self.led = history.leaderships(self.end, self.start)
         self.reverted = [one for one in history.since(self.start).values() if one.kind == REVERTED]
         self.downs, self.cuts, self.failed = (history.bands(kind, self.end, self.start) for kind in (DOWN, CUT, FAILED))
+        self.faulty = history.faulty(self.end, self.start)
+        faulty = sorted({band.label for band, _ in self.faulty})  # each has a row above the committed indexes
+        self.fault_row = min(FAULT_ROW, (BOTTOM - TOP) / 2 / max(1, len(faulty)))
+        self.fault_tops = {peer: TOP + self.fault_row * place for place, peer in enumerate(faulty)}
         commits = "committed" in attributes_of(timeline.recorder)
         self.lines = present_of(timeline.recorder).committed(self.start) if commits else {}
         self.high = max([1, *(max(line.values) for line in self.lines.values())])
@@ -129,7 +138,7 @@ class _Plot:
         return self.left + part * (self.right - self.left)
 
     def y(self, index: float) -> float:
-        return BOTTOM - index / self.high * (BOTTOM - TOP - 10)
+        return BOTTOM - index / self.high * (BOTTOM - TOP - 10 - self.fault_row * len(self.fault_tops))
 
     def parts(self) -> list[str]:
         """Everything in it, what lies behind first."""
@@ -176,6 +185,7 @@ class _Plot:
             found.append(f'<text class="faint" {place}>{escape(str(index))}</text>')
         found += [self._stairs(line) for line in self.lines.values()]
         found += self._reverted()
+        found += self._faults(self.fault_tops, self.fault_row)
         groups: dict[int, list[str]] = {}
         for peer, line in self.lines.items():
             groups.setdefault(line.values[-1], []).append(peer)
@@ -184,6 +194,20 @@ class _Plot:
             free = max(free + 12, self.y(index) + 4)
             text = escape(f"{index} {_names(groups[index])}")
             found.append(f'<text x="{self.right + 6}" y="{free:.1f}">{text}</text>')
+        return found
+
+    def _faults(self, tops: dict[str, float], tall: float) -> list[str]:
+        """A bar while a peer was faulty, in its row. Below it stand the faults where there is room."""
+        found, free = [], dict.fromkeys(tops, math.inf)
+        for (peer, start, end), labels in reversed(self.faulty):
+            if peer not in tops:
+                continue
+            found.append(self._rect(start, end, tops[peer], 3, 'class="faulty"'))
+            text = f"{_short(peer)}: {', '.join(labels.values())}"
+            left = max(self.left, min(self.x(start), self.right - 6 * len(text)))
+            if tall >= FAULT_ROW and left + 6 * len(text) < free[peer]:
+                free[peer] = left
+                found.append(f'<text class="outlined" x="{left:.1f}" y="{tops[peer] + 13:.1f}">{escape(text)}</text>')
         return found
 
     def _stairs(self, line: Steps) -> str:
@@ -220,7 +244,7 @@ class _Plot:
         shown = self.peers[:MOST_LANES]
         tall = min(72.0, (BOTTOM - TOP) / max(1, len(shown)))
         lanes = {peer: TOP + tall * (place + 0.5) for place, peer in enumerate(shown)}
-        found = self._messages(lanes)
+        found = self._messages(lanes) + self._faults({peer: middle + 2 for peer, middle in lanes.items()}, tall)
         for peer, middle in lanes.items():
             found.append(f'<path class="axis" d="M{self.left} {middle:.1f}H{self.right}"/>')
             found.append(f'<text x="{self.right + 6}" y="{middle + 4:.1f}">{escape(_short(peer))}</text>')
@@ -260,6 +284,7 @@ class _Plot:
     def _legend(self) -> list[str]:
         marks = [("leads", "election won", self.led), ("failed", "election failed", self.failed)]
         marks += [("cut", "links cut", self.cuts), ("down", "a peer is down", self.downs)]
+        marks += [("faulty", "a peer is faulty", self.faulty)]
         found, at = [], float(self.left)
         for name, text, there in marks:
             if there:
@@ -338,6 +363,12 @@ def _peer(peer: PeerState, spot: tuple[float, float, float], r: float) -> list[s
         d = r * 0.7
         cross = f"M{x - d:.1f} {y - d:.1f}L{x + d:.1f} {y + d:.1f}M{x + d:.1f} {y - d:.1f}L{x - d:.1f} {y + d:.1f}"
         found.append(f'<path class="red" stroke-width="2" d="{cross}"/>')
+    if labels := labels_of(peer.faults):
+        at, below, size = x + r * 0.8, y + r * 0.8, max(4.0, r * 0.42)
+        title = f"<title>{escape(', '.join(labels.values()))}</title>"
+        found.append(f'<circle class="sign" cx="{at:.1f}" cy="{below:.1f}" r="{size:.1f}">{title}</circle>')
+        place = f'x="{at:.1f}" y="{below + size / 2:.1f}" font-size="{size * 1.5:.1f}" text-anchor="middle"'
+        found.append(f'<text class="on" {place} font-weight="700">!</text>')
     if leads:
         s = min(9.0, r)
         crown = ((-1, 0), (-1.1, -1), (-0.4, -0.45), (0, -1.15), (0.4, -0.45), (1.1, -1), (1, 0))
@@ -354,11 +385,12 @@ def _label(name: str, peer: PeerState, spot: tuple[float, float, float], r: floa
         return []
     facts = [] if peer.role in (*QUIET_ROLES, "leader", "") else [peer.role]
     facts += [value_text(value) for name, value in peer.values if name not in ("role", "term")]
-    if facts and r >= 12:
-        lines = [name, *(facts[:2] if peer.role != "down" else [])]
+    faults = labels_of(peer.faults).values()
+    if (facts or faults) and r >= 12:
+        lines = [_short(name), *faults, *map(_short, facts if peer.role != "down" else [])][:3]
         top = y + r + 13 if math.sin(turn) > -0.1 else y - r - 6 - 12 * (len(lines) - 1) - (10 if leads else 0)
         found = []
-        for line, text in enumerate(map(_short, lines)):
+        for line, text in enumerate(lines):
             at = min(max(x, 3.2 * len(text)), RING - 3.2 * len(text))
             look = 'class="faint"' if line else 'font-weight="600"'
             place = f'x="{at:.1f}" y="{top + 12 * line:.1f}" text-anchor="middle"'

@@ -52,3 +52,8 @@ def faults_after(before: PeerFaults, verb: str, args: tuple[Any, ...]) -> PeerFa
 def label_of(verb: str, args: tuple[Any, ...]) -> str:
     """A lasting fault in a few words; "" if pictures have a sign for it."""
     return DESCRIPTIONS[verb].label.format(*args)
+
+
+def labels_of(faults: PeerFaults) -> dict[str, str]:
+    """Verb -> label, of those faults that have one."""
+    return {verb: label for verb, args in faults.items() if (label := label_of(verb, args))}

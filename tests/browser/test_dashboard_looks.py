@@ -52,7 +52,7 @@ def test_what_comes_and_goes_moves_nothing(notebook):
             nb.page.wait_for_function(DRAWN)
             before = place(nb)
             nb.locator("[data-bond='a-b']").press("Enter")
-            nb.locator("[data-do='heal']:enabled").wait_for()
+            nb.locator("[data-do='recover']:enabled").wait_for()
             nb.locator("[data-peer='c']").click(modifiers=["Shift"])
             nb.locator("[data-do='split']").wait_for()
             assert place(nb) == before
@@ -61,8 +61,8 @@ def test_what_comes_and_goes_moves_nothing(notebook):
             assert place(nb) == before and nb.locator(".gk-leader").first.is_visible()
             nb.click("Live")
             nb.locator("[data-peer='c']").click(modifiers=["Shift"])
-            nb.click("Heal all")
-            nb.locator("[data-do='heal']:disabled").wait_for()
+            nb.click("Recover")
+            nb.locator("[data-do='recover']:disabled").wait_for()
     finally:
         nb.command("application:toggle-left-area")
         nb.page.set_viewport_size(size)

@@ -52,3 +52,29 @@ def test_a_lesson_on_a_laptop(notebook):
     nb.command("notebook:run-cell-and-select-next")
     nb.page.locator(".gk-side").wait_for(state="detached")
     nb.page.wait_for_function(IN_VIEW, arg=".gk-replay")
+
+
+# Whether nothing hides the top or the bottom of these elements.
+SEEN = """selectors => selectors.every((css) => {
+  const element = document.querySelector(css);
+  const { left, width, top, bottom } = element.getBoundingClientRect();
+  return [top + 2, bottom - 2].every((y) => element.contains(document.elementFromPoint(left + width / 2, y)));
+})"""
+
+
+@pytest.mark.parametrize("peers, width, side", [(5, 1366, True), (25, 1366, True), (5, 1920, True), (5, 1366, False)])
+def test_a_panel_that_is_clicked_comes_into_view_with_the_ring(notebook, peers, width, side):
+    nb = notebook(
+        [CELLS[0].replace("Cluster(5", f"Cluster({peers}").replace("\nDash", "\ncluster.clock.pause()\nDash")],
+        shared=True,
+    )
+    nb.page.set_viewport_size({**LAPTOP, "width": width})
+    nb.page.evaluate("side => localStorage.setItem('groupkit.side', side)", side)
+    nb.run_cell(0)
+    for name in ("feed", "commits", "leadership", "spacetime", "commits"):  # at last it is open, but scrolled away
+        nb.click_on(f"[data-panel={name}]")
+        nb.page.wait_for_function(SEEN, arg=[".gk-switches", ".gk-ring", f".gk-{name}-panel"])
+    nb.click_on("[data-panel=commits]")
+    nb.locator(".gk-commits").wait_for(state="hidden")
+    state, ring = (nb.locator(css).bounding_box() for css in (".gk-state", ".gk-ring"))
+    assert state["y"] + state["height"] <= ring["y"], "notes are not drawn over a peer"

@@ -1,10 +1,11 @@
-"""Every fault verb through cause, sentence, file, replay, trimmed recording, page and undo."""
+"""Every fault verb through cause, sentence, file, replay, trimmed recording, page, still pictures and undo."""
 
 import inspect
 
 import pytest
+from matplotlib.figure import Figure
 
-from groupkit import Cluster, Timeline, replay, textbook
+from groupkit import Cluster, Node, Timeline, plot, replay, textbook
 from groupkit.cluster.actions import do
 from groupkit.cluster.network import run_of
 from groupkit.cluster.run import VERBS
@@ -12,9 +13,11 @@ from groupkit.sim.verbs import WORLD_VERBS
 from groupkit.timeline.data import beginning, whole_run
 from groupkit.timeline.sentences import sentence
 from groupkit.timeline.state import RunState, summarise
+from groupkit.timeline.still import still
 from groupkit.timeline.verbs import DESCRIPTIONS, label_of, undo, undo_all
 from groupkit_widgets.actions import Actions
 from groupkit_widgets.updates import FrameWriter
+from tests.cluster.test_recover import settings
 from tests.helpers import virtual
 from tests.page import Page
 
@@ -26,6 +29,7 @@ EXAMPLES = {
 ONLY_ROWS = {"undrop", "add_peer", "lose_writes"}
 CASES = [pytest.param(verb, {}, id=verb) for verb in VERBS]
 CASES += [pytest.param(verb, {"node": textbook.Raft}, id=f"{verb}-nodes") for verb in VERBS if verb in WORLD_VERBS]
+LASTING = [verb for verb in VERBS if undo(verb, "a")]  # tests/browser/test_stand_ins.py has their live pictures
 
 
 def cause(cluster, verb):
@@ -116,3 +120,41 @@ async def test_the_menu_of_a_peer_causes_it_and_undoes_it(verb, protocol):
     if described.undo_menu:
         choose(described.undo_menu)
         assert simulated(cluster) == healthy
+
+
+@pytest.mark.parametrize("verb, protocol", CASES)
+@virtual
+async def test_the_button_recover_is_on_while_it_lasts_and_ends_it(verb, protocol):
+    cluster = Cluster(3, **protocol)
+    while not cluster.in_flight():
+        await cluster.clock.advance(0.005)
+    writer, built = FrameWriter(cluster, says=False, messages=False), settings(cluster)
+    assert not writer.full(cluster)["broken"]
+    cause(cluster, verb)
+    assert writer.delta(cluster)["broken"] == (settings(cluster) != built)
+    assert Actions().do(cluster, {"do": "recover"}).endswith("cluster.recover()")
+    assert settings(cluster) == built and not writer.delta(cluster)["broken"]
+
+
+@pytest.mark.parametrize("verb", LASTING)
+@virtual
+async def test_every_still_picture_shows_a_fault_that_lasts(verb):
+    raft, nodes = Cluster(3), Cluster(3, node=Node)
+    raft.timeout_now("a")  # only a peer that has led has a lane in the plot of leaderships
+    for cluster in (raft, nodes) if verb in WORLD_VERBS else (raft,):
+        await cluster.clock.advance(0.5)
+        cause(cluster, verb)
+        label = label_of(verb, next(row[4] for row in cluster.recorder.rows if row[1:4:2] == ("fault", verb)))
+        await cluster.clock.advance(0.5)
+        sign, words = ("link broken", "links cut") if DESCRIPTIONS[verb].cuts else ("red", "down")
+        sign = f">{label}</text>" if label else f'class="{sign}"'
+        assert sign in still(cluster.timeline, ring=True, plot=False)
+        cluster.recover()
+        await cluster.clock.advance(0.5)
+        assert sign not in still(cluster.timeline, ring=True, plot=False)
+        assert f"{label or words}</text>" in still(cluster.timeline)
+        assert f"{label or words}</text>" not in still(cluster.timeline, since=cluster.clock.now - 0.4)
+    for draw in (plot.committed, plot.leadership, plot.roles, plot.spacetime):
+        legend = draw(raft.timeline, ax=Figure().add_subplot(), start=0.4, end=1.1).get_legend()
+        wanted = f"{verb.replace('_', ' ')}: a" if label else words
+        assert any(wanted in text.get_text().replace("crash", "down") for text in legend.get_texts()), draw

@@ -74,6 +74,9 @@ class Actions:
                 lines.append(self._done(network, "link", src, dst, field, new))
         return "\n".join(lines)
 
+    def _recover(self, network: Network, asked: dict[str, Any]) -> str:
+        return self._done(network, "recover")
+
     def _pause(self, network: Network, asked: dict[str, Any]) -> str:
         network.clock.pause()
         self._paused = True

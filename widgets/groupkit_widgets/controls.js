@@ -21,7 +21,7 @@ export class ControlsPanel {
     this.pace = h("input", { type: "range", min: "0", max: String(PACES.length - 1), step: "1", "aria-label": "Pace", "data-do": "pace", title: "How fast the clock runs", oninput: () => this.changePace() });
     this.paceText = h("output", { class: "gk-pace" });
     this.write = makeButton("write", "Write", () => this.inPresent(() => this.submit()), "Submit a command to the leader");
-    this.heal = makeButton("heal", "Heal all", () => this.inPresent(() => store.call("heal")), "Repair every link");
+    this.recover = makeButton("recover", "Recover", () => this.inPresent(() => store.sendAction({ do: "recover" })), "End all faults of peers, links, disks and clocks");
     this.more = makeButton("more", "More", () => this.toggleMore(), "Random faults, timings, and your actions as a cell");
     this.split = makeButton("split", "Split off", () => this.inPresent(() => this.splitOff()), "Separate the picked peers from the others by a partition");
     this.note = h("span", { class: "gk-answer", role: "status" }); // why the last click has no effect yet
@@ -32,7 +32,7 @@ export class ControlsPanel {
     };
     this.element = h("div", { class: "gk-controls", role: "toolbar", "aria-label": "Time and actions" },
       makeGroup("gk-group", "Time", this.pause, this.step, h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText)),
-      makeGroup("gk-group", "Actions", this.write, this.heal, this.more, this.split, this.note), // what comes and goes stands last, so that nothing moves
+      makeGroup("gk-group", "Actions", this.write, this.recover, this.more, this.split, this.note), // what comes and goes stands last, so that nothing moves
       this.drawer.element);
   }
 
@@ -94,7 +94,7 @@ export class ControlsPanel {
     setAttribute(this.pace, "aria-valuetext", this.paceText.textContent);
     this.write.hidden = !store.meta.writes && !ended;
     this.write.disabled = ended;
-    this.heal.disabled = ended || ![...latest.links.values()].some((link) => link.cut);
+    this.recover.disabled = ended || !store.broken;
     this.split.hidden = !picked.size || picked.size >= latest.peers.size || ended;
     setText(this.split, `Split off ${listNames([...picked].sort())}`);
     setText(this.note, this.answer());

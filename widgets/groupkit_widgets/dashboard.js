@@ -127,6 +127,7 @@ class View extends Picture {
     this.open = new Set(show ?? remembered("panels") ?? []);
     const parts = names.length > 1 ? this.layOutDashboard() : this.layOutPart(names[0]);
     this.head.append(this.legend.button);
+    this.legend.button.addEventListener("click", () => (this.clicked = this.legend.element));
     this.root.append(this.rules, ...parts, this.error, this.status);
     element.append(this.root);
     if (!views.has(store)) views.set(store, new Set());
@@ -143,9 +144,9 @@ class View extends Picture {
       this.switches.set(name, h("button", { type: "button", class: "gk-quiet", "data-panel": name, onclick: () => this.toggle(name) }, text));
     }
     this.head.append(h("div", { class: "gk-switches", role: "group", "aria-label": "Panels" }, ...this.switches.values()));
-    const stage = h("div", { class: "gk-stage" }, this.caption.state, ring);
+    const stage = h("div", { class: "gk-stage" }, ring);
     const beside = h("div", { class: "gk-beside" }, this.legend.element, ...others);
-    return [controls, this.tour.element, this.head, h("div", { class: "gk-body" }, stage, beside, feed)];
+    return [controls, this.tour.element, this.head, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
   }
 
   // A dashboard may stand beside the text. `home`: where its cell shows it; `shownAt`: when the cell did so.
@@ -155,12 +156,14 @@ class View extends Picture {
   }
 
   layOutPart(name) {
-    this.head.append(this.caption.state);
     return [this.head, this.panels[name].element, this.legend.element];
   }
 
+  // A click closes only a panel that can be seen. Any other one comes into view.
   toggle(name) {
-    if (!this.open.delete(name)) this.open.add(name);
+    this.clicked = this.panels[name].element;
+    if (this.open.has(name) && !isScrolledAway(this.clicked)) this.open.delete(name);
+    else this.open.add(name);
     remember("panels", [...this.open]);
     this.dirty = true;
   }
@@ -174,6 +177,8 @@ class View extends Picture {
     this.tour?.draw(); // before the ring, which marks the peer that it speaks of
     this.caption.draw();
     super.draw(time);
+    this.clicked?.scrollIntoView({ block: "nearest" }); // only now it has its size
+    this.clicked = null;
   }
 
   // Which panels the protocol has, and which of them stand beside the ring.
@@ -237,6 +242,15 @@ class View extends Picture {
   }
 }
 
+// Whether scrolling inside the dashboard would show much more of this panel.
+function isScrolledAway(panel) {
+  const own = panel.getBoundingClientRect();
+  return [panel.parentElement, panel.closest(".gk-panels")].some((around) => {
+    const { top, bottom, height } = around.getBoundingClientRect();
+    return height > 0 && Math.min(own.bottom, bottom) - Math.max(own.top, top) < 0.75 * Math.min(own.height, height);
+  });
+}
+
 const NOTE = 4000; // milliseconds that the note about a busy notebook stays
 
 // The leader and the time, and whether the group runs.
@@ -250,8 +264,8 @@ class Caption {
     this.live = makeButton("live", "Live", () => store.lookAt(null), "Back to now (Escape)");
     this.live.hidden = true;
     this.note = h("span", { class: "gk-note" });
-    this.element = h("div", { class: "gk-caption" }, this.leader, this.clock, this.dot);
-    this.state = h("div", { class: "gk-state" }, this.badge, this.live, this.note);
+    const state = h("div", { class: "gk-state" }, this.badge, this.live, this.note);
+    this.element = h("div", { class: "gk-caption" }, this.leader, this.clock, this.dot, state);
     this.stall = null; // the last time that the notebook was busy
   }
 

@@ -8,6 +8,8 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.network import run_of
+from groupkit.sim.faults import repairs
 from groupkit.sim.places import Latencies
 from groupkit.timeline.data import (
     SENT,
@@ -34,7 +36,7 @@ ROWS_AT_START = 4000  # in a full frame
 TIMERS_AT_START = 4000  # likewise
 MESSAGES_AT_ONCE = 200
 SENTENCES_AT_START = 150
-FLAGS = ("pace", "paused", "ended", "faults", "writing")  # a change of one of them is news
+FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing")  # a change of one of them is news
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
@@ -52,6 +54,7 @@ class FrameWriter:
         self._says = says
         self._writing = writing  # whether a write that was clicked has no outcome yet
         self._messages = messages
+        self._broken = False  # whether ``recover`` has anything to do
         self._mark = self._message_mark = self._input_mark = self._found_mark = 0
         self._history = History()  # what was found in the run when the last frame was made
         self._peers: set[str] = set()  # of the last full frame
@@ -69,6 +72,7 @@ class FrameWriter:
         base, kept = _BASES.of(recorder, first), recorder.rows[first:]
         self._peers, self._rows = set(view["peers"]), RowWriter(base)
         self._mark = recorder.count
+        self._broken = _is_broken(network)
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
         self._found_mark = len(history_of(recorder).changes)
         self._live, self._flying, self._copies = {}, {}, set()
@@ -102,6 +106,8 @@ class FrameWriter:
             return self.full(network)
         if self._mark % ROWS_AT_START < len(rows):  # now and then, so that the next full frame has little to read
             _BASES.of(recorder, _first_shown(recorder, ROWS_AT_START))
+        if any(row[1] == "fault" for row in rows):
+            self._broken = _is_broken(network)
         sent = recorder.sent[max(0, self._message_mark - recorder.dropped_messages) :]
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
         frame = self._frame(recorder, view, rows, sent[-MESSAGES_AT_ONCE:])
@@ -141,6 +147,7 @@ class FrameWriter:
             "paused": view["paused"],
             "ended": view["ended"],
             "faults": view["random_faults"],
+            "broken": self._broken,
             "writing": self._writing(),
             "rows": [*self._rows.as_json(rows), *self._live_rows(view)],
             "found": [history.found[number].as_json(number) for number in found],
@@ -198,6 +205,11 @@ class FrameWriter:
                 del self._flying[number]
                 self._copies.discard(number)
         return found
+
+
+def _is_broken(network: Network) -> bool:
+    world = run_of(network).world
+    return bool(world.rules) or any(repairs(world))
 
 
 def _first_shown(recorder: Recorder, left: int) -> int:

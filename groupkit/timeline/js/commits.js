@@ -6,7 +6,7 @@ import {
   strokeLines, termColour,
 } from "./drawing.js";
 import { entryAt, leadsText } from "./state.js";
-import { TimePanel, drawCursor, niceStep, zoomButtons } from "./time_axis.js";
+import { FAULT_ROW, TimePanel, drawCursor, niceStep, zoomButtons } from "./time_axis.js";
 
 const MANY = 12; // peers; the lines of more are drawn pale
 const DOWN_LANES = 5; // bars above each other for peers that are down
@@ -32,6 +32,7 @@ export class CommitPlotPanel extends TimePanel {
     axis.fit(this.width);
     this.top = 18;
     this.bottom = this.height - 20;
+    this.fitFaultRows();
     this.fitIndexes();
     this.clipToAxis(context, 1);
     this.drawBackground(context, theme);
@@ -42,6 +43,7 @@ export class CommitPlotPanel extends TimePanel {
     if (!many) this.drawLeaderLines(context, theme, 7);
     this.drawLines(context, theme);
     if (many) this.drawLeaderLines(context, theme, 3); // above the others: below many lines it would be hidden
+    this.drawFaulty(context, theme, (peer) => this.top + this.faultRow * this.faulty.indexOf(peer), this.faultRow);
     this.drawReverts(context, theme);
     this.drawDownLabels(context, theme);
     drawCursor(context, axis, theme, this.bottom);
@@ -71,7 +73,7 @@ export class CommitPlotPanel extends TimePanel {
   }
 
   y(index) {
-    return this.bottom - ((index - this.range[0]) / (this.range[1] - this.range[0])) * (this.bottom - this.top);
+    return this.bottom - ((index - this.range[0]) / (this.range[1] - this.range[0])) * this.linesHeight;
   }
 
   // A pale band for each term. What lasts a while is a thin bar along the axis: peers that are down, links that are cut,
@@ -95,6 +97,15 @@ export class CommitPlotPanel extends TimePanel {
     history.downtimes.forEach((down, number) => this.drawPeriods(context, [down], bottom - 11 - (number % DOWN_LANES) * 4, theme.red));
   }
 
+  // Above the lines, a row for each peer that was faulty in the visible time.
+  fitFaultRows() {
+    const visible = this.store.history.faulty.filter(({ start, end }) => this.axis.clip(start, end));
+    this.faulty = [...new Set(visible.map(({ peer }) => peer))].sort();
+    const room = ((this.bottom - this.top) * 0.55) / this.faulty.length;
+    this.faultRow = room >= FAULT_ROW ? FAULT_ROW : Math.min(4, room);
+    this.linesHeight = this.bottom - this.top - this.faultRow * this.faulty.length;
+  }
+
   drawWin(context, theme, time) {
     if (time < this.axis.start) return;
     const x = this.axis.x(time);
@@ -106,9 +117,9 @@ export class CommitPlotPanel extends TimePanel {
   }
 
   drawGrid(context, theme) {
-    const { axis, top, bottom } = this;
+    const { axis, bottom } = this;
     const font = `11px ${theme.font}`;
-    const step = Math.max(1, niceStep((this.range[1] - this.range[0]) / Math.max(2, (bottom - top) / 34)));
+    const step = Math.max(1, niceStep((this.range[1] - this.range[0]) / Math.max(2.5, this.linesHeight / 34)));
     for (let index = Math.max(0, Math.ceil(this.range[0] / step) * step); index <= this.range[1]; index += step) {
       const y = Math.round(this.y(index)) + 0.5;
       strokeLines(context, theme.line, 1, [[axis.left, y], [axis.right, y]]);

@@ -66,21 +66,17 @@ function isDark(element) {
   return first > (color.startsWith("rgb") ? 127 : /^(lab|lch)/.test(color) ? 50 : 0.5);
 }
 
-// The colours for canvases; those of the page where it defines them.
+// The colours for canvases.
 export function themeOf(element) {
   const dark = isDark(element);
   const style = getComputedStyle(element);
   const palette = dark ? DARK : LIGHT;
-  const of = (name, otherwise) => {
-    const colour = style.getPropertyValue(name).trim();
-    return colour && !colour.startsWith("light-dark(") ? colour : otherwise; // a canvas does not know light-dark()
-  };
   return {
     dark,
-    ink: of("--gk-ink", palette.ink),
-    faint: of("--gk-faint", dark ? "#9a9a9a" : "#757575"),
-    line: of("--gk-line", dark ? "#444" : "#ddd"),
-    paper: of("--gk-paper", palette.paper),
+    ink: palette.ink,
+    faint: dark ? "#9a9a9a" : "#757575",
+    line: dark ? "#444" : "#ddd",
+    paper: palette.paper,
     termZero: palette.none,
     noTerm: dark ? "#8fa3b5" : "#7b8fa3", // of protocols without terms
     down: dark ? "#4a4a4a" : "#bdbdbd",

@@ -8,8 +8,11 @@ import { clamp, drawCircle, label } from "./drawing.js";
 /** @param {Peer} peer */
 export const isFrozen = ({ faults = {} }) => "freeze" in faults;
 
-/** @param {Peer} peer */
-export const faultLabels = ({ faults = {} }) => Object.values(faults).filter(Boolean);
+/**
+ * Of the faults for which the ring has no sign of their own.
+ * @param {Peer} peer
+ */
+export const faultLabels = ({ faults = {} }) => Object.values({ ...faults, freeze: "" }).filter(Boolean);
 
 /**
  * Items for the menu of a peer: each fault, or its undo while it lasts. Faults with the same undo share one item.

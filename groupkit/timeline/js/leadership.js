@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Who led when: one bar for each leadership. A click or an arrow key shows the cluster as it was then.
+// Who led when: one bar for each leadership, and thin bars for faults. A click or an arrow key shows the cluster as it was then.
 
 import { drawCircle, drawCrown, formatTime, h, hasValue, label, setAttribute, termColour } from "./drawing.js";
 import { leadsText } from "./state.js";
@@ -37,7 +37,7 @@ export class LeadershipPanel extends TimePanel {
     const context = this.begin();
     axis.fit(this.width);
     const { height } = this;
-    const [top, bottom] = [10, height - 3];
+    const [top, bottom] = [10, height - 10];
     this.clipToAxis(context, 1);
     const since = axis.x(Math.max(axis.start, history.start));
     const until = axis.x(Math.min(axis.now, axis.end));
@@ -47,6 +47,9 @@ export class LeadershipPanel extends TimePanel {
     const tall = (bottom - top) / count;
     for (const [leadership, lane] of lanes) this.drawBar(context, theme, leadership, top + lane * tall, tall);
     this.drawPeriods(context, history.failedElections, bottom - 3, theme.amber);
+    this.drawPeriods(context, history.faulty, bottom, theme.accent);
+    this.drawPeriods(context, history.downtimes, bottom + 3, theme.red);
+    this.drawPeriods(context, history.cuts, bottom + 6, theme.faint);
     for (const [{ start }, lane] of lanes) {
       if (start < axis.start) continue;
       context.fillStyle = theme.gold;

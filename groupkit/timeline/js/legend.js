@@ -28,7 +28,7 @@ export class Legend {
     const drawn = JSON.stringify([theme, shown, this.store.cluster().hasLeaders()]);
     if (this.drawn === drawn) return;
     this.drawn = drawn;
-    const signs = SIGNS.filter(([panel, , , needs]) => shown.includes(panel) && (!needs || needs(this.store)));
+    const signs = SIGNS.filter(([panels, , , needs]) => shown.some((name) => panels.includes(name)) && (!needs || needs(this.store)));
     this.list.replaceChildren(...signs.map(([, draw, text]) => h("li", {}, sampleOf(draw, theme), h("span", {}, text))));
   }
 }
@@ -128,7 +128,7 @@ const TIMER = [null, 1, 1];
 const records = (kind) => (store) => store.meta.records.includes(kind);
 const sends = (kind) => (store) => store.meta.messages.includes(kind);
 
-// [panel, how its sample is drawn, text, what the protocol must have]
+// [the panels that have it, how its sample is drawn, text, what the protocol must have]
 const SIGNS = [
   ["topology", samplePeer({ timer: TIMER }), "A follower. The number is its term, the arc its election timer.", records("election")],
   ["topology", sampleValue, "The state of the peer's machine, such as the value of a counter.", records("applied")],
@@ -146,9 +146,10 @@ const SIGNS = [
   ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["commits", sampleLines, "The committed index of each peer. The thick line is the leader's."],
-  ["commits", sampleBar("red"), "A peer was down."],
-  ["commits", sampleBar("faint"), "Links were cut."],
-  ["commits", sampleBar("amber"), "An election had no winner.", records("election")],
+  ["commits leadership", sampleBar("red"), "A peer was down."],
+  ["commits leadership spacetime", sampleBar("accent"), "A peer was frozen, or had a faulty disk or clock."],
+  ["commits leadership spacetime", sampleBar("faint"), "Links were cut."],
+  ["commits leadership", sampleBar("amber"), "An election had no winner.", records("election")],
   ["leadership", sampleLeadership, "A peer led from here on."],
   ["spacetime", sampleArrows, "A message between two peers. Time goes from left to right."],
 ];

@@ -38,7 +38,7 @@ export class History {
   listOf(kind) {
     if (!this.lists.has(kind)) {
       const list = [...this.found.values()].filter((one) => one.kind === kind && one.end >= this.start);
-      this.lists.set(kind, list.map(({ details: [first, second], ...one }) => ({ ...one, term: first, from: first, to: second, time: one.start })));
+      this.lists.set(kind, list.map(({ details: [first, second], ...one }) => ({ ...one, term: first, labels: first, from: first, to: second, time: one.start })));
     }
     return this.lists.get(kind);
   }
@@ -49,6 +49,11 @@ export class History {
 
   get downtimes() {
     return this.listOf("down");
+  }
+
+  // A peer is frozen, or has a faulty disk or clock.
+  get faulty() {
+    return this.listOf("faulty").filter(({ start, end }) => start < end);
   }
 
   // At least one link is cut.

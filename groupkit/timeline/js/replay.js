@@ -304,7 +304,7 @@ class PlayerPanel {
   }
 }
 
-// The leaderships of the whole run, which peers were down, when links were cut, and the playhead.
+// The leaderships and faults of the whole run, and the playhead.
 class Scrubber extends LeadershipPanel {
   constructor(store, requestDraw, axis) {
     super(store, requestDraw, axis);
@@ -317,8 +317,6 @@ class Scrubber extends LeadershipPanel {
     super.draw(theme);
     const { axis, height, store } = this;
     const context = this.canvas.getContext("2d");
-    this.drawPeriods(context, store.history.downtimes, height - 4, theme.red);
-    this.drawPeriods(context, store.history.cuts, height - 8, theme.faint);
     paleFuture(this, theme, 0, height);
     const x = clamp(axis.x(store.playhead), axis.left, axis.right);
     context.fillStyle = theme.accent;

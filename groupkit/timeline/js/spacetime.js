@@ -39,6 +39,8 @@ export class SpaceTimePanel extends TimePanel {
     const from = firstAfter(store.messages, axis.start - store.longestFlight, (message) => message.sent);
     const messages = store.messages.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
     for (const message of messages) this.drawArrow(context, theme, message, messages.length);
+    this.drawPeriods(context, store.history.cuts, this.height - 23, theme.faint);
+    this.drawFaulty(context, theme, (peer) => this.lanes.get(peer) + 1, tall);
     if (tall >= 20) this.drawChanges(context, theme);
     if (messages.length <= MOST_NAMED) for (const message of messages) this.drawKind(context, theme, message);
     drawCursor(context, axis, theme, this.height - 20);

@@ -41,6 +41,7 @@ export class Store {
     this.script = []; // the user's actions as lines of Python
     this.menuPause = null;
     this.randomFaults = null; // their seed, while they are on
+    this.broken = false; // whether any fault lasts
     this.writing = false; // whether a write that was clicked has no outcome yet
     this.error = null; // {text, time}
     this.number = 0;
@@ -121,6 +122,7 @@ export class Store {
     this.paused = message.paused;
     this.ended = message.ended;
     this.randomFaults = message.faults ?? null;
+    this.broken = message.broken;
     this.writing = message.writing;
     this.heardAt = performance.now();
     this.menuPause?.update(message);

@@ -1,10 +1,11 @@
 // @ts-nocheck
 // The time axis of the plots, and what all plots over time share.
 
-import { CanvasPanel, clamp, h, pointIn, prefersReducedMotion, strokeLines } from "./drawing.js";
+import { CanvasPanel, clamp, h, label, pointIn, prefersReducedMotion, shorten, strokeLines } from "./drawing.js";
 
 export const LEFT = 38;
 const RIGHT = 78;
+export const FAULT_ROW = 16; // pixels for the bar of a faulty peer and its text
 
 // The plots of a widget share one axis, so that the same time has the same place in all of them.
 export class TimeAxis {
@@ -120,6 +121,26 @@ export class TimePanel extends CanvasPanel {
     for (const { start, end } of periods) {
       const place = this.axis.clip(start, end);
       if (place) context.fillRect(place[0], y, Math.max(2, place[1] - place[0]), 3);
+    }
+  }
+
+  // A bar while a peer was faulty, in its row of height `tall`. Below it stand the faults where there is room, the newest first.
+  drawFaulty(context, theme, topOf, tall) {
+    const { axis } = this;
+    const free = new Map(); // peer -> where its leftmost text begins
+    context.font = `11px ${theme.font}`;
+    for (const period of [...this.store.history.faulty].reverse()) {
+      const { peer, start, end, labels } = period;
+      const place = axis.clip(start, end);
+      if (!place) continue;
+      this.drawPeriods(context, [period], topOf(peer), theme.accent);
+      if (tall < FAULT_ROW) continue;
+      const text = shorten(context, `${peer}: ${Object.values(labels).join(", ")}`, axis.right - axis.left);
+      const { width } = context.measureText(text);
+      const left = Math.min(place[0], axis.right - width);
+      if (left + width + 6 > (free.get(peer) ?? Infinity)) continue;
+      free.set(peer, left);
+      label(context, text, left, topOf(peer) + 10, context.font, theme.ink, "left", theme.paper);
     }
   }
 }
