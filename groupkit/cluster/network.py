@@ -17,10 +17,10 @@ from groupkit.cluster.raft import RaftProtocol
 from groupkit.cluster.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
 from groupkit.plain import PeerId
+from groupkit.runtime.cells import close_former
 from groupkit.runtime.clock import Clock, checked_pace
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
-from groupkit.runtime.interrupts import close_former
 from groupkit.runtime.loop import default_pace, inside_run, reopening
 from groupkit.runtime.unnoticed import unread_violations
 from groupkit.sim import faults, links
