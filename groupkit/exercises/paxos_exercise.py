@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from groupkit.exercises import paxos_runs as runs
+from groupkit.exercises import paxos_turns as turns
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.paxos_steps import Peers
 
@@ -14,7 +15,7 @@ paxos = Exercise(
     # Paxos
 
     Write a `Node` that lets a group of peers choose one value. Clients ask any of the peers, each with a value of
-    its own. All of them get the same answer: the value that was chosen.
+    its own. Several may wait at one peer. All of them get the same answer: the value that was chosen.
 
     - `on_client_request(self, request, value)`: a client proposes `value`, which is never None. Answer it with the
       chosen value, `self.answer(request, chosen)`, as soon as a majority has accepted one.
@@ -38,32 +39,50 @@ paxos = Exercise(
     Peers,
     (
         Section(
-            "one value", READ, (runs.one_client, runs.one_after_another, runs.at_once, runs.cut_off, runs.lost_messages)
+            "one value",
+            READ,
+            (
+                runs.one_client,
+                runs.one_after_another,
+                runs.at_once,
+                runs.cut_off,
+                runs.lost_messages,
+                runs.empty_values,
+                runs.same_peer,
+            ),
         ),
-        Section("a majority", READ, (runs.some_down, runs.halves, runs.twice, runs.promised_twice, runs.separated)),
+        Section("a majority", READ, (runs.some_down, runs.halves, runs.promised_twice, runs.separated)),
         Section(
             "competing proposals",
             f"{READ}, phase 2",
             (
-                runs.two_values,
-                runs.highest_number,
+                runs.one_client,
                 runs.old_proposal,
                 runs.old_promise,
-                runs.old_request,
                 runs.mixed_promises,
                 runs.mixed_acceptances,
                 runs.late_value,
+                turns.four_turns,
+                turns.three_turns,
+                turns.disturbed_turns,
+                turns.take_turns,
             ),
         ),
         Section(
             "crashes",
             "Paxos Made Simple, sections 2.2 and 2.5",
-            (runs.restarts, runs.restarted_proposer, runs.forgotten_promise, runs.forgotten_number),
+            (
+                runs.restarts,
+                runs.restarted_proposer,
+                runs.forgotten_promise,
+                turns.turns_of_two_lives,
+                turns.turns_and_restarts,
+            ),
         ),
         Section(
             "storms",
             "Paxos Made Simple, section 2",
-            (runs.three_with_slow_links, runs.five_with_slow_links, runs.storm),
+            (runs.slow_links, runs.storm, turns.turns_and_clients),
         ),
     ),
     attributes=("chosen", "on_client_request"),

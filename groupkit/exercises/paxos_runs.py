@@ -1,7 +1,8 @@
-"""The runs that check a student's Paxos. Each usual mistake has a run that shows it."""
+"""The written runs on Paxos: those that ask for progress, and orders that ``paxos_turns`` draws too rarely."""
 
 from __future__ import annotations
 
+from itertools import combinations
 from random import Random
 from typing import Final
 
@@ -9,7 +10,7 @@ from groupkit.cluster.errors import CommandError
 from groupkit.exercises.paxos_steps import Peers
 from groupkit.exercises.runs import PATIENCE, Mistake
 
-MANY: Final = 30  # short runs with slow links, for each number of peers and each seed
+MANY: Final = 30  # short runs with slow links, for each seed
 LATE: Final = 40.0  # virtual seconds: when slow messages arrive
 MOMENTS: Final = range(5, 90, 5)  # milliseconds after the first message. A message takes 10 to 15 of them
 
@@ -30,6 +31,37 @@ async def one_after_another(run: Peers) -> None:
         raise Mistake(
             f"{run.value('x')!r} was chosen first, but the clients were answered {', '.join(map(repr, answers))}"
         )
+
+
+async def empty_values(run: Peers) -> None:
+    """A client proposes 0 or "" to a: these are values like any other, though `if value:` takes them for false. Then
+    other clients propose another value, at first while only a knows what is chosen, and is cut off."""
+    first, other = ("", "y") if run.seed % 2 else (0, 7)
+    cluster = run.start(5)
+    for pair in combinations("bcde", 2):
+        cluster.cut(*pair)
+    run.propose("a", first)
+    await run.until(lambda nodes: nodes["a"].chosen is not None)
+    cluster.heal()
+    cluster.isolate("a")
+    await run.ask("b", other)
+    run.start()
+    for peer, value in (("a", first), ("a", other), ("b", other)):
+        await run.ask(peer, value)
+
+
+async def same_peer(run: Peers) -> None:
+    """A client asks a. At some moment a second client asks a, too. Later a third one asks b."""
+    for moment in range(5, 70, 10):
+        cluster = run.start()
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        run.propose("a", "y")
+        await run.wait(PATIENCE)
+        for one in cluster.history():
+            if one.ret is None:
+                raise Mistake(f"two clients asked a, and the one that proposed {one.input!r} was never answered")
+        await run.ask("b", "z")
 
 
 async def some_down(run: Peers) -> None:
@@ -57,21 +89,6 @@ async def lost_messages(run: Peers) -> None:
             raise Mistake(
                 f"a did not answer its client within {PATIENCE:g} s, because messages were lost: it must try again"
             ) from None
-
-
-async def twice(run: Peers) -> None:
-    """Five peers, and all messages arrive twice. c, d and e have chosen a value. Then a client asks a, which hears from
-    b only, but all peers hear from a."""
-    cluster = run.start(5)
-    run.set_links(duplicate=1.0)
-    cluster.partition({"a", "b"}, {"c", "d", "e"})
-    await run.ask("c", "y")
-    await run.wait(1.0)
-    cluster.heal()
-    for peer in "cde":
-        cluster.cut(peer, "a", one_way=True)
-    run.propose("a", "x")
-    await run.until(lambda nodes: nodes["a"].chosen is not None, within=PATIENCE / 2)
 
 
 async def promised_twice(run: Peers) -> None:
@@ -124,37 +141,6 @@ async def cut_off(run: Peers) -> None:
         await run.ask("c", "z")
 
 
-async def two_values(run: Peers) -> None:
-    """Five peers. a is cut off while it proposes a value, and e is cut off, too. b proposes another value. Then b and c
-    crash, a and e are back, and a client asks e."""
-    for first in ("a", "d"):  # whose messages reach e first
-        for moment in range(16, 48, 4):
-            cluster = run.start(5)
-            await run.begin("a", "x")
-            await run.wait(moment / 1000)
-            cluster.isolate("a")
-            cluster.isolate("e")
-            await run.ask("b", "y")
-            cluster.kill("b")
-            cluster.kill("c")
-            cluster.heal()
-            cluster.link(first, "e").latency = 0.001
-            await run.ask("e", "z")
-
-
-async def highest_number(run: Peers) -> None:
-    """Five peers. Two accept a value. The other three choose another one, in a newer proposal. The promises for a third
-    proposal report both values: that of the proposal with the highest number must win."""
-    for a, b, c, d, e in ("abcde", "edcba"):
-        for last, fast, slow in ((e, a, b), (e, c, a), (e, a, c), (b, a, c), (b, c, a)):
-            cluster = run.direct(5)
-            await run.offer(a, "x", asks=b + c, tells=b)
-            await run.hops(2)
-            await run.choose(d, "y", asks=c + e)
-            cluster.link(fast, last).latency = 0.010
-            await run.choose(last, "z", asks=fast + slow)
-
-
 async def old_proposal(run: Peers) -> None:
     """Five peers. b takes part in the proposal of a. Then d begins a newer proposal without b, and b, c and d accept
     its value. Only then does b get the value of a, from the older proposal. At the end a client asks e."""
@@ -165,31 +151,6 @@ async def old_proposal(run: Peers) -> None:
     await run.skip_to(LATE)
     await run.hops(2)
     await run.choose("e", "z", asks="ab")
-
-
-async def old_request(run: Peers) -> None:
-    """c promises a, and then promises b for a newer proposal. Then it gets the first message of a once more, the value
-    of a, and the value of b."""
-    cluster = run.direct(3)
-    run.turn("a", "x", asks="c")
-    await run.sends("a", "c")
-    for message in run.on_the_way("a", "c"):
-        cluster.duplicate_message(message, LATE - cluster.clock.now)
-    for peer, name, arrival in (("a", "", LATE + 0.001), ("b", "y", LATE + 0.1)):
-        await run.offer(peer, name, asks="c", tells="c")
-        run.hold(peer, until=arrival)
-    await run.skip_to(LATE)
-    await _values_arrive(run)
-
-
-async def _values_arrive(run: Peers) -> None:
-    """b does not learn what becomes of the value of a, which arrives first."""
-    run.end_turn()
-    run.cluster.cut("a", "b")
-    run.cluster.cut("c", "b", one_way=True)
-    await run.skip_to(LATE + 0.1)
-    run.cluster.heal("c", "b")
-    await run.hops(3)
 
 
 async def old_promise(run: Peers) -> None:
@@ -260,17 +221,6 @@ async def late_value(run: Peers) -> None:
         await run.ask("c", "z")
 
 
-async def forgotten_number(run: Peers) -> None:
-    """Only a has accepted its own value. b and c choose another one, in a newer proposal. Then c restarts, and a
-    tries again: c must still know the number of the proposal that it has accepted."""
-    run.direct(3)
-    await run.offer("a", "x", asks="c")
-    await run.hops(2)
-    await run.choose("b", "y", asks="c")
-    run.crash_and_restart("c")
-    await run.choose("a", asks="c")
-
-
 async def at_once(run: Peers) -> None:
     """Clients ask a and b at the same time, and later one asks c."""
     for moment in MOMENTS:
@@ -291,7 +241,12 @@ async def forgotten_promise(run: Peers) -> None:
         run.hold(peer, until=arrival)
     await run.skip_to(LATE)
     run.crash_and_restart("c")
-    await _values_arrive(run)
+    run.end_turn()
+    run.cluster.cut("a", "b")  # b does not learn what becomes of the value of a, which arrives first
+    run.cluster.cut("c", "b", one_way=True)
+    await run.skip_to(LATE + 0.1)
+    run.cluster.heal("c", "b")
+    await run.hops(3)
 
 
 async def restarts(run: Peers) -> None:
@@ -321,21 +276,14 @@ async def restarted_proposer(run: Peers) -> None:
         await run.ask("c", "z")
 
 
-async def three_with_slow_links(run: Peers) -> None:
-    """Three peers. Three clients ask within 60 milliseconds, while some messages take 10 and others up to 300
-    milliseconds. In some of the runs peers restart."""
+async def slow_links(run: Peers) -> None:
+    """Three clients ask within 60 milliseconds, while some messages take 10 and others up to 300 milliseconds. In some
+    of the runs peers restart."""
     for number in range(MANY):
-        await slow_links(run, 3, number)
+        await _slow_links(run, 3 + number % 3, number)
 
 
-async def five_with_slow_links(run: Peers) -> None:
-    """Five peers. Three clients ask within 60 milliseconds, while some messages take 10 and others up to 300
-    milliseconds. In some of the runs peers restart."""
-    for number in range(MANY):
-        await slow_links(run, 5, number)
-
-
-async def slow_links(run: Peers, peers: int, number: int) -> None:
+async def _slow_links(run: Peers, peers: int, number: int) -> None:
     """One of many short runs, each with other delays."""
     draw = Random(run.seed * MANY + number)
     cluster = run.start(peers, seed=run.seed * MANY + number, latency=0.010)

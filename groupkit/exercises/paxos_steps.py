@@ -35,10 +35,13 @@ class Agreement:
 class Peers(Directed):
     """A cluster of students' Paxos peers."""
 
+    _prepare: str | None = None  # the kind of the message of phase 1, if that contains the value already
+
     def invariants(self) -> list[Any]:
         """See ``Trial``."""
-        self.proposed: list[str] = []
-        return [Agreement(self.proposed)]
+        self.proposed: list[str | int] = []
+        self.agreement = Agreement(self.proposed)
+        return [self.agreement]
 
     def check_answers(self) -> None:
         """All clients must have got the same answer."""
@@ -49,20 +52,22 @@ class Peers(Directed):
             if answer != answers[0]:
                 raise Mistake(f"one client was answered {answers[0]!r}, and another one {answer!r}")
 
-    def value(self, name: str) -> str:
-        """What a client proposes. ``x`` is "x" or, in other variants, "x4711".
+    def value(self, name: str | int) -> str | int:
+        """What a client proposes. ``x`` is "x" or, in other variants, "x4711". Numbers and "" stay as they are.
 
         In every second run the values are in the opposite order, so that it does not help to compare them."""
+        if not name or isinstance(name, int):
+            return name
         if self.seed % 2:
             name = {"x": "z", "z": "x"}.get(name, name)
         return f"{name}{self.variant or ''}"
 
-    def propose(self, peer: str, name: str, timeout: float | None = None) -> Any:
+    def propose(self, peer: str, name: str | int, timeout: float | None = None) -> Any:
         """A client proposes a value. Await the result to wait for the answer."""
         self.proposed.append(self.value(name))
         return self.cluster[peer].request(self.value(name), timeout=timeout)
 
-    async def ask(self, peer: str, name: str) -> Any:
+    async def ask(self, peer: str, name: str | int) -> Any:
         """A client proposes a value and must be answered. Returns the chosen one."""
         try:
             answer = await self.propose(peer, name, timeout=PATIENCE)
@@ -77,7 +82,7 @@ class Peers(Directed):
             raise Mistake(f"{peer} answered {short_repr(answer)}, but its attribute chosen is {short_repr(chosen)}")
         return answer
 
-    async def begin(self, peer: str, name: str) -> None:
+    async def begin(self, peer: str, name: str | int) -> None:
         """A client proposes a value. Waits until the peer has sent its first message."""
         self.propose(peer, name)
         await self.sends(peer)
@@ -86,7 +91,6 @@ class Peers(Directed):
         """A cluster in which one proposer acts at a time. The others only answer it."""
         cluster = self.start(peers, latency=0.015)
         self._rule: Any = None
-        self._prepare: str | None = None  # the kind of the message of phase 1, if that contains the value already
         self.attempts = 0  # of all proposers
         return cluster
 
@@ -100,7 +104,7 @@ class Peers(Directed):
         def out_of_reach(message: Any) -> bool:
             if message.src != peer or message.dst == peer:
                 return message.dst not in (peer, message.src)
-            if self._phase_2 is None and self._offers(message):
+            if self._phase_2 is None and self.offers(message):
                 self._phase_2 = world.now
             if self._phase_2 is not None:
                 return world.now > self._phase_2 or message.dst not in tells
@@ -114,7 +118,8 @@ class Peers(Directed):
         if name:
             self.propose(peer, name)
 
-    def _offers(self, message: Any) -> bool:
+    def offers(self, message: Any) -> bool:
+        """Whether a proposer's message belongs to phase 2."""
         has_value = any(repr(value) in repr(message.payload) for value in self.proposed)
         if self._prepare is None:
             self._prepare = message.kind if has_value else ""

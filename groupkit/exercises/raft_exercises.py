@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from groupkit.exercises import raft_runs as runs
+from groupkit.exercises import raft_turns as turns
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.raft_steps import Servers
 from groupkit.textbook import Raft
@@ -211,7 +212,7 @@ disk = Exercise(
     # What is on the disk
 
     A server that crashes forgets everything but what is on its disk. Which attributes must be there? Name them in
-    `durable`. They are saved before any message leaves.
+    `durable`. They are saved before any message leaves. Name as few as possible: some must not survive a crash.
 
     These are the attributes: `term`, `vote`, `log`, `role`, `leader`, `committed`, `applied`, `votes`, `next`,
     `match`, `requests`.
@@ -313,13 +314,14 @@ raft = Exercise(
                 runs.old_message,
                 runs.second_leadership,
                 runs.far_behind,
+                turns.take_turns,
                 runs.storm,
             ),
         ),
         Section(
             "disk",
             "figure 2 of the Raft paper",
-            (runs.vote_and_crash, runs.crashed_winner, runs.all_crash, runs.restarted_leader),
+            (runs.vote_and_crash, runs.crashed_winner, runs.all_crash, runs.restarted_leader, turns.turns_and_restarts),
         ),
     ),
     attributes=("role", "term", "leader", "log", "committed", "on_client_request"),

@@ -24,6 +24,8 @@ def check_form(node: Any) -> None:
     log, committed = node.log, node.committed
     if type(log) is not list or not all(isinstance(entry, tuple | list) and len(entry) == 2 for entry in log):
         raise Mistake(f"{node.id}.log is {short_repr(log)}; it must be a list of (term, command)")
+    if not all(type(term) is int for term, _ in log):
+        raise Mistake(f"{node.id}.log is {short_repr(log)}; each entry must begin with its term, a whole number")
     if type(committed) is not int or committed < 0:
         raise Mistake(
             f"{node.id}.committed is {short_repr(committed)}; it must be the index of the last committed entry, 0 if "

@@ -1,4 +1,4 @@
-"""The runs that check a student's Raft. Each usual mistake has a run that shows it.
+"""The written runs on Raft. Each shows a usual mistake in a few steps; ``raft_turns`` generates further runs.
 
 A run consists of faults and requests only. The properties in ``raft_properties`` must hold all the time.
 """
@@ -76,6 +76,9 @@ async def two_candidates(run: Servers) -> None:
     run.stop_clocks("a", "b")
     cluster.thaw("c")
     await run.heartbeat()
+    cluster.heal()
+    run.start_clocks(*cluster)
+    await run.write()
 
 
 async def repeated_requests(run: Servers) -> None:
@@ -100,6 +103,8 @@ async def loser(run: Servers) -> None:
     if not await run.until(followed, within=max(2.0, run.timeout)):
         seen = [f"{peer.id} has role {peer.node.role!r} and leader {peer.node.leader!r}" for peer in cluster]
         raise Mistake(f"a server that gets entries from the leader must follow it, but {', '.join(seen)}")
+    leader = await run.leader()
+    await _refuses(run, run.others(leader)[0], leader)
 
 
 async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
@@ -442,20 +447,29 @@ async def _store_alone(run: Servers, leader: str, count: int) -> None:
 
 
 async def differing_entries(run: Servers) -> None:
-    """A leader is cut off with five commands. The others commit one in their place, and change their leader once more.
+    """A leader is cut off with five commands. The others commit two in their place, each with a new leader.
     Then the first leader is back: its log is long enough for the new entries, but it does not fit."""
+    await _differing_entries(run, common=0)
+    await run.all_have(await run.write())
+    if run.seed % 2:  # a leader that goes back a whole term may need several messages for the entries that agree
+        await _differing_entries(run, common=70)
+        await run.wait(2 * run.timeout)
+
+
+async def _differing_entries(run: Servers, common: int) -> None:
     cluster = run.start()
     old = await run.settled_leader()
+    run.ask(old, common)
+    await run.drained(old)
     second, third = run.others(old)
     await _store_alone(run, old, 5)
     await run.elect(second)
     run.start_clocks(third)
     await run.write(second, third)
     run.crash_and_restart(second, third)
-    await run.leader(second, third)
+    await run.write(second, third)
     cluster.heal()
     run.start_clocks(old)
-    await run.all_have(await run.write())
 
 
 async def longer_log(run: Servers) -> None:
@@ -628,7 +642,10 @@ async def not_the_leader(run: Servers) -> None:
     await run.write()
     await run.wait(1.0)
     leader = await run.leader()
-    other = run.others(leader)[0]
+    await _refuses(run, run.others(leader)[0], leader)
+
+
+async def _refuses(run: Servers, other: str, leader: str) -> None:
     try:
         await run.cluster[other].request(run.number(), timeout=5)
     except Refused as refused:

@@ -239,7 +239,7 @@ class ForgetsTheLog(exercises.disk.Start):
 @fails(
     "two_phase_commit",
     "a worker fails",
-    "decided to commit, but c was down and could not vote",
+    "decided to commit, but a was down and could not vote",
     after=[Worker],
 )
 class MostAreEnough(Coordinator):
@@ -256,7 +256,7 @@ class WaitsForEver(Coordinator):
         self.broadcast("prepare", no=value)
 
 
-@fails("two_phase_commit", "a worker fails", "decided to abort", "The vote of c is slow", after=[Worker])
+@fails("two_phase_commit", "a worker fails", "decided to abort", "The vote of one worker is slow", after=[Worker])
 class ChangesItsMind(Coordinator):
     """Commits when it has all votes, even if it has aborted before."""
 
@@ -313,6 +313,31 @@ class ImpatientWorker(Worker):
 @fails("two_phase_commit", "a worker fails", "is None after a restart", before=[Coordinator])
 class ForgetfulWorker(Worker):
     durable = ()
+
+
+@fails("two_phase_commit", "a worker fails", "never learnt that the transaction was aborted", after=[Worker])
+class TimesOutSilently(Coordinator):
+    def broadcast(self, kind, **fields):
+        if self.now < 1.0:
+            super().broadcast(kind, **fields)
+
+
+@fails("two_phase_commit", "the coordinator fails", "had to vote no", "restarts at once", after=[Worker])
+class ForgetsWhoseVotesAreMissing(Coordinator):
+    missing = frozenset()
+
+    def on_client_request(self, request, value):
+        self.missing = set(self.others)
+        super().on_client_request(request, value)
+
+    def on_vote(self, sender, yes):
+        self.missing -= {sender}
+        if not yes or not self.missing:
+            self.decide("commit" if yes else "abort")
+
+    def answer(self, request, result):
+        if request:
+            super().answer(request, result)
 
 
 # -- paxos
@@ -665,7 +690,7 @@ class TakesRefusalsAsAFollower(raft.Server):
             self.next_index[sender] = max(self.match_index[sender], length) + 1
 
 
-@fails("paxos", "crashes", "Agreement", "must still know the number")
+@fails("paxos", "crashes", "Agreement", "after these turns", " restarts; phase 1 of")
 class ForgetsTheAcceptedNumber(paxos.Paxos):
     durable = ("promised", "value", "chosen")
 

@@ -167,7 +167,7 @@ class Paxos(Node):
         self.requests, self.promises, self.votes = [], {}, {}
 
     def on_client_request(self, request, value):
-        self.requests.append(request)
+        self.requests = [request] if self.mistake == "answers the last client" else [*self.requests, request]
         self.wish = value
         if self.chosen is not None:
             self.on_chosen(self.id, self.chosen)
@@ -189,8 +189,9 @@ class Paxos(Node):
         if "announces" in self.style and self.chosen is not None:
             self.send(sender, "chosen", value=self.chosen)
         elif ballot >= self.promised or self.mistake == "promises always":
+            number = self.promised if self.mistake == "reports its promise" else self.number
             self.promised = ballot
-            self.send(sender, "promise", ballot=ballot, number=self.number, value=self.value)
+            self.send(sender, "promise", ballot=ballot, number=number, value=self.value)
         elif "nacks" in self.style:
             self.send(sender, "nack", ballot=ballot, promised=self.promised)
 
@@ -204,6 +205,8 @@ class Paxos(Node):
             self.promises[len(self.promises) if self.mistake == "counts twice" else sender] = number, value
             if 2 * len(self.promises) > len(self.peers):
                 earlier = [one for one in self.promises.values() if one[1] is not None]
+                if self.mistake == "loses a chosen 0":
+                    earlier = [one for one in earlier if one[1]]
                 self.offered = self.adopted(earlier) if earlier else self.wish
                 self.after(0.05 if "waits" in self.style else 0.0, self.offer, self.ballot, self.offered)
 

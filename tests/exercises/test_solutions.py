@@ -11,6 +11,7 @@ from groupkit import Node, exercises
 from groupkit.exercises.__main__ import ALL
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
+from tests.exercises.solutions import append, paxos, raft, two_phase_commit
 
 
 def correct() -> list:
@@ -52,6 +53,48 @@ def test_a_mistake_is_found(name, solution, part, words):
     for word in words:
         assert word in failed.text
     assert "\nThe run: " in failed.text and "\nRead " in failed.text
+
+
+class AlwaysAborts(Node):
+    durable = ("decision",)
+
+    def __init__(self):
+        self.decision = None
+
+    def on_client_request(self, request, value):
+        self.decision = "abort"
+        self.answer(request, "abort")
+
+
+IDLE = {
+    "two_phase_commit": (AlwaysAborts, two_phase_commit.Worker),
+    "paxos": (type("Mine", (paxos.Paxos,), {"on_accepted": lambda *_, **__: None}),),
+    "raft": (type("Mine", (raft.Stepwise,), {"on_stored": lambda *_, **__: None}),),
+    "vote": (type("Mine", (exercises.vote.Start,), {"grants_vote": lambda *_, **__: False}),),
+    "append": (type("Mine", (append.Slices,), {"fits": lambda *_, **__: False}),),
+    "commit": (type("Mine", (exercises.commit.Start,), {"can_commit": lambda *_, **__: False}),),
+}
+
+
+@pytest.mark.parametrize("name", IDLE)
+def test_every_part_asks_for_progress(name):
+    grade = ALL[name].check(*IDLE[name])
+    assert all("\nThe run: " in part.text for part in grade.parts), str(grade)
+
+
+@pytest.mark.parametrize("factor", [0.25, 0.5, 1, 2, 4])
+def test_a_commit_up_to_the_own_length_is_found_with_any_timers(factor):
+    class Mine(raft.Stepwise):
+        def after(self, seconds, method):
+            scaled = [factor * one for one in seconds] if isinstance(seconds, tuple) else factor * seconds
+            super().after(scaled, method)
+
+        def on_append(self, sender, prev, of, entries, done):
+            super().on_append(sender, prev, of, entries, done)
+            if self.terms()[prev : prev + 1] == [of]:
+                self.committed = max(self.committed, min(done, len(self.log)))
+
+    assert "State Machine Safety" in only("raft", "log").check(Mine).parts[0].text
 
 
 def test_there_are_enough_of_both():

@@ -3,7 +3,7 @@
 import pytest
 
 from groupkit import exercises
-from groupkit.exercises import Exercise, Section, paxos_runs, raft_runs
+from tests.exercises.mutation.grading import first_failure, runs_of
 from tests.exercises.styles import Paxos, Raft, made
 
 STYLES = {
@@ -43,20 +43,20 @@ FOUND_BY = {
         "forgets log": "all_crash",
     },
     Paxos: {
-        **{
-            f"{one} value": "highest_number"
-            for one in ("greatest", "smallest", "first", "last", "most frequent", "own")
-        },
-        "lowest ballot": "highest_number",
+        **{f"{one} value": "three_turns" for one in ("greatest", "smallest", "first", "last", "most frequent", "own")},
+        "reports its promise": "four_turns",
+        "loses a chosen 0": "empty_values",
+        "answers the last client": "same_peer",
+        "lowest ballot": "three_turns",
         "keeps promises": "mixed_promises",
         "old promises": "old_promise",
-        "promises always": "old_request",
+        "promises always": "take_turns",
         "counts twice": "promised_twice",
         "accepts always": "old_proposal",
         "accepts without promise": "old_proposal",
         "counts by value": "mixed_acceptances",
         "forgets promised": "forgotten_promise",
-        "forgets number": "forgotten_number",
+        "forgets number": "turns_and_restarts",
         "forgets value": "restarts",
     },
 }
@@ -77,16 +77,11 @@ def test_a_style_gets_full_marks_and_comes_into_every_situation(protocol, style)
 
 @pytest.mark.parametrize("protocol, style", CASES)
 def test_every_mistake_is_found(protocol, style):
-    whole, runs = (exercises.raft, raft_runs) if protocol is Raft else (exercises.paxos, paxos_runs)
-    unnoticed = []
-    for mistake, name in FOUND_BY[protocol].items():
-        run = getattr(runs, name)
-        assert any(run in part.runs for part in whole._parts)
-        (part,) = (
-            Exercise("one", "", "", whole._trial, [Section(name, "", [run])])
-            .check(made(protocol, style, mistake))
-            .parts
-        )
-        if part.passed or part.missed:
-            unnoticed.append(mistake)
+    exercise = protocol.__name__.lower()
+    runs = {run.__name__: run for run in runs_of(exercise)}
+    unnoticed = [
+        mistake
+        for mistake, name in FOUND_BY[protocol].items()
+        if not first_failure(exercise, (made(protocol, style, mistake),), [runs[name]])
+    ]
     assert unnoticed == HARMLESS.get(style, []), str(unnoticed)

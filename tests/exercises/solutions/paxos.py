@@ -133,3 +133,60 @@ class Learners(Node):
             if self.chosen is not None:
                 self.answer(request, self.chosen)
                 del self.open[request]
+
+
+class Quiet(Node):
+    """Only a proposer learns the value. Each request begins a new ballot, and answers to phase 2 carry no value."""
+
+    durable = ("promised", "accepted", "value", "round")
+
+    def __init__(self):
+        self.promised, self.accepted, self.value, self.round = (0, ""), (0, ""), None, 0
+        self.ballot, self.phase, self.wish, self.best, self.chosen = (0, ""), "idle", None, (0, ""), None
+        self.requests, self.promises, self.votes = [], set(), set()
+
+    def on_client_request(self, request, value):
+        self.requests.append(request)
+        self.wish = value
+        self.propose()
+
+    def propose(self):
+        self.round += 1
+        self.ballot, self.phase, self.best = (self.round, self.id), "prepare", (0, "")
+        self.promises, self.votes = set(), set()
+        self.send(self.peers, "prepare", ballot=self.ballot)
+        self.after((0.5, 1.0), self.propose)
+
+    def on_prepare(self, sender, ballot):
+        if ballot >= self.promised:
+            self.send(sender, "promise", ballot=ballot, accepted=self.accepted, value=self.value)
+            self.promised = ballot
+        else:
+            self.send(sender, "refused", promised=self.promised)
+
+    def on_refused(self, sender, promised):
+        self.round = max(self.round, promised[0])
+
+    def on_promise(self, sender, ballot, accepted, value):
+        if ballot == self.ballot and self.phase == "prepare":
+            self.promises.add(sender)
+            if value is not None and accepted > self.best:
+                self.best, self.wish = accepted, value
+            if len(self.promises) > len(self.peers) // 2:
+                self.phase = "accept"
+                self.send(self.peers, "accept", ballot=ballot, value=self.wish)
+
+    def on_accept(self, sender, ballot, value):
+        if ballot >= self.promised:
+            self.promised, self.accepted, self.value = ballot, ballot, value
+            self.send(sender, "accepted", ballot=ballot)
+
+    def on_accepted(self, sender, ballot):
+        if ballot == self.ballot:
+            self.votes.add(sender)
+            if len(self.votes) > len(self.peers) // 2:
+                self.chosen = self.wish
+                self.cancel(self.propose)
+                for request in self.requests:
+                    self.answer(request, self.chosen)
+                self.requests = []

@@ -1,4 +1,4 @@
-"""Solutions of the exercise ``raft``: two servers that have little in common."""
+"""Solutions of the exercise ``raft``: servers that have little in common."""
 
 from groupkit import Node
 
@@ -228,5 +228,95 @@ class Poller(Node):
         if self.role == "leader":
             self.log.append((self.term, command))
             self.clients.append((len(self.log), request))
+        else:
+            self.refuse(request, self.leader)
+
+
+class Stepwise(Node):
+    """Has slow timers, and sends one entry in a message. A server whose log differs asks for the whole term again."""
+
+    durable = ("term", "vote", "log")
+
+    def __init__(self):
+        self.term, self.vote, self.log = 0, None, []
+        self.role, self.leader, self.committed = "follower", None, 0
+        self.votes, self.next, self.match, self.waiting = set(), {}, {}, {}
+
+    def on_start(self):
+        self.after((0.6, 1.2), self.campaign)
+
+    def terms(self):
+        return [0] + [term for term, _ in self.log]
+
+    def receive(self, sender, kind, term, **fields):
+        if term > self.term:
+            self.term, self.vote, self.role, self.waiting = term, None, "follower", {}
+        if term == self.term:
+            super().receive(sender, kind, **fields)
+
+    def send(self, to, kind, **fields):
+        super().send(to, kind, term=self.term, **fields)
+
+    def campaign(self):
+        self.on_start()
+        if self.role != "leader":
+            self.term, self.vote, self.role, self.votes = self.term + 1, self.id, "candidate", {self.id}
+            self.broadcast("ask", last=(self.terms()[-1], len(self.log)))
+
+    def on_ask(self, sender, last):
+        if self.vote is None and last >= (self.terms()[-1], len(self.log)):
+            self.vote = sender
+            self.on_start()
+            self.send(sender, "vote")
+
+    def on_vote(self, sender):
+        self.votes.add(sender)
+        if self.role == "candidate" and 2 * len(self.votes) > len(self.peers):
+            self.role, self.leader = "leader", self.id
+            self.next, self.match = dict.fromkeys(self.others, len(self.log)), {}
+            self.beat()
+
+    def beat(self):
+        if self.role == "leader":
+            for peer in self.others:
+                self.push(peer)
+            self.after(0.2, self.beat)
+
+    def push(self, peer):
+        prev = self.next[peer]
+        self.send(peer, "append", prev=prev, of=self.terms()[prev], entries=self.log[prev:][:1], done=self.committed)
+
+    def on_append(self, sender, prev, of, entries, done):
+        self.role, self.leader = "follower", sender
+        self.on_start()
+        if prev > len(self.log):
+            self.send(sender, "back", index=len(self.log))
+        elif self.terms()[prev] != of:
+            self.send(sender, "back", index=self.terms().index(self.terms()[prev]) - 1)
+        else:
+            if entries and self.log[prev:][:1] != entries:
+                self.log[prev:] = entries
+            self.committed = max(self.committed, min(done, prev + len(entries)))
+            self.send(sender, "stored", index=prev + len(entries))
+
+    def on_back(self, sender, index):
+        if self.role == "leader" and index < self.next[sender]:
+            self.next[sender] = index
+            self.push(sender)
+
+    def on_stored(self, sender, index):
+        if self.role == "leader" and index > self.next[sender]:
+            self.next[sender] = self.match[sender] = index
+            stored = sum(match >= index for match in self.match.values()) + 1
+            if 2 * stored > len(self.peers) and self.terms()[index] == self.term:
+                self.committed = max(self.committed, index)
+            for done in [one for one in self.waiting if one <= self.committed]:
+                self.answer(self.waiting.pop(done), done)
+            self.push(sender)
+
+    def on_client_request(self, request, command):
+        if self.role == "leader":
+            self.log.append((self.term, command))
+            self.waiting[len(self.log)] = request
         else:
             self.refuse(request, self.leader)

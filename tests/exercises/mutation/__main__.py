@@ -1,0 +1,143 @@
+"""Looks for holes in the graders: python -m tests.exercises.mutation [exercise ...]
+
+Each mutant of the right solutions is graded. One that keeps full marks is put through long storms and searches. If they
+break it, the grader has a hole, and the exit status is 1. Results are saved at once, so a second call continues.
+"""
+
+from __future__ import annotations
+
+import argparse
+import hashlib
+import inspect
+import json
+import signal
+from collections import Counter
+from collections.abc import Callable
+from pathlib import Path
+from random import Random
+
+from groupkit import exercises
+from tests.exercises.mutation import judges
+from tests.exercises.mutation.changes import Mutant, mutants
+from tests.exercises.mutation.grading import RIGHT, first_failure, runs_of
+
+LIMIT = 60  # processor seconds for one mutant, as for a student's file
+ENDLESS = f"no end within {LIMIT} s"
+
+
+class Results:
+    """What was found so far, in a file with one line for each result."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+        rows = map(json.loads, path.read_text(encoding="utf-8").splitlines())
+        self.known = {key: (version, text) for key, version, text in rows}
+
+    def get(self, key: str, version: str, find: Callable[[str], str]) -> str:
+        """The result for this version of the code. ``find`` computes it, and gets that of an earlier version."""
+        saved, text = self.known.get(key, ("", ""))
+        if saved != version:
+            text = limited(find, text)
+            self.known[key] = version, text
+            with self.path.open("a", encoding="utf-8") as file:
+                print(json.dumps([key, version, text]), file=file)
+        return text
+
+
+def limited(find: Callable[[str], str], earlier: str) -> str:
+    """``ENDLESS`` if it takes too long. Windows has no such timer."""
+    stopped = False
+
+    def stop(*_):
+        nonlocal stopped
+        stopped = True
+        raise RuntimeError(ENDLESS)
+
+    if not hasattr(signal, "setitimer"):
+        return find(earlier)
+    signal.signal(signal.SIGVTALRM, stop)
+    signal.setitimer(signal.ITIMER_VIRTUAL, LIMIT, 1)
+    try:
+        found = find(earlier)
+    except Exception:
+        if not stopped:
+            raise
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+    return ENDLESS if stopped else found
+
+
+def digest(*texts: str) -> str:
+    return hashlib.sha256("".join(texts).encode()).hexdigest()[:16]
+
+
+class Survey:
+    """The mutants of one exercise."""
+
+    def __init__(self, exercise: str, results: Results, effort: int) -> None:
+        self.exercise, self.results, self.effort = exercise, results, effort
+        files = sorted(Path(exercises.__file__).parent.glob(f"{exercise}_*.py"))
+        self.grader = digest(*[file.read_text(encoding="utf-8") for file in files])
+        self.judge = digest(Path(judges.__file__).read_text(encoding="utf-8"), str(effort))
+        self.found_by: Counter[str] = Counter()
+
+    def verdict(self, right: tuple[type, ...], mutant: Mutant) -> tuple[str, str]:
+        solution, key = mutant.applied(right), digest(right[0].__name__, mutant.source)
+
+        def grade(earlier: str) -> str:
+            def chance(run):
+                return earlier.startswith(f"{run.__name__}:"), self.found_by[run.__name__]
+
+            return first_failure(self.exercise, solution, sorted(runs_of(self.exercise), key=chance, reverse=True))
+
+        if failure := self.results.get(f"grade {key}", self.grader, grade):
+            self.found_by[failure.partition(":")[0]] += 1
+            return "lose marks", failure
+        if not self.effort:
+            return "not judged", ""
+        why = self.results.get(
+            f"judge {key}", self.judge, lambda _: judges.broken(self.exercise, solution, self.effort)
+        )
+        return {"": "not broken", ENDLESS: "not judged"}.get(why, "holes"), why
+
+
+def shuffled(right: tuple[type, ...], seed: int) -> list[Mutant]:
+    changed = [one for cls in right for one in mutants(cls)]
+    Random(seed).shuffle(changed)
+    return changed
+
+
+def main(arguments: list[str] | None = None) -> int:
+    parser = argparse.ArgumentParser("python -m tests.exercises.mutation", description=__doc__.partition("\n")[2])
+    parser.add_argument("exercises", nargs="*", default=[*RIGHT], help=f"default: {' '.join(RIGHT)}")
+    parser.add_argument("--sample", type=int, help="so many mutants of each solution (default: all)")
+    parser.add_argument("--seed", type=int, default=1, help="of the sample")
+    parser.add_argument("--effort", type=int, default=4, help="how long storms and searches are; 0: only grade")
+    parser.add_argument("--results", type=Path, default=Path("build/mutation.jsonl"), help="default: %(default)s")
+    parser.add_argument("--verbose", action="store_true", help="print every mutant, not only the holes")
+    options = parser.parse_args(arguments)
+    if unknown := set(options.exercises) - set(RIGHT):
+        parser.error(f"no mutants of {', '.join(sorted(unknown))}: choose from {', '.join(RIGHT)}")
+    results, holes = Results(options.results), 0
+    for exercise in options.exercises:
+        survey = Survey(exercise, results, options.effort)
+        for right in RIGHT[exercise]:
+            if why := survey.verdict(right, Mutant("", right[0], inspect.getsource(right[0])))[1]:
+                raise SystemExit(f"{right[0].__name__} fails without any change: {why}")
+            changed = shuffled(right, options.seed)
+            counts = Counter({"lose marks": 0, "not broken": 0, "holes": 0} if options.effort else {})
+            for mutant in changed[: options.sample]:
+                verdict, why = survey.verdict(right, mutant)
+                counts[verdict] += 1
+                if options.verbose or verdict == "holes":
+                    print(f"  {verdict} | {mutant.change} | {why}", flush=True)
+            found = ", ".join(f"{count} {verdict}" for verdict, count in counts.items())
+            print(f"{exercise}, {right[0].__name__}: {counts.total()} of {len(changed)} mutants: {found}", flush=True)
+            holes += counts["holes"]
+    return int(holes > 0)
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())

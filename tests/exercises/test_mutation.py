@@ -1,0 +1,48 @@
+"""The command that looks for holes in the graders: it finds one where there is one, and none in a seeded sample."""
+
+import pytest
+
+from groupkit import exercises
+from tests.exercises.mutation import __main__ as command
+from tests.exercises.mutation import judges
+from tests.exercises.mutation.changes import mutants
+from tests.exercises.mutation.grading import RIGHT, first_failure, runs_of
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("exercise", RIGHT)
+def test_a_sample_of_mutants_shows_no_hole(exercise, tmp_path):
+    survey = command.Survey(exercise, command.Results(tmp_path / "results"), effort=1)
+    right = RIGHT[exercise][0]
+    for mutant in command.shuffled(right, seed=1)[:5]:
+        verdict, why = survey.verdict(right, mutant)
+        assert verdict != "holes", (mutant.change, why)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "exercise, change",
+    [
+        ("two_phase_commit", "self.decision is None -> True"),
+        ("paxos", "self.accepted -> self.promised"),
+        ("raft", "('term', 'vote', 'log') -> ('term', 'vote')"),
+    ],
+)
+def test_judge_and_grader_both_break_a_wrong_mutant(exercise, change):
+    right = RIGHT[exercise][0]
+    (solution,) = (one.applied(right) for one in mutants(right[0]) if one.change.endswith(change))
+    assert judges.broken(exercise, solution, effort=1)
+    assert first_failure(exercise, solution, runs_of(exercise))
+
+
+@pytest.mark.long
+def test_a_weak_grader_has_holes_and_a_second_call_repeats_no_work(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(exercises.two_phase_commit, "_parts", exercises.two_phase_commit._parts[:1])
+    monkeypatch.setitem(RIGHT, "two_phase_commit", RIGHT["two_phase_commit"][:1])
+    monkeypatch.setattr(command, "mutants", lambda cls: [one for one in mutants(cls) if one.change.endswith("pass")])
+    arguments = ["two_phase_commit", "--effort", "1", "--results", str(tmp_path / "results")]
+    assert command.main(arguments) == 1
+    first = capsys.readouterr().out
+    assert "self.after(1.0, self.decide, 'abort') -> pass | search: answered can no longer be reached" in first
+    monkeypatch.delattr(command, "limited")
+    assert command.main(arguments) == 1 and capsys.readouterr().out == first
