@@ -1,0 +1,181 @@
+"""The protocols that lessons and pages call right survive storms and searches, with several requests at one peer."""
+
+import ast
+import re
+from functools import cache
+
+import pytest
+
+from groupkit import Cluster, exercises, explore, storm
+from tests.exercises.mutation.judges import OneLog, OneOutcome
+from tests.helpers import virtual
+from tests.notebooks.test_protocol_lessons import DEFINITIONS, Lesson
+from tests.repository import tree
+
+IN_ORDER = ("slow", "freeze", "drift")  # faults with which each message arrives once and in order
+
+
+@cache
+def defined(place):
+    """What a lesson or a page defines."""
+    if not place.endswith(".md"):
+        return Lesson(place).names
+    names = {"__name__": "page"}
+    for block in re.findall(r"```python\n(.*?)```", (tree.ROOT / "docs" / place).read_text(encoding="utf-8"), re.S):
+        definitions = [one for one in ast.parse(block).body if isinstance(one, DEFINITIONS)]
+        exec(compile(ast.Module(definitions, []), place, "exec"), names)
+    return names
+
+
+def storms(seeds, **options):
+    for seed in range(seeds):
+        result = storm(seed, shrink=False, **options)
+        assert result, str(result)
+
+
+def holds(**options):
+    result = explore(progress=False, seconds=3600, most_states=10**6, **options)
+    assert result, str(result)
+
+
+def number(random):
+    return random.randrange(1000)
+
+
+@pytest.mark.parametrize("place", ["10_paxos", "protocols.md"])
+@virtual
+async def test_two_clients_of_one_paxos_peer_get_one_value(place):
+    for delay in range(0, 60, 5):
+        cluster = Cluster(3, node=defined(place)["Paxos"], latency=0.01)
+        first = cluster["a"].request("x", timeout=1)
+        await cluster.clock.advance(delay / 1000)
+        assert await cluster["a"].request("y", timeout=1) == await first
+        cluster["b"].request("z")  # its first ballot may be too low
+        await cluster.clock.advance(1)
+        assert await cluster["b"].request("z", timeout=1) == await first
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("place", ["10_paxos", "protocols.md"])
+def test_paxos(place):
+    task = {"node": defined(place)["Paxos"], "invariants": [OneOutcome("chosen", range(3))]}
+    for peers in (3, 5):
+        storms(5, **task, peers=peers, requests=lambda random: random.randrange(3))
+    holds(**task, requests=[("a", 0), ("a", 1)], crashes=1, ordered=False)
+    holds(node=task["node"], invariants=[defined(place)["agreement"]], requests=[("a", 0), ("a", 1), ("b", 2)])
+
+
+@pytest.mark.long
+def test_the_acceptor_of_lesson_10_passes_four_parts_and_needs_both_attributes_on_its_disk():
+    names = defined("10_paxos")
+    assert [part.passed for part in exercises.paxos.check(names["Paxos"]).parts] == [False, *[True] * 4]
+    names["two_clients"] = {"a": "x", "b": "y"}
+    for kept in ("promised", "accepted"):
+        assert names["check"](type("Mine", (names["Paxos"],), {"durable": (kept,)}), crashes=1).verdict == "broken"
+
+
+def test_the_two_phase_commit_of_lesson_04():
+    lesson = Lesson("04_two_phase_commit")
+    for boss in (lesson.names["Coordinator"], lesson.solved("Coordinator", *lesson.solutions)):
+        peers = {"boss": boss, **dict.fromkeys("ab", lesson.names["Worker"])}
+        task = {"peers": peers, "invariants": [OneOutcome("decision", ["commit", "abort"])]}
+        storms(5, **task, requests=lambda random: random.choice([[], ["a"]]))
+        holds(**task, requests=[("boss", []), ("boss", ["a"])], timers=1, crashes=1, ordered=False)
+
+
+def test_the_two_phase_commit_of_the_page():
+    def follow(nodes):
+        return all(nodes[name].state in ("working", "prepared", nodes["boss"].decision) for name in "ab")
+
+    def decided(nodes):
+        return nodes["a"].state == nodes["b"].state == nodes["boss"].decision
+
+    names = defined("protocols.md")
+    task = {"peers": {"boss": names["Coordinator"], **dict.fromkeys("ab", names["Worker"])}, "invariants": [follow]}
+    storms(5, **task, requests=number)
+    limits = {"requests": [("boss", 1), ("boss", 2)], "timers": 1, "duplicates": 1, "ordered": False}
+    holds(**task, **limits, crashes=1)
+    holds(**task, **limits, settled=decided)
+
+
+def test_the_primary_answers_each_client_after_the_backup_has_its_value():
+    class Copied:
+        seen = frozenset()
+
+        def __call__(self, nodes, history):
+            self.seen |= {*nodes["b"].data.items()}
+            return all(one.input in self.seen for one in history if one.ret is not None)
+
+    def answered(nodes, history):
+        return all(one.ret is not None for one in history)
+
+    task = {"node": defined("protocols.md")["Replica"], "peers": 2, "invariants": [Copied()]}
+    storms(3, **task, requests=lambda random: ("x", number(random)), faults=IN_ORDER)
+    requests = [("a", ("x", 1)), ("a", ("x", 2))]
+    holds(**task, requests=requests, crashes=1, losses=1)
+    holds(**task, requests=requests, settled=answered)
+
+
+@pytest.mark.long
+def test_ordered_broadcast():
+    def one_order(nodes):
+        return all(len(set(texts)) == 1 for texts in zip(*[node.delivered for node in nodes]))
+
+    def delivered(nodes):
+        return not any(node.queue for node in nodes)
+
+    task = {"node": defined("protocols.md")["Ordered"], "invariants": [one_order], "settled": delivered}
+    storms(5, **task, requests=number, faults=IN_ORDER)
+    holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)])
+
+
+@pytest.mark.long
+def test_the_snapshot_has_all_money():
+    def complete(nodes):
+        return all(node.saved is not None and node.closed == node.others for node in nodes)
+
+    def all_money(nodes):
+        return not complete(nodes) or sum(one.saved + sum(one.on_the_way.values()) for one in nodes) == 100 * len(nodes)
+
+    task = {"node": defined("protocols.md")["Bank"], "invariants": [all_money]}
+    storms(3, **task, requests=number, faults=IN_ORDER, settled=complete)
+    holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2)
+
+
+@pytest.mark.long
+def test_a_request_that_is_sent_again_counts_once():
+    def once(nodes):
+        return nodes["server"].value == len(nodes["server"].answers)
+
+    def counted(nodes):
+        return nodes["server"].value == sum(node.done for node in nodes if node.id != "server") == 20 * (len(nodes) - 1)
+
+    names = defined("protocols.md")
+    peers = {"server": names["Counter"], "x": names["Client"]}
+    storms(5, peers={**peers, "y": names["Client"]}, invariants=[once], settled=counted)
+    holds(peers=peers, invariants=[once], settled=counted, timers=1, losses=1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("place, name", [("03_write_a_protocol", "Detector"), ("protocols.md", "Heartbeat")])
+def test_no_peer_stays_suspected(place, name):
+    task = {"node": defined(place)[name], "settled": lambda nodes: not any(node.suspects for node in nodes)}
+    storms(3, **task)
+    holds(**task, peers=2, timers=2, crashes=1)
+
+
+def test_the_careful_election():
+    names = defined("explore.md")
+    task = {"node": names["Careful"], "invariants": [names["one_leader"]]}
+    storms(3, **task, requests=number)
+    holds(**task, requests=[("a", 1), ("a", 2), ("b", 3)], crashes=1)
+
+
+@pytest.mark.long
+def test_the_raft_of_lesson_05():
+    lesson = Lesson("05_write_a_part_of_raft")
+    exec("\n".join(lesson.solutions), lesson.names)
+    parts = tuple(lesson.names[base.__name__] for base in lesson.names["MyRaft"].__bases__)
+    task = {"node": type("MyRaft", parts, {}), "invariants": [OneLog()]}
+    storms(3, **task, requests=number)
+    holds(**task, requests=[("a", 1), ("a", 2)], timers=1, crashes=1)
