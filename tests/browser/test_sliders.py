@@ -32,7 +32,7 @@ def _(loss):
 
 def show(size):
     plot = LivePlot(group.when().committed(), lambda ax: ax.set_axis_off(), figsize=(1, 0.3))
-    display(VBox([plot, bind(Label(), cluster, lambda status: f"shown {size}")]))
+    display(bind(Label(), cluster, lambda status: f"shown {size}"), plot if size else VBox([plot]))
 
 size, kill = IntSlider(max=1, description="size"), Button(description="Kill and write")
 size.observe(lambda _: group.execute(Counter.Increment(1)), "value")

@@ -77,7 +77,7 @@ export default {
     const error = document.createElement("div");
     const still = hideStill(model.get("_uid"));
     image.style.maxWidth = "100%";
-    error.style.color = "var(--jp-error-color1, red)";
+    error.style.cssText = "color: #c8102e; background: #fff"; // readable in every theme
     el.append(image, error);
     const show = () => {
       const png = model.get("_output")["image/png"];
@@ -85,7 +85,8 @@ export default {
       image.hidden = !png && !image.src;
       if (!png) return;
       image.src = `data:image/png;base64,${png}`;
-      if (pageSaves(model)) save(model, el);
+      const inOutput = cellsOf(model).length && el.closest(".widget-output"); // a notebook does not save what that shows
+      if (pageSaves(model) || inOutput) save(model, el);
     };
     const attached = new ResizeObserver(show); // a box gets its place in the cell after its children are drawn
     attached.observe(el);
