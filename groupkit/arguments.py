@@ -5,11 +5,12 @@ from __future__ import annotations
 import enum
 import math
 import operator
+from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
 from inspect import signature
 from numbers import Integral, Real
-from typing import Final, TypeGuard, TypeVar
+from typing import Any, Final, TypeGuard, TypeVar
 
 from groupkit.plain import short_repr
 
@@ -122,3 +123,8 @@ def require(*libraries: str) -> None:
                 raise
             text = f"frames and plots need {name}, which is not installed: pip install {name}"
             raise ModuleNotFoundError(f"{text} (in a notebook: %pip install {name})", name=name) from None
+
+
+def overridable(method: Callable[..., Any]) -> Callable[..., Any]:
+    """Lets type checkers accept a method of a subclass that names its parameters in another way."""
+    return method

@@ -15,7 +15,7 @@ from groupkit.cluster.when import LED
 from groupkit.nodes.host import NodeHost, Shared, kept_copy
 from groupkit.nodes.node import Names, Node, Nodes
 from groupkit.nodes.requests import check_key
-from groupkit.plain import checked, plain_copy, short_repr
+from groupkit.plain import attributes, checked, plain_copy, short_repr
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.interrupts import stop_button_for
 from groupkit.sim import faults
@@ -86,8 +86,8 @@ class NodeProtocol:
         """The name, the attributes and the class of what ``cluster[peer].node`` shows."""
         host = self.hosts[peer]
         given = {name: getattr(host, name) for name in ("id", "peers", "others", "groups", "latency")}
-        attributes = {name: kept_copy(value) for name, value in vars(host.node).items()}
-        return repr(host.node), {**given, "now": host.clock(), **attributes}, type(host.node)
+        own = {name: kept_copy(value) for name, value in attributes(host.node).items()}
+        return repr(host.node), {**given, "now": host.clock(), **own}, type(host.node)
 
     def group(self, network: Any, peer: str) -> NoReturn:
         """Only peers of groupkit's own Raft have one."""
@@ -232,7 +232,7 @@ class NodeProtocol:
         rows = []
         for host in hosts:
             online = "no" if not host.process.alive else "frozen" if host.process.frozen else "yes"
-            shown = vars(host.node) if host.process.alive else {}
+            shown = attributes(host.node) if host.process.alive else {}
             values = [value_text(shown[name]) if name in shown else "" for name in names]
             rows.append(summary.cells(map(escape, [host.id, host.protocol, online, *values])))
         return "", ["peer", "class", "online", *names], rows

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack
-from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 from weakref import WeakValueDictionary
@@ -16,6 +15,7 @@ from groupkit.cluster.group_builder import GroupBuilder
 from groupkit.cluster.invariants import OF_RAFT
 from groupkit.cluster.member import Member
 from groupkit.cluster.operations import operations
+from groupkit.plain.objects import copy_to_read
 from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.raft.host import RaftHost, Spec
 from groupkit.raft.machine import Replica, StateMachine
@@ -142,7 +142,7 @@ class RaftProtocol:
     def node(self, peer: str) -> tuple[str, dict[str, Any], type]:
         """The name, the attributes and the class of what ``cluster[peer].node`` shows."""
         host = self.host(peer)
-        return f"the node of {peer}", {name: deepcopy(read(host)) for name, read in OF_RAFT.items()}, object
+        return f"the node of {peer}", {name: copy_to_read(read(host)) for name, read in OF_RAFT.items()}, object
 
     def request(self, peer: str, value: Any, timeout: float | None, key: Any) -> NoReturn:
         """Only for protocols of users' own."""

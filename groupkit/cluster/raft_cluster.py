@@ -20,8 +20,8 @@ from groupkit.nodes.node import Nodes
 from groupkit.plain import Names, PeerId, Voters, short_repr
 from groupkit.raft import bonds
 from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
-from groupkit.raft.fingerprints import fingerprint
 from groupkit.raft.machine import NoOp, StateMachine
+from groupkit.raft.machine_prints import machines_equal
 from groupkit.raft.storage import LogStorage, checked_disk
 from groupkit.raft.types import GroupId, GroupKey, Quorum
 from groupkit.sim.faults import UnknownPeer, connect
@@ -174,7 +174,7 @@ class RaftCluster(RaftProtocol):
 
     def machines_equal(self, peers: Sequence[str]) -> bool:
         """Whether the state machines of these peers hold the same."""
-        return len({fingerprint(self.host(peer).replica.state())[0] for peer in peers}) <= 1
+        return not peers or machines_equal(*[self.host(peer).replica for peer in peers])
 
     def with_open_requests(self) -> list[str]:
         """The peers with a command, a query or a change of the voters that is under way."""

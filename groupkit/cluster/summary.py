@@ -7,6 +7,7 @@ from html import escape
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
+from groupkit.plain import attributes
 from groupkit.raft.protocol import CANDIDATE, LEADER, OBSERVER
 from groupkit.timeline.colours import term_colour
 from groupkit.timeline.sentences import value_text
@@ -76,7 +77,7 @@ def view_of(host: RaftHost) -> dict[str, Any]:
 
 def _machine(machine: StateMachine) -> tuple[tuple[str, str], ...]:
     """The attributes of a state machine as text. Of a single one its value, or the keys of a small dict."""
-    values = {name: value for name, value in getattr(machine, "__dict__", {}).items() if not name.startswith("_")}
+    values = {name: value for name, value in attributes(machine).items() if not name.startswith("_")}
     if len(values) == 1:
         (value,) = values.values()
         if type(value) is not dict or not 0 < len(value) <= FEW:

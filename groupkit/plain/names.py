@@ -21,7 +21,7 @@ class PeerId(str):
 
 
 class Names(tuple[str, ...]):
-    """Peer names in order. They compare equal to a set or a list of the same names."""
+    """Peer names in order. They compare with a set as a set does, and equal a list of the same names."""
 
     __slots__ = ()
 
@@ -32,6 +32,18 @@ class Names(tuple[str, ...]):
 
     def __ne__(self, other: object) -> bool:
         return not self == other
+
+    def __lt__(self, other: Any) -> bool:
+        return set(self) < other if isinstance(other, Set) else super().__lt__(other)
+
+    def __le__(self, other: Any) -> bool:
+        return set(self) <= other if isinstance(other, Set) else super().__le__(other)
+
+    def __gt__(self, other: Any) -> bool:
+        return set(self) > other if isinstance(other, Set) else super().__gt__(other)
+
+    def __ge__(self, other: Any) -> bool:
+        return set(self) >= other if isinstance(other, Set) else super().__ge__(other)
 
     __hash__ = tuple.__hash__
 

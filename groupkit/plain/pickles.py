@@ -43,11 +43,14 @@ def to_bytes(value: Any) -> bytes:
 
 def from_bytes(data: bytes) -> Any:
     """What ``to_bytes`` wrote, in this version of groupkit or an earlier one."""
-    return _Unpickler(io.BytesIO(data)).load()
+    return Unpickler(io.BytesIO(data)).load()
 
 
-class _Unpickler(pickle.Unpickler):
+class Unpickler(pickle.Unpickler):
+    """Also finds classes of groupkit that have moved."""
+
     def find_class(self, module: str, name: str) -> Any:
+        """The class or function that a pickle names."""
         try:
             return super().find_class(module, name)
         except (ImportError, AttributeError):  # an earlier version had the class in another module

@@ -14,11 +14,12 @@ import sys
 from dataclasses import is_dataclass
 from functools import lru_cache, partial
 from importlib import import_module
-from pathlib import PurePath
 from types import FunctionType
 from typing import Any, Final
 
 from groupkit.plain import BLANK, Packed, of_groupkit
+from groupkit.plain.definitions import is_library, package_of
+from groupkit.plain.states import REBUILDERS, definition, local_function, the_owner
 from groupkit.raft.machine import StateMachine
 
 DATA: Final = {  # package -> its classes of data, and the functions that rebuild them
@@ -81,6 +82,15 @@ def check_pickle(data: bytes) -> None:
         raise NotData("a packed command inside another value")
 
 
+def is_data(module: str, name: str) -> bool:
+    """Whether ``check_pickle`` lets a pickle name this."""
+    try:
+        _Trial(b"").find_class(module, name)
+    except NotData:
+        return False
+    return True
+
+
 class _Trial(pickle.Unpickler):
     def __init__(self, data: bytes) -> None:
         super().__init__(io.BytesIO(data))
@@ -90,11 +100,13 @@ class _Trial(pickle.Unpickler):
         label = f"{module}.{name}"
         listed = _is_listed(module, name)
         kept = name in KEPT.get(module, "").split()
-        real = label if listed or kept else _find(module, name)
+        real = label if listed or kept else find(module, name)
         if real is getattr:
             self.named.add(real)
             return _attribute
-        if any(real is one for one in WITH_ARGUMENTS):
+        if real is definition:  # of the user's own program
+            return lambda name: _stand_in(name, None, False)
+        if any(real is one for one in (*WITH_ARGUMENTS, *REBUILDERS)):
             self.named.add(real)
             return _stand_in(label, real, True)
         if not (listed or kept or real is BLANK or real is Packed or _is_own(real) or _is_data_class(real)):
@@ -142,6 +154,8 @@ class _Value(metaclass=_Kind):
 
 def _is_factory(function: Any, *arguments: Any) -> bool:
     """Whether ``partial`` may have this function: it makes data, or it is the user's own."""
+    if getattr(type(function), "real", None) is local_function:
+        return True
     if not isinstance(function, _Kind) or function.real in WITH_ARGUMENTS:
         return False
     return function.may_be_called or _is_own(function.real)
@@ -166,6 +180,8 @@ def _attribute(owner: Any, name: str) -> _Kind:
     real = getattr(owner if isinstance(owner, _Kind) else type(owner), "real", None)
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
     found = getattr(real, name, None) if isinstance(real, type) else None
+    if real is the_owner:
+        found = next((getattr(one, name) for one in _machines() if _is_own(getattr(one, name, None))), None)
     of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
     if not (is_zone or of_data or isinstance(found, enum.Enum) or _is_own(getattr(found, "__func__", found))):
         raise NotData(f"the attribute {name!r} of an object")
@@ -181,7 +197,7 @@ def _is_listed(module: str, name: str) -> bool:
     return module in sys.modules or package == "groupkit" or module.replace(".core.", "._core.") in sys.modules
 
 
-def _find(module: str, name: str) -> Any:
+def find(module: str, name: str) -> Any:
     """What a pickle names. Only groupkit's modules are imported for it, since an import runs code."""
     ours = module.partition(".")[0] == "groupkit"
     if not ours and module not in sys.modules:
@@ -201,22 +217,17 @@ def _is_own(real: Any) -> bool:
     """Whether this is a class or function of the user's program: not installed, or installed with a state machine."""
     if not isinstance(real, type | FunctionType) and type(real) is not type(_stand_in):  # a function with a cache
         return False
-    package = _package(real)
-    if package == "__main__":
+    package = package_of(real)
+    if not is_library(str(real.__module__)):
         return True
-    if package == "groupkit" or package in sys.stdlib_module_names:
-        return False
-    file = getattr(sys.modules.get(real.__module__), "__file__", None)
-    if file and {"site-packages", "dist-packages"}.isdisjoint(PurePath(file).parts):
-        return True
+    return package != "groupkit" and package not in sys.stdlib_module_names and package in map(package_of, _machines())
+
+
+def _machines() -> list[type[StateMachine]]:
     machines = [StateMachine]
     for machine in machines:  # grows while it is read
         machines += machine.__subclasses__()
-    return package in map(_package, machines)
-
-
-def _package(real: Any) -> str:
-    return str(real.__module__).partition(".")[0]
+    return machines
 
 
 def _is_data_class(real: Any) -> bool:
@@ -225,7 +236,7 @@ def _is_data_class(real: Any) -> bool:
     if is_dataclass(real) and real.__dataclass_params__.frozen:  # type: ignore[attr-defined]
         return True
     return issubclass(real, (*BASES, enum.Enum)) or (
-        issubclass(real, Exception) and _package(real) in ("builtins", "decimal")
+        issubclass(real, Exception) and package_of(real) in ("builtins", "decimal")
     )
 
 

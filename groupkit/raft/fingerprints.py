@@ -9,7 +9,8 @@ from __future__ import annotations
 import copyreg
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
-from types import BuiltinFunctionType, FunctionType
+from functools import cached_property, lru_cache
+from types import BuiltinFunctionType, CellType, FunctionType
 from typing import Any, Final
 
 LEVELS: Final = 6  # so deep may plain data be nested to be compared as text
@@ -35,13 +36,28 @@ def same(one: Any, other: Any) -> bool:
     return fingerprint(one)[0] == fingerprint(other)[0]
 
 
-def fingerprint(value: Any) -> tuple[int, int]:
-    """A number that is equal for equal values within this process, and what it cost, in characters of text."""
+def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
+    """A number that is equal for equal values within this process, and what it cost, in characters of text.
+
+    References to ``owner`` are not followed."""
     try:
         text = _text(value, LEVELS)
     except ValueError:
-        return _of_objects(value)
+        return _of_objects(value, owner)
     return hash(text), len(text)
+
+
+def without_caches(owner: Any, state: Any) -> Any:
+    """The attributes in ``state`` without cached properties, which a query sets on one peer only."""
+    cached = _cached(owner.__class__)
+    if cached and type(state) is dict:
+        return {name: value for name, value in state.items() if name not in cached}
+    return state
+
+
+@lru_cache(256)
+def _cached(kind: Any) -> set[str]:
+    return {name for base in kind.__mro__ for name, value in vars(base).items() if isinstance(value, cached_property)}
 
 
 def _text(value: Any, levels: int) -> str:
@@ -82,7 +98,7 @@ def _simple(value: Any) -> str | None:
     return None
 
 
-def _of_objects(value: Any) -> tuple[int, int]:
+def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
     """As ``fingerprint``, for any objects, cyclic ones included.
 
     Each object gets a number from its type and its plain values, then again and again from the numbers of the objects
@@ -94,7 +110,7 @@ def _of_objects(value: Any) -> tuple[int, int]:
 
     def part(value: Any) -> Part:
         nonlocal size
-        text = _simple(value)
+        text = _simple(value) or ("the owner" if value is owner else None)
         size += 16 + len(text or "")  # an object takes about as long as 16 characters
         if text is not None:
             return text
@@ -127,6 +143,8 @@ def _content(value: Any, part: Callable[[Any], Part]) -> list[tuple[Part, ...]]:
         return [("list", *[part(held) for held in value])]
     if isinstance(value, set | frozenset):
         return [("set",), *[(part(held),) for held in value]]
+    if kind is FunctionType and "<" in value.__qualname__:  # its variables are state
+        return [(value.__qualname__, *map(part, value.__closure__ or ()))]
     if isinstance(value, _BY_NAME):
         return [(f"{value.__module__}.{value.__qualname__}",)]
     return [tuple(map(part, _taken_apart(value)))]
@@ -136,12 +154,14 @@ def _taken_apart(value: Any) -> Iterable[Any]:
     """An object as pickle takes it apart: how it is made, its attributes, and what it holds."""
     kind = type(value)
     try:
+        if kind is CellType:
+            return (value.cell_contents,)
         reduce = copyreg.dispatch_table.get(kind)
         found = reduce(value) if reduce is not None else value.__reduce_ex__(4)
         if isinstance(found, str):
             return (kind, found)
         make, arguments, state, items, pairs = (*found, None, None, None)[:5]
         held = None if pairs is None else list(pairs) if isinstance(value, OrderedDict) else dict(pairs)
-        return (make, arguments, state, None if items is None else list(items), held)
+        return (make, arguments, without_caches(value, state), None if items is None else list(items), held)
     except Exception:  # it cannot be taken apart, so only its type can be compared
         return (kind,)

@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Final
 
 from groupkit.plain import Reason, Voters, short_repr
 from groupkit.raft.log import Entry, Ident, Known, Runs
-from groupkit.timeline.sentences import change_text, reason_text
+from groupkit.timeline.sentences import change_text, counted, reason_text
 
 NOT_RECORDED: Final = frozenset({"new_voters", "voters"})  # the rows of the log say the same
 
@@ -116,7 +116,7 @@ class Append(Frequent):
         return "append" if self.entries else "heartbeat"
 
     def brief(self) -> str:
-        what = f"{len(self.entries)} entries" if self.entries else "heartbeat"
+        what = counted(len(self.entries), "entry") if self.entries else "heartbeat"
         return (
             f"{what} after index {self.prev_index} (term {self.prev_term}), committed {self.commit}, term {self.term}"
         )
@@ -165,7 +165,7 @@ class Forward(Message):
     commands: Sequence[Entry]  # as entries of term 0: the leader gives them their term
 
     def brief(self) -> str:
-        return f"{len(self.commands)} commands forwarded, term {self.term}"
+        return f"{counted(len(self.commands), 'command')} forwarded, term {self.term}"
 
 
 @dataclass(slots=True, eq=False, repr=False)
@@ -177,7 +177,7 @@ class ForwardReply(Message):
 
     def brief(self) -> str:
         where = f"index {self.places[0][2]}" if self.places else "nothing"
-        return f"{len(self.places)} commands taken from {where} on, term {self.term}"
+        return f"{counted(len(self.places), 'command')} taken from {where} on, term {self.term}"
 
 
 @dataclass(slots=True, eq=False, repr=False)

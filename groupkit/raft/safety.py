@@ -7,8 +7,9 @@ from operator import is_
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.plain import short_repr
-from groupkit.raft.fingerprints import fingerprint, same
+from groupkit.raft.fingerprints import same
 from groupkit.raft.log import Entry, Ident
+from groupkit.raft.machine_prints import MachinePrint, print_of
 from groupkit.raft.protocol import LEADER, Raft
 from groupkit.sim.disks import with_cause
 from groupkit.sim.recorder import BrokenProperty
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from groupkit.sim.world import World
 
 NEVER: Final = 1 << 64  # as ``Watchdog.every``: no index is a multiple of it
+UNSEEN: Final[Entry] = (-1, None, None)  # committed by an earlier run on the same disks, and in a snapshot since
 CHEAP: Final = 128  # so long a text (in characters) may be made for each index; larger machines are compared less often
 EACH: Final = 256  # up to this index every one is compared, after that one in STRIDE
 STRIDE: Final = 16
@@ -53,7 +55,7 @@ class Watchdog:
         self.report = report
         self.every = 1  # at its multiples machines are compared, see ``applied``
         self._stride = 1
-        self._fingerprints: dict[int, tuple[str, int]] = {}  # index -> (the first peer there, its machine's)
+        self._fingerprints: dict[int, tuple[str, MachinePrint]] = {}  # index -> (the first peer there, its machine's)
         self._idents: set[Ident] = set()  # of the forwarded commands among those committed
         self._hard: dict[str, tuple[Hard, ...]] = {}  # peer -> what its disk holds; several after a write that failed
         self._leaders: dict[int, str] = {}  # term -> its leader
@@ -124,6 +126,8 @@ class Watchdog:
         if new > log.last:
             self._add(host, "State Machine Safety", (host.id,), new, "commit_beyond_log", new, log.last)
         start = max(old, log.base)
+        if start > len(known):
+            known += [UNSEEN] * (start - len(known))
         mine = log.entries[start - log.base : new - log.base]
         both = known[start : start + len(mine)]
         if both and (place := _first_difference(both, mine)) < len(both):
@@ -149,15 +153,16 @@ class Watchdog:
     def applied(self, host: Watched) -> None:
         """``host`` has applied what is committed: its machine must be equal to the others' at the same index."""
         index = host.replica.applied
-        found, size = fingerprint(host.replica.state())
-        while size > CHEAP * self._stride:
+        known = self._fingerprints.get(index)
+        found = print_of(host.replica, known[1] if known else None)
+        while found.size > CHEAP * self._stride:
             self._stride *= 2
         self.every = self._stride if index < EACH else STRIDE * self._stride
         other, theirs = self._fingerprints.setdefault(index, (host.id, found))
         if len(self._fingerprints) > KEPT:
             for old in list(self._fingerprints)[: KEPT // 2]:
                 del self._fingerprints[old]
-        if theirs != found:
+        if theirs is not found:
             self.every = NEVER  # reported once: what follows from it differs as well
             machine = type(host.replica.machine).__name__
             self._add(host, "Machines Equal", (host.id, other), index, "machines_differ", index, other, machine)
@@ -208,7 +213,9 @@ def _first_difference(wanted: Sequence[Entry], found: Sequence[Entry]) -> int:
     """The place of the first entry of ``wanted`` that ``found`` has not; if there is none, the shorter length."""
     if not all(map(is_, wanted, found)):  # as a rule they are the very same
         for place, (one, other) in enumerate(zip(wanted, found)):
-            if one is not other and not (one[0] == other[0] and one[2] == other[2] and same(one[1], other[1])):
+            if one is other or one is UNSEEN:
+                continue
+            if not (one[0] == other[0] and one[2] == other[2] and same(one[1], other[1])):
                 return place
     return min(len(wanted), len(found))
 

@@ -15,6 +15,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.plain import Stamp, from_bytes, short_repr, to_bytes
+from groupkit.plain.states import NeedsOwner
+from groupkit.raft.disk_imports import check_imported
 from groupkit.raft.disk_pickles import NotData, check_pickle
 from groupkit.raft.messages import Snapshot
 
@@ -183,17 +185,17 @@ class SqliteLog:
     Term, vote, entries and snapshot that belong together are written in one transaction. A file that is damaged, of
     something else, or in use raises ``DamagedLog`` and is left untouched.
 
-    Commands and snapshots are kept as pickles. A file is refused if they hold more than data and objects of your own
-    classes. This is no sandbox: the file chooses the attributes of these objects. ``trusted=True`` opens any pickle,
-    which can run any code; use it for your own file, if the machine's state has objects of other libraries.
+    Commands and snapshots are kept as pickles. By default they may hold objects of all packages that the program has
+    imported, but nothing like ``os.system`` or ``eval``. That is no protection from a stranger's file.
+    ``trusted=False`` opens only data and objects of your own classes; ``trusted=True`` opens any pickle.
 
     >>> cluster = Cluster(3, machine=Counter, storage=lambda name: SqliteLog(f"{name}.db"))
     >>> await cluster["a"].group.execute(Counter.Increment(1))
     Index(1)
     """
 
-    def __init__(self, path: str | os.PathLike[str], *, trusted: bool = False) -> None:
-        if not isinstance(trusted, bool):
+    def __init__(self, path: str | os.PathLike[str], *, trusted: bool | None = None) -> None:
+        if not isinstance(trusted, bool | None):
             raise TypeError(f"trusted is True or False, not {trusted!r}")
         self._trusted = trusted
         if not isinstance(path, str | os.PathLike):
@@ -388,8 +390,10 @@ class SqliteLog:
     def _inspect_pickle(self, what: str, blob: bytes) -> None:
         try:
             if not self._trusted:
-                check_pickle(blob)
+                (check_imported if self._trusted is None else check_pickle)(blob)
             from_bytes(blob)
+        except NeedsOwner:
+            pass  # its machine reads the rest
         except NotData as error:
             raise DamagedLog(
                 f"{self.path} was not opened: {what} in it has {error}, which is not plain data and could run code. "

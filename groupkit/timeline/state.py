@@ -100,6 +100,8 @@ class PeerState:
         kind = row[1]
         if kind == "log":
             self.log.put(row[3], row[4], row[5], row[6])
+        elif kind == "applied":  # a snapshot has replaced the entries, which may have been of another history
+            self.log.put(1, (), self.log.term, self.log.last)
         elif kind == "committed":
             if self.role != "down":
                 self.committed = row[3]
@@ -147,7 +149,7 @@ class PeerLog:
         self.term, self.last = term, last
 
     def entry(self, index: int) -> Any:
-        """As recorded, (term, command, identity); None where the recorder dropped it or the log has ended."""
+        """As recorded, (term, command, identity); None if it was dropped or came in a snapshot, or after the end."""
         place = bisect_right(self._pieces, index, key=lambda piece: piece[0]) - 1
         if place < 0:
             return None
@@ -164,7 +166,7 @@ class PeerLog:
 
 def entries_at(rows: Iterable[Row], peers: Sequence[str], time: float) -> dict[str, PeerLog]:
     """Each peer's log at ``time`` (virtual seconds)."""
-    state = RunState.after((row for row in rows if row[1] == "log" and row[0] <= time), peers)
+    state = RunState.after((row for row in rows if row[1] in ("log", "applied") and row[0] <= time), peers)
     return {name: peer.log for name, peer in state.peers.items()}
 
 

@@ -5,11 +5,15 @@ from __future__ import annotations
 import collections
 import datetime
 import enum
+import heapq
 import itertools
 import logging
 import operator
 import os
+import pickle
 import random
+import shutil
+import subprocess
 import sys
 import uuid
 from dataclasses import dataclass
@@ -20,10 +24,15 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
+import networkx as nx
 import numpy as np
 import pandas as pd
 import pytest
 from dateutil import tz
+from dateutil.relativedelta import relativedelta
+from packaging.version import Version
+from rich.table import Column
+from sortedcontainers import SortedDict, SortedList
 
 from groupkit import Counter, Cursor, DamagedLog, Index, IndexRange, PeerId, SqliteLog, Term
 from groupkit.plain import Packed, checked, from_bytes, opened, to_bytes
@@ -89,7 +98,7 @@ def written(folder: Path, command: Any = 1, **fields: Any) -> Path:
     return disk.path
 
 
-def read(path: Path, trusted: bool = False) -> tuple[Any, Any]:
+def read(path: Path, trusted: bool | None = False) -> tuple[Any, Any]:
     disk = SqliteLog(path, trusted=trusted)
     *_, entries, kept = disk.read()
     disk.close()
@@ -161,7 +170,7 @@ def test_a_file_causes_no_import() -> None:
 def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
     path = written(tmp_path, data=to_bytes(partial(max, 3)))
     with pytest.raises(DamagedLog, match=r"the snapshot in it has a call of functools.partial"):
-        SqliteLog(path)
+        SqliteLog(path, trusted=False)
     assert read(path, trusted=True)[1](2) == 3
 
 
@@ -170,3 +179,43 @@ def test_iterators_are_read(tmp_path: Path) -> None:
     state = itertools.cycle("ab"), iter([7]), collections.defaultdict[str, int](itertools.count(3).__next__)
     turns, rest, numbers = read(written(tmp_path, data=to_bytes(state)))[1]
     assert (next(turns), next(rest), numbers["new"]) == ("a", 7, 3)
+
+
+OF_LIBRARIES = [
+    pd.DataFrame({"at": pd.date_range("2026-01-01", periods=2, tz="UTC")}),
+    pd.Series(pd.cut([1, 2], 2), pd.period_range("2026", periods=2, freq="Q")),
+    (pd.to_timedelta([1], "s"), np.ma.array([1, 2], mask=[0, 1]), np.add, np.poly1d([1, 2])),
+    (SortedList([2, 1]), SortedDict(a=1), SortedList([(1,)], key=operator.itemgetter(0))),
+    nx.path_graph(3).edges,
+    (Column("a dataclass of an installed package"), Version("1.2"), relativedelta(days=1)),
+    (partial(max, 3), heapq.heappush, operator.methodcaller("lower"), pickle.PickleError("a")),
+]
+
+
+@pytest.mark.parametrize("state", OF_LIBRARIES)
+def test_by_default_objects_of_imported_packages_are_read(state: Any, tmp_path: Path) -> None:
+    path = written(tmp_path, Packed([state]), data=to_bytes([state, STATES]))
+    assert repr(read(path, None)) == repr(([state], [state, STATES]))
+    with pytest.raises(DamagedLog, match="trusted=True"):
+        read(path, False)
+
+
+RUNNING = [os.system, os.popen, os.remove, eval, exec, open, __import__, subprocess.Popen, shutil.rmtree, pickle.loads]
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        *[
+            to_bytes([SortedList(), one])
+            for one in [*RUNNING, pd.eval, pd.read_pickle, np.load, from_bytes, Path.unlink]
+        ],
+        to_bytes(Calls(getattr, zero, "__globals__")),
+        b"\x80\x04crandom\n_os.system\n.",
+        b"cthis\ns\n.",
+    ],
+    ids=lambda data: "",
+)
+def test_by_default_what_runs_code_is_refused(data: bytes, tmp_path: Path) -> None:
+    with pytest.raises(DamagedLog, match="could run code"):
+        SqliteLog(written(tmp_path, data=data))

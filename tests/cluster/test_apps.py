@@ -2,10 +2,11 @@
 
 import asyncio
 from contextlib import suppress
+from random import Random
 
 import pytest
 
-from groupkit import AppFailed, Cluster, CommandError, Counter, Node, Timeline, replay, run, run_sync
+from groupkit import AppFailed, Cluster, CommandError, Counter, Node, Timeline, replay, run, run_sync, textbook
 from tests.fake_time import in_wall_time
 from tests.helpers import led, others, virtual
 
@@ -246,3 +247,21 @@ async def test_a_posted_function_may_be_async_and_its_exception_fails_the_script
         cluster.post(function, "z")
         with pytest.raises(LookupError, match="no peer 'z'"):
             await cluster.clock.sleep(100)
+
+
+@pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
+@pytest.mark.parametrize("peers", [1, 3])
+@virtual
+async def test_no_two_jobs_have_one_term_though_disks_are_slow(peers, protocol):
+    cluster, random, terms = Cluster(peers, **protocol), Random(1), []
+
+    @cluster.on_leader
+    async def job(own):
+        terms.append(own.node.term if protocol else own.term())
+
+    for _ in range(30):
+        for peer in cluster:
+            cluster.slow_disk(peer, random.choice([0.01, 2]))
+            cluster.kill(peer), cluster.restart(peer)
+        await cluster.clock.sleep(random.uniform(0, 6))
+    assert len(set(terms)) == len(terms) > 2

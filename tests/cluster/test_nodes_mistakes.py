@@ -551,7 +551,7 @@ def test_an_attribute_that_is_a_local_variable_gets_a_hint() -> None:
     run(main)
 
 
-def test_a_durable_attribute_that_is_not_plain_data() -> None:
+def test_a_durable_attribute_that_cannot_be_written() -> None:
     class Saving(Node):
         durable = "opened"
 
@@ -559,10 +559,10 @@ def test_a_durable_attribute_that_is_not_plain_data() -> None:
             self.opened = None
 
         def on_start(self):
-            self.opened = self.on_start
+            self.opened = (n for n in range(3))
 
     async def main() -> None:
-        with pytest.raises(NodeFailed, match=r"self\.opened, which is durable, is not plain data but method"):
+        with pytest.raises(NodeFailed, match=r"self\.opened, which is durable, cannot be written to a disk"):
             await Cluster(1, node=Saving).clock.advance(1)
 
     run(main)

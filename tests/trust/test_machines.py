@@ -92,7 +92,7 @@ class Closed(StateMachine):
     """Has nothing that could be kept."""
 
     def snapshot(self) -> Any:
-        return lambda: None
+        return (n for n in range(3))
 
 
 def test_a_machine_that_cannot_be_kept_is_refused_at_the_door() -> None:

@@ -8,9 +8,10 @@ from copy import deepcopy
 from typing import Any, NamedTuple
 
 from groupkit.bytecode import attributes_read, attributes_set, globals_read
-from groupkit.plain import short_repr
+from groupkit.plain import attributes, short_repr
 from groupkit.raft.fingerprints import fingerprint, same
 from groupkit.raft.machine import Context, Replica, StateMachine
+from groupkit.raft.machine_prints import machines_equal
 
 
 class Comparison(NamedTuple):
@@ -23,7 +24,8 @@ class Comparison(NamedTuple):
 
 def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) -> Comparison:
     """Apply the commands to three new machines. The third restarts from its snapshot before each command."""
-    first, second, restarted = make(), make(), Replica(make(), make)
+    running, second, restarted = Replica(make(), make), make(), Replica(make(), make)
+    first = running.machine
     name = type(first).__name__
     for index, command in enumerate(commands, 1):
         try:
@@ -39,7 +41,7 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) 
             )
         try:
             restored = _apply(restarted.machine, command, index)
-            if how := _difference(first, result, restarted.machine, restored):
+            if how := _difference(running, result, restarted, restored):
                 return Comparison(f"{call} {how} after a restart: snapshot() and restore() must keep all state", so_far)
             restarted.restore(restarted.snapshot(), index)
         except Exception as error:
@@ -56,18 +58,17 @@ def _apply(machine: StateMachine, command: Any, index: int) -> Any:
     return machine.apply(deepcopy(command), context)
 
 
-def _difference(one: StateMachine, result: Any, other: StateMachine, other_result: Any) -> str:
+def _difference(one: Replica, result: Any, other: Replica, other_result: Any) -> str:
     if not same(result, other_result):
         return f"returns {short_repr(result)}, but {short_repr(other_result)}"
-    # Equal machines may write different snapshots, such as a set as a list.
-    if same(vars(one), vars(other)) or same(one.snapshot(), other.snapshot()):
+    if machines_equal(one, other):
         return ""
-    return f"leads to {short_repr(one.snapshot())}, but to {short_repr(other.snapshot())}"
+    return f"leads to {short_repr(one.state())}, but to {short_repr(other.state())}"
 
 
 def _lost(running: StateMachine, restarted: StateMachine, new: StateMachine) -> Iterator[str]:
     """The attributes for queries that commands have changed, and that are as new after a restart."""
-    for name in sorted(_queried(running) & vars(running).keys()):
+    for name in sorted(_queried(running) & attributes(running).keys()):
         now, after, before = [getattr(machine, name, None) for machine in (running, restarted, new)]
         if same(after, before) and not same(after, now) and not callable(now):
             yield name

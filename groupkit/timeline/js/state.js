@@ -111,6 +111,10 @@ const APPLY_ROW = {
     }
     Object.assign(peer, { base, entries: kept, last });
   },
+  // A snapshot has replaced all entries.
+  applied(cluster, peer) {
+    Object.assign(peer, { base: peer.last, entries: [] });
+  },
   bond(cluster, peer, [, , , other, up]) {
     if (up) peer.lost.delete(other);
     else peer.lost.add(other);

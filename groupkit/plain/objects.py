@@ -1,0 +1,91 @@
+"""Reads and sets the state of any object: its ``__dict__``, its slots, and its items if it is a container itself."""
+
+from __future__ import annotations
+
+from collections import OrderedDict, deque
+from collections.abc import Mapping
+from contextlib import suppress
+from copy import deepcopy
+from functools import lru_cache
+from types import MemberDescriptorType
+from typing import Any, Final
+
+ITEMS: Final = "(items)"  # in a state, beside the names of attributes
+CONTAINERS: Final[tuple[Any, ...]] = (OrderedDict, dict, list, set, deque)
+
+
+@lru_cache(256)
+def slots_of(kind: Any) -> dict[str, MemberDescriptorType]:
+    """The slots of a class by name, without those of groupkit's base classes."""
+    return {
+        name: slot
+        for owner in reversed(kind.__mro__)
+        if "__slots__" in vars(owner) and not owner.__module__.startswith("groupkit.")
+        for name, slot in vars(owner).items()
+        if type(slot) is MemberDescriptorType
+    }
+
+
+def attributes(value: Any) -> dict[str, Any]:
+    """As ``vars(value)``, with the slots that are set, in a new dict."""
+    found = dict(getattr(value, "__dict__", ()))
+    for name, slot in slots_of(value.__class__).items():
+        with suppress(AttributeError):
+            found[name] = slot.__get__(value)
+    return found
+
+
+def state_of(value: Any) -> dict[str, Any]:
+    """The attributes, and of a container also the items."""
+    state = attributes(value)
+    if isinstance(value, CONTAINERS):
+        state[ITEMS] = _container(value)(value)
+    return state
+
+
+def set_state(value: Any, state: Mapping[str, Any]) -> None:
+    """Set what ``state`` has, without calling validators or other methods of the object's own class."""
+    slots, others = slots_of(value.__class__), vars(value)
+    for name, part in state.items():
+        if name in slots:
+            slots[name].__set__(value, part)
+        elif name != ITEMS:
+            others[name] = part
+        else:
+            base = _container(value)
+            base.clear(value)
+            if isinstance(part, dict):
+                for key, item in part.items():
+                    base.__setitem__(value, key, item)
+            else:
+                (base.update if base is set else base.extend)(value, part)
+
+
+def replace_state(value: Any, state: Mapping[str, Any]) -> None:
+    """As ``set_state``; all other attributes are removed."""
+    vars(value).clear()
+    for slot in slots_of(value.__class__).values():
+        with suppress(AttributeError):
+            slot.__delete__(value)
+    set_state(value, state)
+
+
+def blank_copy(value: Any) -> Any:
+    """An object of the same class, without a state."""
+    return _container(value).__new__(type(value))
+
+
+def copy_to_read(value: Any) -> Any:
+    """A deep copy. It shares the attributes that cannot be copied, such as a lock or an open file."""
+    with suppress(Exception):
+        return deepcopy(value)
+    copy, state = blank_copy(value), state_of(value)
+    for name, part in state.items():
+        with suppress(Exception):
+            state[name] = deepcopy(part, {id(value): copy})
+    set_state(copy, state)
+    return copy
+
+
+def _container(value: Any) -> Any:
+    return next((base for base in CONTAINERS if isinstance(value, base)), object)

@@ -1,0 +1,100 @@
+"""The default check of a pickle on a disk: it names only what the program has imported, and nothing like ``eval``.
+
+This is no protection from a stranger's file, since libraries have functions that run code. ``disk_pickles.py`` has the
+strict check.
+"""
+
+from __future__ import annotations
+
+import io
+import operator
+import pickle
+import re
+import sys
+from contextlib import suppress
+from importlib import import_module
+from typing import Any, Final
+
+from groupkit.plain import Packed
+from groupkit.plain.definitions import package_of
+from groupkit.raft.disk_pickles import DATA, NotData, check_pickle, find, is_data
+
+# The parts of Python that work on values. The others reach files, processes, the network or the interpreter.
+OF_VALUES: Final = (
+    "abc array asyncio.locks asyncio.queues base64 binascii bisect blake2 builtins calendar cmath collections "
+    "configparser copy copyreg csv dataclasses datetime decimal difflib elementtree email enum fnmatch fractions "
+    "functools graphlib hashlib heapq hmac html http.cookies ipaddress itertools json math numbers operator pprint "
+    "queue random re sched secrets statistics string struct textwrap time typing unicodedata urllib.parse uuid xml "
+    "zlib zoneinfo"
+)
+RUNS_CODE: Final = re.compile(
+    r"eval|exec|execfile|system|[pP]open|runstring|read_pickle|load|loads|compile|open|input|breakpoint|"
+    r"globals|locals|vars|setattr|delattr|exit|quit|help|get_type_hints|__import__|__build_class__",
+)
+OF_INTERPRETER: Final = re.compile(r"__(globals|builtins|subclasses|dict|code|self|getattribute|loader|spec)__")
+
+
+def check_imported(data: bytes) -> None:
+    """Raises ``NotData`` if the pickle names something else, and another exception if it cannot be loaded."""
+    with suppress(NotData):
+        check_pickle(data)
+        return
+    _Trial(io.BytesIO(data)).load()
+
+
+class _Anything(type):
+    """Stands for every class, function and object. It takes any content, and keeps none."""
+
+    def __call__(cls, /, *arguments: Any, **named: Any) -> Any:
+        return cls
+
+    __setstate__ = __setitem__ = extend = __call__
+
+
+class _Value(metaclass=_Anything):
+    def __new__(cls, /, *arguments: Any, **named: Any) -> Any:
+        return cls
+
+
+class _Packed:
+    def __setstate__(self, state: Any) -> None:
+        check_imported(state[1]["data"])
+
+
+class _Trial(pickle.Unpickler):
+    def find_class(self, module: str, name: str) -> Any:
+        package = module.partition(".")[0]
+        if module not in sys.modules and "__main__" not in module:  # a package may load its parts at their first use
+            installed = package not in sys.stdlib_module_names and (package in sys.modules or package in DATA)
+            if installed or _is_of_values(module):
+                with suppress(ImportError):
+                    import_module(module)
+        real = find(module, name)
+        if real is Packed:
+            return _Packed
+        if any(real is one for one in (getattr, operator.attrgetter, operator.methodcaller)):
+            return _attribute
+        if OF_INTERPRETER.search(name) or not (is_data(module, name) or _is_usable(real, module, name)):
+            raise NotData(f"{module}.{name}")
+        return _Value
+
+
+def _attribute(*arguments: Any) -> Any:
+    for name in arguments:
+        if isinstance(name, str) and OF_INTERPRETER.search(name):
+            raise NotData(f"the attribute {name!r} of an object")
+    return _Value
+
+
+def _is_usable(real: Any, module: str, name: str) -> bool:
+    if isinstance(real, type) and issubclass(real, Exception):
+        return True
+    if isinstance(real, type(sys)) or (package_of(real) != "json" and RUNS_CODE.fullmatch(name.rpartition(".")[2])):
+        return False
+    home = getattr(real, "__module__", None) or module  # a module also has the names that it imports
+    package = home.partition(".")[0]
+    return _is_of_values(home) if package in sys.stdlib_module_names else package != "groupkit"
+
+
+def _is_of_values(module: str) -> bool:
+    return any(f"{module.lstrip('_')}.".startswith(f"{name}.") for name in OF_VALUES.split())

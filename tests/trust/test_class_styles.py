@@ -1,0 +1,293 @@
+"""A restart keeps the state of any ordinary class. Each style adds numbers, as a machine and as a node."""
+
+import copy
+import enum
+import json
+import threading
+from collections import Counter, defaultdict, deque
+from dataclasses import dataclass, field
+from functools import cached_property, partial
+from random import Random
+from typing import ClassVar
+
+import attrs
+import numpy as np
+import pydantic
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Node, SqliteLog, StateMachine, replay, storm
+from tests.helpers import virtual
+
+
+class Sign(enum.Enum):
+    PLUS = 1
+
+
+@dataclass(slots=True)
+class Account:
+    total: int = 0
+
+
+class Model(pydantic.BaseModel):
+    total: int = 0
+
+
+NOTHING = object()
+
+
+def new_lock():
+    return threading.Lock()
+
+
+class Machine(StateMachine):
+    def apply(self, command, ctx):
+        self.add(command)
+
+    def query(self, query):
+        return self.read()
+
+
+class Server(Node):
+    def on_client_request(self, request, value):
+        self.add(value)
+        self.answer(request, self.read())
+
+
+def styles(base):
+    class Base(base):
+        durable: ClassVar = ("total",)
+
+        def add(self, number):
+            self.total += number
+
+        def read(self):
+            return self.total
+
+    @dataclass(slots=True)
+    class Slotted(Base):
+        total: int = 0
+
+    class Inherited(Slotted):
+        __slots__ = ("__more",)
+        durable = ("total", "_Inherited__more")
+
+        def __init__(self):
+            self.total, self.__more = 0, 0
+
+        def add(self, number):
+            self.total, self.__more = self.total + 2 * number, self.__more + number
+
+        def read(self):
+            return self.total - self.__more
+
+    @attrs.define
+    class Attrs(Base):
+        total: int = attrs.field(default=0, validator=attrs.validators.ge(0))
+
+    @dataclass(frozen=True)
+    class Frozen(Base):
+        total: deque = field(default_factory=deque)
+
+        def add(self, number):
+            self.total.append(number)
+
+        def read(self):
+            return sum(self.total)
+
+    class Handlers(Base):
+        def __init__(self):
+            self.total, self.lock = 0, new_lock()
+            self.handlers = {0: self.plus, 1: lambda number: self.plus(number), 2: partial(Handlers.plus, self)}
+
+        def plus(self, number):
+            self.total += number
+
+        def add(self, number):
+            self.handlers[number % 3](number)
+
+    class Nested(Base):
+        durable = ("accounts", "first", "sign", "last")
+
+        def __init__(self):
+            self.first, self.sign, self.last = Account(), Sign.PLUS, NOTHING
+            self.accounts = defaultdict(lambda: Model(), {0: self.first})
+
+        def add(self, number):
+            assert self.sign is Sign.PLUS and self.last is NOTHING and self.first is self.accounts[0]
+            self.accounts[number % 2].total += number
+
+        def read(self):
+            return sum(account.total for account in self.accounts.values())
+
+    class Arrays(Base):
+        durable = ("total", "counts")
+
+        def __init__(self):
+            self.total, self.counts = np.zeros(2, int), Counter()
+
+        def add(self, number):
+            self.total[0] += 2 * number
+            self.counts[number] += 1
+
+        def read(self):
+            return int(self.total[0]) - sum(self.counts.elements())
+
+    return [Slotted, Inherited, Attrs, Frozen, Handlers, Nested, Arrays]
+
+
+class Pydantic(Machine, pydantic.BaseModel):
+    total: int = 0
+    _more: int = 0
+
+    def add(self, number):
+        self.total, self._more = self.total + 2 * number, self._more + number
+
+    def read(self):
+        return self.total - self._more
+
+
+class Container(Machine, list):
+    add = list.append
+
+    @cached_property
+    def zero(self):
+        return 0
+
+    def read(self):
+        return sum(self, self.zero)
+
+
+class SetAsList(Machine):
+    def __init__(self):
+        self.seen = set()
+
+    def add(self, number):
+        self.seen |= {(-n, 0) for n in range(1, 9)} | {(len(self.seen), number)}
+        self.seen -= {(-n, 0) for n in range(1, 9)}
+
+    def read(self):
+        return sum(number for _, number in self.seen)
+
+    def snapshot(self):
+        return list(self.seen)
+
+    def restore(self, data):
+        self.seen = set(data)
+
+
+class SetAsJson(SetAsList):
+    def snapshot(self):
+        return json.dumps(list(self.seen))
+
+    def restore(self, data):
+        self.seen = set(map(tuple, json.loads(data)))
+
+
+class Copied(Machine):
+    def __init__(self):
+        self.total, self.add = 0, self.plus
+
+    def plus(self, number):
+        self.total += number
+
+    def read(self):
+        return self.total
+
+    def snapshot(self):
+        return copy.deepcopy(vars(self))
+
+
+MACHINES = [*styles(Machine), Pydantic, Container, SetAsList, SetAsJson, Copied]
+
+
+@pytest.mark.parametrize("trusted", [None, False])
+@pytest.mark.parametrize("machine", MACHINES)
+@virtual
+async def test_a_machine_equals_a_plain_object(machine, trusted, tmp_path):
+    random, plain, total = Random(machine.__name__), machine(), 0
+    for first in (True, False):
+        options = {"storage": lambda name: SqliteLog(tmp_path / name, trusted=trusted), "strict": True}
+        async with Cluster(3, machine=machine, config=ConsensusConfig(snapshot_every=2), **options) as cluster:
+            for _ in range(2):
+                down, asked = random.sample("abc", 2)
+                cluster.kill(down)
+                for _ in range(random.randint(2, 6)):
+                    await cluster[asked].group.execute(number := random.randint(1, 9))
+                    plain.add(number)
+                    total += number
+                cluster.restart(down)
+                await cluster.when().converged()
+                assert {(await peer.group.query(None, "weak")).result for peer in cluster} == {plain.read()} == {total}
+            if first:
+                async with replay(cluster.timeline) as again:
+                    assert {peer.node.machine.read() for peer in again} == {total}
+
+
+@pytest.mark.parametrize("machine", MACHINES)
+@pytest.mark.parametrize("seeds", [[0], pytest.param(range(1, 6), marks=pytest.mark.long)], ids=str)
+def test_storms_blame_no_style(machine, seeds):
+    for seed in seeds:
+        assert storm(seed, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
+
+
+@pytest.mark.parametrize("node", styles(Server))
+@virtual
+async def test_a_node_equals_the_sum(node):
+    cluster, random, total = Cluster(1, node=node), Random(node.__name__), 0
+    for _ in range(12):
+        before = cluster.status()
+        total += (number := random.randint(1, 9))
+        assert await cluster["a"].request(number) == total and cluster.status() != before
+        cluster.slow_disk("a", 0.1) if random.random() < 0.5 else cluster.mend_disk("a")
+        if random.random() < 0.5:
+            cluster.kill("a"), cluster.restart("a")
+    assert replay(cluster.timeline).status() == cluster.status()
+
+
+class Reversed(Container):
+    def restore(self, data):
+        self[:] = data[::-1]
+
+    def snapshot(self):
+        return list(self)
+
+
+class Forgets(SetAsList):
+    def snapshot(self):
+        return list(self.seen)[1:]
+
+
+@dataclass(slots=True)
+class Unequal(Machine):
+    total: int = 0
+
+    def add(self, number):
+        self.total += id(self)
+
+
+@pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal])
+def test_wrong_machines_fail(machine):
+    assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
+
+
+def test_what_cannot_work_is_refused_when_the_cluster_is_made():
+    async def waits(self, command, ctx):
+        pass
+
+    def yields(self, command, ctx):
+        yield
+
+    def with_generator(self):
+        self.total = (n for n in range(3))
+
+    for methods, text in [
+        ({"apply": waits}, "apply is async"),
+        ({"query": waits}, "query is async"),
+        ({"apply": yields}, "has a yield"),
+        ({"apply": lambda self, command: None}, "write def apply"),
+        ({"__init__": with_generator}, "total cannot be kept in a snapshot"),
+    ]:
+        with pytest.raises(TypeError, match=text):
+            Cluster(1, machine=type("Odd", (Machine,), methods))
+    with pytest.raises(TypeError, match="total, which is durable, cannot be written"):
+        Cluster(1, node=type("Odd", (Server,), {"__init__": with_generator, "durable": "total"}))
