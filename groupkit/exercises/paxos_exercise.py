@@ -58,12 +58,12 @@ paxos = Exercise(
             (
                 runs.one_client,
                 runs.old_proposal,
-                runs.old_promise,
                 runs.mixed_promises,
                 runs.mixed_acceptances,
                 runs.late_value,
                 turns.four_turns,
                 turns.three_turns,
+                turns.repeated_turns,
                 turns.disturbed_turns,
                 turns.take_turns,
             ),

@@ -10,7 +10,7 @@ from groupkit.cluster.errors import CommandError
 from groupkit.exercises.paxos_steps import Peers
 from groupkit.exercises.runs import PATIENCE, Mistake
 
-MANY: Final = 30  # short runs with slow links, for each seed
+MANY: Final = 18  # short runs with slow links, for each seed
 LATE: Final = 40.0  # virtual seconds: when slow messages arrive
 MOMENTS: Final = range(5, 90, 5)  # milliseconds after the first message. A message takes 10 to 15 of them
 
@@ -151,20 +151,6 @@ async def old_proposal(run: Peers) -> None:
     await run.skip_to(LATE)
     await run.hops(2)
     await run.choose("e", "z", asks="ab")
-
-
-async def old_promise(run: Peers) -> None:
-    """a begins a proposal, and the answer of b is slow. Meanwhile b and c choose the value of c. a begins another
-    proposal, which reaches no acceptor. Then the old answer of b arrives."""
-    run.direct(3)
-    run.turn("a", "x", asks="b")
-    await run.sends("b", "a")
-    run.hold("b", until=LATE)
-    await run.choose("c", "y", asks="b")
-    await run.outbid("a", tells="b")
-    await run.skip_to(LATE)
-    run.start_clocks("a")
-    await run.hops(12)
 
 
 async def mixed_promises(run: Peers) -> None:

@@ -143,8 +143,8 @@ class Peers(Directed):
         await self.reach(f"{peer} learns the chosen value", lambda nodes: nodes[peer].chosen is not None)
         await self.hops()
 
-    async def outbid(self, peer: str, tells: str = "") -> None:
+    async def outbid(self, peer: str) -> None:
         """The peer tries more often than all have before, so its number is the highest. Phase 1 reaches no other."""
         enough = self.attempts
-        self.turn(peer, tells=tells)
+        self.turn(peer)
         await self.reach(f"{peer} tries again", lambda nodes: len(self._times) >= enough)

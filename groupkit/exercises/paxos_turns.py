@@ -23,18 +23,22 @@ ATTEMPTS: Final = 8  # of a proposer in one turn, until its number is high enoug
 class Turn(NamedTuple):
     """Phase 1 of the peer reaches those in ``asks``, and phase 2 those in ``tells``. None: the promises are slow.
 
-    Phase 1 of a ``rival`` reaches the peer before its promises do. ``restarted``: the peer restarts first."""
+    Phase 1 of a ``rival`` reaches the peer before its promises do, and so do the old messages of the peer ``slow``.
+    ``restarted``: the peer restarts first."""
 
     peer: str
     asks: Sequence[str]
     tells: Sequence[str] | None
     rival: str = ""
+    slow: str = ""
     restarted: bool = False
 
     def __str__(self) -> str:
         first = f"phase 1 of {self.peer} reaches {' and '.join(self.asks) or 'no other peer'}"
         if self.rival:
             first += f", while phase 1 of {self.rival} reaches {self.peer}"
+        if self.slow:
+            first += f", while old messages of {self.slow} arrive"
         return first if self.tells is None else f"{first}, phase 2 {' and '.join(self.tells) or 'no other peer'}"
 
 
@@ -79,7 +83,7 @@ class Proposals(Turns):
                 if turn.restarted:
                     self._restart(turn.peer)
                 self.steps.append(str(turn))
-                await self._play(turn.peer, turn.asks, turn.tells, turn.rival)
+                await self._play(turn)
                 news += self.take(*self.names)
                 for name in self.names:
                     if self.chance(self.restarts):
@@ -90,22 +94,28 @@ class Proposals(Turns):
             raise Mistake(f"{error.violation.text}, after these turns: {'; '.join(self.steps)}") from None
         return self.run.agreement.chosen is not None
 
-    async def _play(self, peer: str, asks: Sequence[str], tells: Sequence[str] | None, rival: str) -> None:
+    async def _play(self, turn: Turn) -> None:
+        peer = turn.peer
         if self.crowded or peer not in self.asked:
             self._ask(peer)
-        for _ in range(2 if tells is None else ATTEMPTS):
+        for attempt in range(2 if turn.tells is None else ATTEMPTS):
             if self.node(peer).chosen is not None or not await self.sends(peer, PATIENCE):
                 return
-            if any(self.run.offers(one.message) for one in self.new(peer)):
-                if self.run.seed % 2:  # if acceptors tell all peers, the proposer's own acceptance would end it early
-                    self.keep_first(peer)
-                if self.crowded and self.chance(0.15):
-                    self._ask(peer)
-                await self.exchange(peer, tells or [])
+            # A first message with a value repeats an earlier phase 2. Its refusal leads to a new phase 1.
+            if any(self.run.offers(one.message) for one in self.new(peer)) and attempt:
+                await self._phase_2(peer, turn.tells or [])
                 return
-            if rival:
-                await self._disturb(peer, rival)
-            await self.exchange(peer, asks, answered=tells is not None)
+            if turn.rival:
+                await self._disturb(peer, turn.rival)
+            await self.repeat_old(turn.slow, peer)
+            await self.exchange(peer, turn.asks, answered=turn.tells is not None)
+
+    async def _phase_2(self, peer: str, tells: Sequence[str]) -> None:
+        if self.run.seed % 2:  # where acceptors inform all peers, the proposer's acceptance would end the run early
+            self.keep_first(peer)
+        if self.crowded and self.chance(0.15):
+            self._ask(peer)
+        await self.exchange(peer, tells)
 
     async def _disturb(self, peer: str, rival: str) -> None:
         if rival not in self.asked:
@@ -147,6 +157,14 @@ async def three_turns(run: Peers) -> None:
     first = [Turn(a, b + c, tells) for tells in ("", b)]
     third = [Turn(peer, asks, asks) for peer, *asks in permutations(a + b + c)]
     await _each(run, 5, product(first, [Turn(d, c + e, c + e)], third))
+
+
+async def repeated_turns(run: Peers) -> None:
+    """A peer proposes, then another one does, and then the first one again. Promises and acceptances count only for the
+    proposal that they answer."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    await _each(run, 3, [[Turn(a, b, None), Turn(c, b, b), Turn(a, b, b, slow=b)]])
+    await _each(run, 5, [[Turn(a, b + c, b), Turn("d", c + "e", ""), Turn(a, c + "e", c), Turn("e", b + "d", b + "d")]])
 
 
 async def disturbed_turns(run: Peers) -> None:

@@ -288,7 +288,7 @@ async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = Fals
     cluster.cut("a", "c", one_way=True)
     await run.elect("a")
     run.same_term("a", "c")
-    if not crash:
+    if behind or not crash:
         await run.reach("b follows a", lambda nodes: nodes["b"].leader == "a")
     cluster.cut("a", "b")
     await run.skip_to(late)
@@ -662,7 +662,8 @@ async def _refuses(run: Servers, other: str, leader: str) -> None:
 
 async def vote_and_crash(run: Servers) -> None:
     """a and c are candidates in the same term. b votes for a, crashes and restarts. Then the request of c arrives."""
-    await _late_rival(run, "b", crash=True)
+    for behind in (False, True):
+        await _late_rival(run, "b", crash=True, behind=behind)
 
 
 async def random_crashes(run: Servers) -> None:

@@ -12,9 +12,10 @@ from random import Random
 from typing import Any, Final, NamedTuple
 
 from groupkit.cluster.network import protocol_of, run_of
-from groupkit.exercises.directed import HOP, Directed
+from groupkit.exercises.directed import Directed
 from groupkit.sim.links import deliver_now, duplicate_message
 
+STEP: Final = 0.2  # seconds for each delivery: about as long as a timer, so that a diagram shows both
 NEVER: Final = 100_000.0  # seconds that a message takes unless it is delivered
 
 
@@ -97,20 +98,27 @@ class Turns:
         self._old = [one for one in self._old if one not in arriving]
         await self._arrive(arriving)
 
+    async def repeat_old(self, sender: str, receiver: str) -> None:
+        """A copy of each old message on this link arrives."""
+        await self._arrive([self._copy(one) for one in self._old if (one.src, one.dst) == (sender, receiver)])
+
     async def exchange(self, peer: str, receivers: Sequence[str], answered: bool = True) -> None:
         """The new messages of the peer reach the receivers, and their answers come back. Old messages come between."""
         await self.deliver(self.take(peer), receivers)
         await self.deliver_old(peer, *receivers)
         await self.deliver(self.take(*receivers), [peer] if answered else [])
 
+    def _copy(self, message: Sent) -> Sent:
+        self.new()
+        duplicate_message(self._world, message.number, 0.0)
+        self._seen = self._world.serial  # a copy does not count as new
+        return message._replace(number=self._seen)
+
     async def _arrive(self, messages: Sequence[Sent]) -> None:
         world = self._world
-        self.new()  # so that the copies do not count as new
         for one in messages:
             if self.chance(self.late):
-                duplicate_message(world, one.number, 0.0)
-                self._seen = world.serial
-                self._old.append(one._replace(number=world.serial))
-            world.at(world.now + HOP, deliver_now, world, one.number)
+                self._old.append(self._copy(one))
+            world.at(world.now + STEP, deliver_now, world, one.number)
         if messages:
-            await self.run.hops()
+            await self.run.wait(STEP)

@@ -468,7 +468,7 @@ class AcceptsWithoutPromise(paxos.Paxos):
         self.promised = before
 
 
-@fails("paxos", "competing proposals", "Agreement", "the old answer of b arrives")
+@fails("paxos", "competing proposals", "Agreement", "only promises for one proposal may count")
 class CountsOldPromises(paxos.Paxos):
     def on_promise(self, sender, number, accepted, value):
         super().on_promise(sender, (self.round, self.id), accepted, value)

@@ -49,7 +49,7 @@ FOUND_BY = {
         "answers the last client": "same_peer",
         "lowest ballot": "three_turns",
         "keeps promises": "mixed_promises",
-        "old promises": "old_promise",
+        "old promises": "repeated_turns",
         "promises always": "take_turns",
         "counts twice": "promised_twice",
         "accepts always": "old_proposal",

@@ -78,9 +78,10 @@ class Survey:
 
     def __init__(self, exercise: str, results: Results, effort: int) -> None:
         self.exercise, self.results, self.effort = exercise, results, effort
-        files = sorted(Path(exercises.__file__).parent.glob(f"{exercise}_*.py"))
+        folder = Path(exercises.__file__).parent
+        files = [*sorted(folder.glob(f"{exercise}_*.py")), folder / "turns.py", folder / "directed.py"]
         self.grader = digest(*[file.read_text(encoding="utf-8") for file in files])
-        self.judge = digest(Path(judges.__file__).read_text(encoding="utf-8"), str(effort))
+        self.judge = digest(Path(judges.__file__).read_text(encoding="utf-8"), self.grader, str(effort))
         self.found_by: Counter[str] = Counter()
 
     def verdict(self, right: tuple[type, ...], mutant: Mutant) -> tuple[str, str]:

@@ -115,5 +115,5 @@ def _raft(node: type, effort: int) -> Iterator[str]:
     commands = count()
     task = {"node": node, "invariants": [OneLog()]}
     yield from _turns("raft", node, effort)
-    yield from storms(10 * effort, **task, seconds=4, requests=lambda random: next(commands), settled=settled)
+    yield from storms(4 * effort, **task, requests=lambda random: next(commands), settled=settled)
     yield search(1000 * effort, **task, requests={"a": 1, "b": 2}, timers=5, crashes=1, duplicates=1, ordered=False)
