@@ -310,6 +310,7 @@ raft = Exercise(
                 runs.half_commits,
                 runs.figure_8,
                 runs.overtaking,
+                runs.echoes,
                 runs.late_messages,
                 runs.old_message,
                 runs.second_leadership,

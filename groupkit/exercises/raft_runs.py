@@ -532,6 +532,17 @@ async def overtaking(run: Servers) -> None:
     await run.write(*run.others(leader))
 
 
+async def echoes(run: Servers) -> None:
+    """All servers have the same log, and no client asks. All messages arrive twice."""
+    cluster = run.start()
+    await run.sends(await run.settled_leader())
+    run.set_links(duplicate=1.0)
+    for _ in range(20):
+        await run.hops()
+        if len(cluster.in_flight()) > 1000:
+            raise Mistake("more than 1,000 messages are on their way: does each answer cause another message?")
+
+
 async def late_messages(run: Servers) -> None:
     """Clients send 40 commands. Every third message of the leader arrives a quarter of a second late, after many newer
     ones."""

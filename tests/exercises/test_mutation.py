@@ -16,7 +16,7 @@ def test_a_sample_of_mutants_shows_no_hole(exercise, tmp_path):
     right = RIGHT[exercise][0]
     for mutant in command.shuffled(right, seed=1)[:5]:
         verdict, why = survey.verdict(right, mutant)
-        assert verdict != "holes", (mutant.change, why)
+        assert verdict in ("lose marks", "not broken"), (mutant.change, why)
 
 
 @pytest.mark.long

@@ -1,7 +1,8 @@
 """Looks for holes in the graders: python -m tests.exercises.mutation [exercise ...]
 
 Each mutant of the right solutions is graded. One that keeps full marks is put through long storms and searches. If they
-break it, the grader has a hole, and the exit status is 1. Results are saved at once, so a second call continues.
+break it, the grader has a hole. Then the exit status is 1, and also if they do not end.
+Results are saved at once, so a second call continues.
 """
 
 from __future__ import annotations
@@ -132,11 +133,11 @@ def main(arguments: list[str] | None = None) -> int:
             for mutant in changed[: options.sample]:
                 verdict, why = survey.verdict(right, mutant)
                 counts[verdict] += 1
-                if options.verbose or verdict == "holes":
+                if options.verbose or verdict == "holes" or why == ENDLESS:
                     print(f"  {verdict} | {mutant.change} | {why}", flush=True)
             found = ", ".join(f"{count} {verdict}" for verdict, count in counts.items())
             print(f"{exercise}, {right[0].__name__}: {counts.total()} of {len(changed)} mutants: {found}", flush=True)
-            holes += counts["holes"]
+            holes += counts["holes"] + (options.effort and counts["not judged"])
     return int(holes > 0)
 
 

@@ -8,6 +8,7 @@ from itertools import count
 
 from groupkit import explore, storm
 from groupkit.exercises import paxos_turns, raft_turns
+from groupkit.exercises.limit import Limit
 from tests.exercises.mutation.grading import first_failure, runs_of
 
 
@@ -43,9 +44,9 @@ class OneLog:
             assert node.log[: node.committed] == self.committed[: node.committed], "two entries at one index"
 
 
-def storms(seeds: int, **options) -> Iterator[str]:
+def storms(seeds: int, invariants: list, **options) -> Iterator[str]:
     for seed in range(seeds):
-        result = storm(seed, shrink=False, **{"peers": 3 + seed % 3, **options})
+        result = storm(seed, shrink=False, invariants=[*invariants, Limit()], **{"peers": 3 + seed % 3, **options})
         yield "" if result else f"storm {seed}: {result.harm.splitlines()[0]}"
 
 
