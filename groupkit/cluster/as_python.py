@@ -17,6 +17,7 @@ from typing import Any
 from groupkit.bytecode import same_instructions
 from groupkit.cluster.actions import EVERYBODY, LEADER, Someone, call_of_peer
 from groupkit.plain import class_name, container_text
+from groupkit.raft.config import Rules
 
 
 def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:
@@ -29,7 +30,7 @@ def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:
     if verb == "link":
         a, b, name, value = arguments
         return f"{cluster}.link({a!r}, {b!r}).{name} = {written(value)}"
-    while arguments and (arguments[-1] is None or arguments[-1] is False):  # defaults
+    while verb != "set_latency" and arguments and (arguments[-1] is None or arguments[-1] is False):  # defaults
         arguments = arguments[:-1]
     names = {LEADER: f"{cluster}.leader()", EVERYBODY: "peer"}
     texts = [names[one] if isinstance(one, Someone) else written(one) for one in arguments]
@@ -53,6 +54,9 @@ def written(value: Any, otherwise: str = "...") -> str:
         return repr(value) if math.isfinite(value) else f"float('{value}')"
     if kind in (list, tuple, set, frozenset, dict):
         return container_text(value, partial(written, otherwise=otherwise))
+    if kind is Rules:
+        off = ", ".join(f'"{name}"' for name in value.off())
+        return f"Rules().without({off})" if off else "Rules()"
     if is_dataclass(value):
         named = not kind.__module__.startswith("groupkit.")  # ``KeyValue.Put('x', 1)`` is clear without names
         given = [

@@ -27,7 +27,8 @@ def test_a_puzzle_is_solved_with_clicks_and_keys_while_a_cell_awaits(notebook):
     assert "<b>x</b>" in nb.text(".gk-events")
     nb.click("runs out at a")
     at(1)
-    assert nb.text(".gk-card [data-changed]") == "role 'candidate' 'follower'"
+    assert nb.text(".gk-row [data-changed]") == "vote a"
+    assert "a sends to b, c: vote request" in nb.text(".gk-effects")
     nb.click("lose")
     at(2)
     press("u")

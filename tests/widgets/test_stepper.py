@@ -1,6 +1,8 @@
 """What a ``Stepper`` sends to its page."""
 
+import re
 from random import Random
+from xml.etree import ElementTree
 
 import pytest
 
@@ -19,6 +21,10 @@ def page_of(stepper):
     return ask
 
 
+def titles(view):
+    return "\n".join(one.text for one in ElementTree.fromstring(f"<svg>{view['diagram']['svg']}</svg>").iter("title"))
+
+
 @pytest.mark.parametrize("given", BROKEN)
 def test_each_choice_has_a_button_and_each_message_a_row_and_an_arrow(given):
     stepper, random = Stepper(**{"losses": 1, "duplicates": 1, "crashes": 1, **given}), Random(1)
@@ -28,7 +34,9 @@ def test_each_choice_has_a_button_and_each_message_a_row_and_an_arrow(given):
         faults = [fault for one in view["events"] + view["peers"] for fault in one["faults"]]
         assert sorted(one["step"] for one in faults + view["events"] if not one.get("waits")) == sorted(stepper.choices)
         rows = [one["step"].partition(":")[0] for one in view["events"] if " -> " in one["step"]]
-        assert sorted(rows) == sorted(f"{one['src']} -> {one['dst']}" for one in view["messages"] if not one["ended"])
+        arrows = re.findall(r"^(\w+ -> \w+):.*? \(on its way\)$", titles(view), re.MULTILINE)
+        assert sorted(rows) == sorted(arrows)
+        assert view["effects"] or not view["place"]
         view = ask("take", step=random.choice(stepper.choices))
     assert stepper.steps[-1] in ask("save")["data"]["text/plain"]
 
@@ -38,7 +46,7 @@ def test_a_hint_says_how_far_and_then_which():
     first, second = ask("hint"), ask("hint")
     assert "6 steps away" in first["hint"] and "marked" not in first
     view = ask("take", step=second["marked"])
-    assert {"name": "role", "value": "'candidate'", "before": "'follower'"} in view["peers"][0]["values"]
+    assert {"name": "vote", "value": "a", "before": "–"} in view["peers"][0]["values"]
     assert "marked" not in ask("hint")
 
 

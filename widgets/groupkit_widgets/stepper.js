@@ -1,14 +1,15 @@
 // The stepper: the peers, what can happen next, and the diagram. The kernel decides everything; this only shows it.
 
-import { h, plural, setData, setText, themeOf } from "../../groupkit/timeline/js/drawing.js";
+import { h, setData, setText, themeOf } from "../../groupkit/timeline/js/drawing.js";
 import { backToCell, keepReadersCell } from "../../groupkit/timeline/js/picture.js";
 import { hideStill, saveStill } from "./saved.js";
 import { Place, SidePanel } from "./side_panel.js";
-import { Diagram } from "./stepper_diagram.js";
+import { diagramOf, icon, peerRow } from "./stepper_parts.js";
 
-/** @import { Choice, Fault, Peer, View } from "./stepper_types.js" */
+/** @import { Choice, Fault, Outlook, View } from "./stepper_types.js" */
 
 const LATE = 1000; // milliseconds without an answer, until the page says so
+const LOOK = 250; // milliseconds without a step, until the kernel looks whether a violation can still be reached
 const SAVE = 700; // milliseconds without a step, until the picture for the saved notebook is made
 const SIGNS = { holds: "✓", broken: "✗", open: "…" };
 
@@ -27,22 +28,30 @@ class Board {
     this.send = send;
     this.undo = this.tool("Undo", "u", () => this.go(-1));
     this.redo = this.tool("Redo", "r", () => this.go(1));
-    this.reset = this.tool("Start again", "s", () => this.go(-(this.view?.place ?? 0)));
+    this.reset = this.tool("Start again", "s", () => this.goTo(0));
     const hint = this.tool("Hint", "h", () => this.ask({ do: "hint" }, "Searching…"));
     const copy = this.tool("Copy as cell", "c", () => this.ask({ do: "cell", page: this.page }));
-    this.last = h("select", { class: "gk-last", "aria-label": "The steps so far", onchange: () => this.go(this.last.selectedIndex - (this.view?.place ?? 0)) });
+    this.last = h("select", { "aria-label": "The steps so far", onchange: () => this.goTo(this.last.selectedIndex) });
     this.checks = h("div", { class: "gk-checks" });
     this.violation = h("div", { class: "gk-violation", role: "alert" });
     this.says = h("div", { class: "gk-says", role: "status" });
-    this.spoken = h("div", { class: "gk-alt", role: "status" });
-    this.peers = h("div", { class: "gk-cards", role: "group", "aria-label": "Peers" });
+    this.step = h("span", { role: "status" });
+    this.outlook = h("div", { class: "gk-outlook", role: "status" });
+    this.peers = h("div", { class: "gk-rows", role: "group", "aria-label": "Peers" });
+    this.effects = h("ul", { class: "gk-effects", "aria-label": "What this step did", "aria-live": "polite" });
     this.left = h("span");
     this.events = h("div", { class: "gk-events", role: "group", "aria-label": "What happens next" });
-    this.diagram = new Diagram(() => this.draw());
+    this.diagram = h("div", { class: "gk-diagram", role: "img", "aria-label": "Space-time diagram of the steps", onclick: (/** @type {any} */ event) => {
+      const place = event.target.closest("[data-to]")?.dataset.to;
+      if (place) this.goTo(Number(place));
+    } });
     /** @type {HTMLElement} */
     this.root = h("div", { class: "gk gk-stepper", tabindex: "-1", hidden: true, "data-lm-suppress-shortcuts": "true" },
-      h("div", { class: "gk-tools" }, this.undo, this.redo, this.reset, hint, copy), this.last, this.checks, this.violation, this.peers,
-      h("div", { class: "gk-title" }, "Choose what happens next", this.left), this.says, this.events, this.diagram.element, this.spoken);
+      h("div", { class: "gk-tools" }, this.undo, this.redo, this.reset, hint, copy),
+      h("div", { class: "gk-halves" },
+        h("div", { class: "gk-so-far" }, this.checks, this.peers, this.diagram),
+        h("div", { class: "gk-moves" }, h("div", { class: "gk-did" }, h("div", { class: "gk-last" }, this.step, icon("open"), this.last), this.effects),
+          this.violation, h("div", { class: "gk-title" }, "Choose what happens next", this.left), this.says, this.events, this.outlook)));
     keepReadersCell(this.root);
     this.root.addEventListener("keydown", (event) => this.key(event));
   }
@@ -54,12 +63,17 @@ class Board {
    * @returns {HTMLButtonElement}
    */
   tool(text, key, onclick) {
-    return h("button", { type: "button", title: `${text} (${key.toUpperCase()})`, "aria-keyshortcuts": key, onclick }, text);
+    return h("button", { type: "button", "aria-keyshortcuts": key, onclick }, text);
   }
 
   /** @param {number} steps */
   go(steps) {
     this.ask({ do: "go", steps });
+  }
+
+  /** @param {number} place */
+  goTo(place) {
+    this.go(place - (this.view?.place ?? 0));
   }
 
   /** @param {object} content */
@@ -78,7 +92,7 @@ class Board {
     this.root.hidden = false;
   }
 
-  /** @param {View} view */
+  /** @param {View & Outlook} view */
   show(view) {
     const { place, steps } = view;
     const focused = this.root.contains(document.activeElement) ? document.activeElement : null;
@@ -87,43 +101,49 @@ class Board {
     this.redo.disabled = place === steps.length;
     const lines = [`${view.name}: no step yet`, ...steps.map((step, at) => `Step ${at + 1}: ${pretty(step)}`)];
     this.last.replaceChildren(...lines.map((line, at) => h("option", { selected: at === place }, line)));
-    setText(this.spoken, lines[place]);
+    setText(this.step, lines[place]);
     this.checks.replaceChildren(...view.checks.map(({ text, state }) => h("span", { "data-check": state, title: state }, `${SIGNS[state]} ${text}`)));
-    setText(this.violation, view.violation && [`Violation within ${plural(place, "step")}: ${view.violation}`, ...view.notes].join("\n"));
+    this.effects.replaceChildren(...view.effects.map(({ kind, text }) => h("li", { "data-kind": kind }, icon(kind), h("span", {}, text))));
+    if (!place && view.off.length) this.effects.append(h("li", { "data-kind": "lost" }, icon("lost"), `rules off: ${view.off.join(", ")}`));
+    setText(this.violation, view.violation && [`Violation: ${view.violation}`, ...view.notes].join("\n"));
+    this.showOutlook(view);
     const possible = view.events.some(({ waits }) => !waits);
     setText(this.says, view.hint ? pretty(view.hint) : possible || view.violation ? "" : "No message, request or timer is left within the limits.");
     setText(this.left, view.left && `left: ${view.left}`);
-    this.peers.replaceChildren(...view.peers.map((peer) => this.card(peer)));
+    const longest = Math.max(1, ...view.peers.map(({ log }) => log?.length ?? 0));
+    this.peers.replaceChildren(...view.peers.map((peer) => peerRow(peer, longest, peer.faults.map((fault) => this.button(fault)))));
     this.events.replaceChildren(...view.events.map((choice, at) => this.row(choice, at)));
     setData(this.root, { place });
-    this.root.style.setProperty("--gk-lanes", String(view.peers.length));
-    this.diagram.steps.read(view);
-    this.draw();
-    reveal(this.peers, this.peers.querySelector("[data-changed]"));
+    this.diagram.replaceChildren(...diagramOf(view));
+    this.followTheme();
+    this.diagram.scrollLeft = this.diagram.scrollWidth;
+    this.events.scrollTop = 0;
+    reveal(this.peers, this.peers.querySelector("[data-acted]"));
+    reveal(this.effects, this.effects.querySelector("[data-kind=error]"));
     const marked = this.root.querySelector("[data-marked]");
     if (focused && marked instanceof HTMLElement) marked.focus();
     else if (focused?.matches(":disabled") || focused?.isConnected === false) (this.events.querySelector("button:enabled") ?? this.root).focus();
   }
 
-  /** @param {Peer} peer */
-  card({ name, down, values, faults }) {
-    const lines = values.map(({ name, value, before }) => {
-      const changed = value !== before;
-      const title = `${name} = ${value}${changed ? `, was ${before}` : ""}`;
-      return h("div", { "data-changed": changed, title }, h("span", {}, name), ` ${value} `, changed ? h("del", {}, before) : null);
-    });
-    const head = h("header", {}, h("strong", {}, down ? `${name} is down` : name), ...faults.map((fault) => this.button(fault)));
-    return h("div", { class: "gk-card", "data-name": name, "data-down": down }, head, ...lines);
+  /** @param {Outlook} what */
+  showOutlook({ outlook, back }) {
+    if (outlook === (this.outlook.firstChild?.textContent ?? "")) return;
+    this.outlook.replaceChildren(...(outlook ? [h("span", {}, outlook)] : []));
+    if (back !== null) this.outlook.append(h("button", { type: "button", title: `Undo step ${back + 1} and all later ones`, onclick: () => this.goTo(back) }, "Go back"));
   }
 
   /**
    * @param {Choice} choice
    * @param {number} place
    */
-  row({ step, faults, waits }, place) {
+  row({ step, kind, faults, waits }, place) {
     const key = !waits && place < 9 ? String(place + 1) : null;
-    const main = this.button({ label: pretty(step), step }, { class: "gk-choice", disabled: Boolean(waits), "aria-keyshortcuts": key });
-    return h("div", {}, h("kbd", {}, key), main, waits ? h("small", {}, waits) : null, ...faults.map((fault) => this.button(fault)));
+    const main = this.button({ label: "", step }, { class: "gk-choice", disabled: Boolean(waits), "aria-keyshortcuts": key });
+    const text = pretty(step);
+    const link = kind === "deliver" ? text.indexOf(": ") + 1 : 0;
+    const words = h("span", {}, h("b", {}, text.slice(0, link)), text.slice(link), waits ? h("i", {}, ` (${waits})`) : null);
+    main.append(icon(kind === "deliver" ? "message" : kind), words, h("kbd", {}, key));
+    return h("div", {}, main, ...faults.map((fault) => this.button(fault)));
   }
 
   /** @param {Fault} what */
@@ -132,11 +152,8 @@ class Board {
     return h("button", { type: "button", title: step, "aria-label": step, onclick: () => this.ask({ do: "take", step }), ...marks, ...more }, label);
   }
 
-  draw() {
-    if (!this.view || !this.root.offsetWidth) return;
-    const theme = themeOf(this.root);
-    setData(this.root, { theme: theme.dark ? "dark" : "light" });
-    this.diagram.draw(theme);
+  followTheme() {
+    if (this.root.isConnected) setData(this.root, { theme: themeOf(this.root).dark ? "dark" : "light" });
   }
 
   /**
@@ -188,7 +205,7 @@ class Board {
 function reveal(box, part) {
   if (!part) return;
   const [outer, inner] = [box.getBoundingClientRect(), part.getBoundingClientRect()];
-  if (inner.top < outer.top || inner.bottom > outer.bottom) box.scrollTop += inner.top - outer.top - outer.height / 2;
+  if (inner.top < outer.top || inner.bottom > outer.bottom) box.scrollTop += inner.top - outer.top;
 }
 
 export default {
@@ -200,7 +217,7 @@ export default {
     const still = el.matches(".jupyter-widgets-disconnected") ? null : hideStill(model.get("_uid"));
     /** @type {Place | null} */
     let place = null;
-    let [saving, asking] = [0, 0];
+    let [saving, asking, ahead] = [0, 0, 0];
     const settle = () => {
       const panel = !place && board.view && el.isConnected ? SidePanel.around(el) : null;
       if (panel) place = new Place(panel, board, el, model.get("_shown"));
@@ -208,11 +225,12 @@ export default {
     /** @param {any} content */
     const receive = (content) => {
       if (content.k === "still") return saveStill(model, el, content.data);
+      if (content.k === "outlook") return board.showOutlook(content);
       waiting.remove();
       board.receive(content);
       settle();
-      clearTimeout(asking);
-      clearTimeout(saving);
+      for (const timer of [asking, saving, ahead]) clearTimeout(timer);
+      if (content.k !== "error" && board.view?.place && !board.view.violation) ahead = window.setTimeout(() => board.send({ do: "look" }), LOOK);
       if (content.k !== "error" && model.widget_manager?.context) saving = window.setTimeout(() => board.send({ do: "save" }), SAVE);
     };
     // JupyterLab may lose a message while it connects to the kernel, so the page asks again, ever less often.
@@ -222,16 +240,16 @@ export default {
     };
     const looking = setInterval(() => { // a cell may come onto the page late, and the theme may change
       settle();
-      board.draw();
+      board.followTheme();
     }, 500);
     el.append(board.root, waiting);
     model.on("msg:custom", receive);
     open();
     return () => {
       model.off("msg:custom", receive);
-      for (const timer of [looking, saving, asking, board.late]) clearTimeout(timer);
+      for (const timer of [looking, saving, asking, ahead, board.late]) clearTimeout(timer);
       for (const element of [still, waiting, board.root]) element?.remove();
-      for (const part of [channel, board.diagram, place]) part?.close();
+      for (const part of [channel, place]) part?.close();
     };
   },
 };

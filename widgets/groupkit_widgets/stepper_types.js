@@ -2,12 +2,15 @@
 
 /**
  * @typedef {{label: string, step: string}} Fault
- * @typedef {{name: string, down: boolean, values: {name: string, value: string, before: string}[], faults: Fault[]}} Peer
- * @typedef {{step: string, faults: Fault[], waits: string}} Choice
- * @typedef {{src: string, dst: string, kind: string, sent: number, ended: number | null, lost: boolean}} Message
+ * @typedef {{text: string, term: number, colour: string, committed: boolean}} Entry
+ * @typedef {{name: string, value: string, before: string}} Value
+ * @typedef {{name: string, token: string, role: string, term: number | null, acted: boolean, log: Entry[] | null, values: Value[], faults: Fault[]}} Peer
+ * @typedef {{step: string, kind: string, faults: Fault[], waits: string}} Choice
+ * @typedef {{outlook: string, back: number | null}} Outlook
  *
  * @typedef {object} View
  * @property {string} name of the protocol
+ * @property {string[]} off the rules that are switched off
  * @property {string[]} steps those from `place` on were taken back
  * @property {number} place
  * @property {string} violation
@@ -16,9 +19,8 @@
  * @property {Peer[]} peers
  * @property {Choice[]} events
  * @property {string} left of the limits
- * @property {Message[]} messages
- * @property {{peer: string, time: number, text: string}[]} changes
- * @property {{peer: string, step: number, restarts: boolean}[]} crashes
+ * @property {{kind: string, text: string}[]} effects of the last step
+ * @property {{svg: string, lane: number, width: number, height: number}} diagram in pixels; it may be drawn wider
  * @property {string} [hint]
  * @property {string} [marked] the step that the hint names
  */

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count, product
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from groupkit.cluster.invariants import fallen
+from groupkit.cluster.invariants import fallen, name_of
 from groupkit.experiments.explore.goal import Goal
 from groupkit.experiments.explore.invariants import Invariants
 from groupkit.experiments.explore.judge import Judge
@@ -14,6 +14,19 @@ from groupkit.experiments.explore.model import Action, Limits, Model
 from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.settle import Calm, Ending, FailedLater, Undecided
 from groupkit.experiments.explore.space import HandlerFailed, Left, Space, State
+
+PROPERTIES: Final = {  # the invariants of groupkit's Raft, as figure 3 of the paper names them
+    "one_leader_a_term": "Election Safety",
+    "committed_entries_equal": "State Machine Safety",
+    "leader_has_committed_entries": "Leader Completeness",
+}
+
+
+class Effect(NamedTuple):
+    """One thing that a step did. ``kind``: state, message, lost, timer, answer, refusal, print or error."""
+
+    kind: str
+    text: str
 
 
 class Position(NamedTuple):
@@ -31,6 +44,10 @@ class Position(NamedTuple):
     violation: str = ""
     error: str = ""
 
+    def own(self, peer: str) -> int:
+        """The number of the own state of a peer that is alive."""
+        return self.judge.space.locals(self.state)[peer]
+
 
 class Board:
     """Makes the positions of a protocol, in which ``left`` may happen, and ``limits.down`` peers may stay down."""
@@ -44,6 +61,12 @@ class Board:
         self.goal = None if limits.settled is None else Goal(limits.settled)
         self._each = [Invariants([check], model.shared) for check in self.checks]
         self._calms: dict[Judge, Calm] = {}
+
+    def titled(self, text: str) -> str:
+        """The name of an invariant, or a violation, with the name that Raft's property has in the paper."""
+        name, space, rest = text.partition(" ")
+        built_in = [name_of(check) for check in self.checks if check in self.model.invariants]
+        return PROPERTIES.get(name, name) + space + rest if name in built_in else text
 
     def first(self) -> Position:
         """The position at the beginning."""

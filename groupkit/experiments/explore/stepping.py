@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import time
 import warnings
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from threading import RLock
-from typing import Any
+from typing import Any, Final
 
 from groupkit.arguments import check_switch, whole
 from groupkit.arguments import seconds as checked_seconds
@@ -17,18 +18,22 @@ from groupkit.experiments.explore.arguments import check_down, checked_limits, c
 from groupkit.experiments.explore.cell import as_cell
 from groupkit.experiments.explore.copies import Copier
 from groupkit.experiments.explore.deadline import Deadline, TooLate
+from groupkit.experiments.explore.effects import effects
 from groupkit.experiments.explore.live import STEP, run_live
 from groupkit.experiments.explore.model import Action, Limits
 from groupkit.experiments.explore.position import Board, Position
 from groupkit.experiments.explore.result import Exploration, check_same, plot_steps
-from groupkit.experiments.explore.search import Search, Subject
+from groupkit.experiments.explore.search import OutOfTime, Search, Subject
 from groupkit.experiments.explore.settle import FEW
 from groupkit.experiments.explore.space import HandlerFailed, Left, allowed
 from groupkit.nodes.node import Nodes
-from groupkit.plain import short_repr
+from groupkit.plain import attributes, short_repr
+from groupkit.printing import silence
 from groupkit.raft.config import Rules
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.timeline import Timeline
+
+GLANCE: Final = 1.0  # processor seconds of a search that nobody has asked for
 
 
 @dataclass(frozen=True, repr=False)
@@ -90,11 +95,13 @@ class Stepping:
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
         self._turn = RLock()  # clicks may arrive on another thread
         self._hints: dict[tuple[Action, ...], Hint] = {}
+        self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
         with self._in_time():
             self._positions = [self._board.first()]  # those behind ``_place`` are for ``redo``
             for action in way:
                 self._positions.append(self._board.after(self._positions[-1], action))
         self._place = earlier
+        self._opened()
 
     @contextmanager
     def _in_time(self) -> Iterator[None]:
@@ -108,6 +115,9 @@ class Stepping:
     @property
     def _now(self) -> Position:
         return self._positions[self._place]
+
+    def _opened(self) -> None:
+        """The first position is there."""
 
     def _moved(self) -> None:
         """The position is another one now."""
@@ -123,11 +133,17 @@ class Stepping:
         return [position.sentence for position in self._positions[1 : self._place + 1]]
 
     @property
+    def effects(self) -> list[str]:
+        """What the last step did, as sentences: messages, timers, replies to clients, printed lines, an exception."""
+        with self._turn:
+            return [effect.text for effect in effects(self._positions[: self._place + 1])]
+
+    @property
     def nodes(self) -> Nodes:
         """Copies of the nodes that are alive: ``nodes["a"].term``."""
         now, copier = self._now, Copier(self._board.model.shared)
         copies = [
-            ReadOnly(node.id, {"id": node.id, **copier.copy(vars(node), {id(node): node})}, type(node))
+            ReadOnly(node.id, {"id": node.id, **copier.copy(attributes(node), {id(node): node})}, type(node))
             for node in now.judge.nodes(now.state)
         ]
         return Nodes(copies, now.judge.space.down)
@@ -178,24 +194,48 @@ class Stepping:
         """How many steps the nearest violation is away. ``hint().steps`` has them."""
         with self._turn:
             if why := self._violation():
-                return Hint(f"You have found a violation: {why}.", [])
+                return Hint(f"You have found a violation: {self._board.titled(why)}.", [])
             return self._hints.get(self._now.actions) or self._search(self._now)
 
-    def _search(self, now: Position) -> Hint:
+    def _search(self, now: Position, report: Callable[[int, int], None] = lambda *_: None) -> Hint:
         board = self._board
         limits = board.limits._replace(down=board.limits.down - len(now.judge.space.down))
         try:
             search = Search(now.judge, board.subject, limits, origins=list(board.origins(now)))
         except HandlerFailed as error:
             return self._keep_hints(now, [error.action], shortest=True)
-        verdict, why, _ = search.run(self._most, self._seconds, lambda *_: None)
+        with silence():
+            verdict, why, _ = search.run(self._most, self._seconds, report)
         if verdict == "broken":
             return self._keep_hints(now, search.way(), search.walks is None)
         if verdict == "gave up":
             return Hint(f"No violation was found, but there may be one: {why}.")
-        doubts = "".join(f" But {text}." for text in board.model.warnings())
+        self._safe.add(now.actions)
         undo = " Undo a step." if now.actions else ""
-        return Hint(f"No violation can be reached from here within the limits.{undo}{doubts}")
+        return Hint(f"No violation can be reached from here within the limits.{undo}{self._doubts()}")
+
+    def _doubts(self) -> str:
+        return "".join(f" But {text}." for text in self._board.model.warnings())
+
+    def _dead_end(self) -> int | None:
+        """The first step after which no violation can be reached, as far as is known; 0 for the beginning."""
+        return next((place for place in range(self._place + 1) if self._positions[place].actions in self._safe), None)
+
+    def _look_ahead(self) -> None:
+        """Search briefly whether this is a dead end, and if so, where it begins."""
+        end = time.process_time() + GLANCE
+
+        def in_time(states: int, walks: int) -> None:
+            if time.process_time() > end:
+                raise OutOfTime
+
+        with self._turn:
+            known = self._dead_end()
+            for position in reversed(self._positions[: self._place + 1 if known is None else known]):
+                if not position.violation and position.actions not in self._hints:
+                    self._search(position, in_time)
+                if position.actions not in self._safe:
+                    break
 
     def _keep_hints(self, now: Position, way: Sequence[Action], shortest: bool) -> Hint:
         """The hint for ``now``. Those for the rest of the way need no search."""
@@ -229,7 +269,9 @@ class Stepping:
     def __repr__(self) -> str:
         head = f"{self._board.model.name} after {counted(self._place, 'step')}"
         steps = [f"  {number}. {step}" for number, step in enumerate(self.steps, 1)]
-        return "\n".join([f"{head}: {self._now.violation}" if self._now.violation else head, *steps])
+        return "\n".join(
+            [f"{head}: {self._board.titled(self._now.violation)}" if self._now.violation else head, *steps]
+        )
 
 
 def _chosen(position: Position, step: Any) -> Action:
@@ -237,7 +279,7 @@ def _chosen(position: Position, step: Any) -> Action:
         raise TypeError(f"take takes sentences from choices, not {short_repr(step)}: for a list, write take(*steps)")
     if step in position.choices:
         return position.choices[step]
-    fitting = [text for text in position.choices if step and text.startswith(step)]
+    fitting = [text for text in position.choices if step and _singular(text).startswith(_singular(step))]
     fitting = [text for text in fitting if position.choices[text].kind not in ("lose", "repeat")] or fitting
     if len(fitting) == 1:
         return position.choices[fitting[0]]
@@ -245,6 +287,11 @@ def _chosen(position: Position, step: Any) -> Action:
     others = "".join(f"\n  {text}" for text in fitting or position.choices)
     way_out = f"Take one of these:{others}" if others else "Nothing can happen within the limits: undo a step"
     raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {what}. {way_out}")
+
+
+def _singular(step: str) -> str:
+    """Cells that version 0.3 has written say "1 entries" and "1 commands"."""
+    return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
 
 
 Opening = tuple[Board, int, Sequence[Action]]  # so many of these steps are taken at first; the others are for ``redo``
