@@ -1,0 +1,137 @@
+"""All widgets in pages that stand in for other front ends, and every lasting fault in the live plots."""
+
+import json
+
+import pytest
+
+import groupkit_widgets
+from groupkit import Cluster, Counter, run
+from groupkit.timeline.colours import LIGHT
+from groupkit.timeline.verbs import DESCRIPTIONS, label_of
+from groupkit_widgets import Dashboard, LivePlot, Replay, Stepper
+from tests.cluster.test_every_verb import LASTING, cause
+
+pytestmark = [pytest.mark.browser, pytest.mark.slow]
+
+THEMES = {
+    "no colours": "",
+    "Colab, dark": """:root { --jp-ui-font-color1: #d5d5d5; --jp-ui-font-color2: rgb(0 0 0 / 54%);
+        --jp-layout-color0: white; --jp-layout-color1: white } body { color: #d5d5d5; background: #383838 }""",
+    "VS Code, dark, with widgets on white": """:root { color-scheme: dark; --jp-ui-font-color1: #ccc }
+        body { color: #ccc; background: #1f1f1f } body > div { color: black; background: white }""",
+    "dark without variables": "body { color: #ccc; background: #1f1f1f }",
+}
+RENDER = """async ([name, state, answers]) => {
+  const code = (await import(URL.createObjectURL(new Blob([state._esm], { type: "text/javascript" })))).default;
+  const listeners = [];
+  const model = { get: (name) => state[name], off() {}, send() {},
+    on: (name, listener) => name === "msg:custom" && listeners.push(listener) };
+  document.head.appendChild(document.createElement("style")).textContent = state._css ?? "";
+  const el = document.body.appendChild(Object.assign(document.createElement("div"), { id: name }));
+  await code.initialize?.({ model });
+  await code.render({ model, el });
+  for (const answer of answers) for (const listener of listeners) listener(answer);
+}"""
+# Texts whose contrast with what lies behind them is below the 4.5 that WCAG asks for.
+UNREADABLE = """() => {
+  const pen = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
+  const paint = (colour) => {
+    pen.fillStyle = colour;
+    pen.fillRect(0, 0, 1, 1);
+    const [r, g, b] = [...pen.getImageData(0, 0, 1, 1).data].map((part) => ((part / 255 + 0.055) / 1.055) ** 2.4);
+    return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+  };
+  const behind = (e) => (e ? [...behind(e.parentElement), getComputedStyle(e).backgroundColor] : ["white"]);
+  const hasText = (e) => [...e.childNodes].some((node) => node instanceof Text && node.data.trim());
+  return [...document.querySelectorAll("body :not(svg *)")].filter((e) => {
+    if (!hasText(e) || !e.checkVisibility()) return false;
+    const ratio = behind(e).map(paint).at(-1) / paint(getComputedStyle(e).color);
+    return Math.max(ratio, 1 / ratio) < 4.5;
+  }).map((e) => `${e.closest("body > div").id}: ${e.textContent}`);
+}"""
+ALL_DRAWN = "theme => !document.querySelector(`.gk:not([data-theme=${theme}])`)"
+HEIGHTS = "() => Object.fromEntries([...document.body.children].map((e) => [e.id, e.offsetHeight]))"
+# Each canvas keeps its texts, and the colours of its bars and lines.
+KEEP_DRAWN = """() => {
+  const pen = CanvasRenderingContext2D.prototype;
+  const kept = { fillText: (_, text) => text, fillRect: (pen) => pen.fillStyle, stroke: (pen) => pen.strokeStyle };
+  for (const [name, what] of Object.entries(kept)) {
+    const draw = pen[name];
+    pen[name] = function (...values) {
+      (this.canvas.drawn ??= []).push((values[3] === 3 ? "bar " : "") + what(this, ...values));
+      draw.apply(this, values);
+    };
+  }
+}"""
+ALL = ("logs", "commits", "leadership", "messages", "feed")
+
+
+async def opened(name, widget, cluster):
+    """The arguments of RENDER: the state of a widget, and its answers to a page that opens."""
+    answers = []
+    widget.send = lambda content, buffers=None: answers.append(content)
+    widget._handle_custom_msg({"do": "open"}, [])
+    await cluster.clock.sleep(0.001)
+    found = json.loads(json.dumps([name, widget.get_state(), answers]))
+    widget.close()
+    return found
+
+
+async def all_widgets():
+    cluster = Cluster(5, machine=Counter)
+    await cluster["a"].group.execute(Counter.Increment(1), timeout=10)
+    special = {
+        "Dashboard": lambda cluster: Dashboard(cluster, show=ALL),
+        "Replay": lambda cluster: Replay(cluster.timeline),
+        "Stepper": lambda _: Stepper(timers=2),
+        "LivePlot": lambda cluster: LivePlot(cluster, lambda ax: ax.set_axis_off()),
+    }
+    names = [name for name in groupkit_widgets.__all__ if isinstance(getattr(groupkit_widgets, name), type)]
+    return [await opened(name, special.get(name, getattr(groupkit_widgets, name))(cluster), cluster) for name in names]
+
+
+def test_all_widgets_can_be_read_in_any_theme_and_fit_a_screen_in_a_tall_frame(page):
+    page.set_viewport_size({"width": 900, "height": 14_000})  # as in VS Code
+    page.set_content("<!DOCTYPE html><style id=theme></style>")
+    for widget in run(all_widgets):
+        page.evaluate(RENDER, widget)
+    for (name, css), theme in zip(THEMES.items(), ["light", "dark"] * 2, strict=True):
+        page.evaluate("css => { document.getElementById('theme').textContent = css; }", css)
+        page.wait_for_function(ALL_DRAWN, arg=theme)
+        assert page.evaluate(UNREADABLE) == [], name
+    heights = page.evaluate(HEIGHTS)
+    assert {name: height for name, height in heights.items() if not 40 < height < 1200} == {}
+    page.set_viewport_size({"width": 900, "height": 7_000})
+    assert page.evaluate(HEIGHTS) == heights
+
+
+def test_every_live_plot_shows_a_fault_that_has_lasted(page):
+    async def after(verb):
+        cluster = Cluster(3)
+        await cluster.when().converged()
+        cause(cluster, verb)
+        args = next((row[4] for row in cluster.recorder.rows if row[1:4:2] == ("fault", verb)), ())
+        await cluster.clock.advance(0.3)
+        cluster.recover()
+        live = await opened("live", Dashboard(cluster, show=ALL), cluster)
+        return label_of(verb, args), live, await opened("film", Replay(cluster.timeline), cluster)
+
+    page.set_viewport_size({"width": 900, "height": 1400})
+    page.evaluate(KEEP_DRAWN)
+    faulty, cut, down = f"bar {LIGHT.accent}", "bar #757575", f"bar {LIGHT.red}"
+    for verb in ["heal", *LASTING]:
+        label, *widgets = run(lambda verb=verb: after(verb))
+        page.evaluate("() => document.body.replaceChildren()")
+        for widget in widgets:
+            page.evaluate(RENDER, widget)
+        page.wait_for_function(ALL_DRAWN, arg="light")
+        bars = {faulty} if label else {cut} if DESCRIPTIONS[verb].cuts else {down} if verb in LASTING else set()
+        for plot in ("live commits", "live leadership", "live spacetime", "film commits", "film leadership"):
+            drawn = set(
+                page.evaluate("css => document.querySelector(css).drawn", "#{} .gk-{}-canvas".format(*plot.split()))
+            )
+            if (plot, bars) == ("live spacetime", {down}):
+                assert LIGHT.red in drawn, "a cross and a dotted line"
+            else:
+                assert drawn & {faulty, cut, down} == bars, (verb, plot)
+            assert not label or "leadership" in plot or f"a: {label}" in drawn, (verb, plot)
