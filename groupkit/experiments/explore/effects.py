@@ -15,7 +15,7 @@ from groupkit.experiments.explore.raft import RaftModel
 from groupkit.experiments.explore.raft_effects import raft_effects
 from groupkit.plain import short_repr
 
-LIBRARIES: Final = (Path(__file__).parents[2], *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
+LIBRARIES: Final = (str(Path(__file__).parents[2]), *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
 FRAMES: Final = 4  # of a traceback, the innermost
 
 

@@ -269,9 +269,8 @@ class Stepping:
     def __repr__(self) -> str:
         head = f"{self._board.model.name} after {counted(self._place, 'step')}"
         steps = [f"  {number}. {step}" for number, step in enumerate(self.steps, 1)]
-        return "\n".join(
-            [f"{head}: {self._board.titled(self._now.violation)}" if self._now.violation else head, *steps]
-        )
+        violation = self._board.titled(self._now.violation)
+        return "\n".join([f"{head}: {violation}" if violation else head, *steps])
 
 
 def _chosen(position: Position, step: Any) -> Action:
