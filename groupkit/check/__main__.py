@@ -1,4 +1,4 @@
-"""``python -m groupkit check``: whether a recorded history is linearizable."""
+"""``groupkit check``: whether a recorded history is linearizable."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import READS, Reading, model_for
 from groupkit.check.formats.text import MAX_BYTES
+from groupkit.check.work import MAX_MEMORY, MemoryBound
 
 MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
     "register": RegisterModel,
@@ -31,10 +32,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     try:
         return _check(given)
     except (OSError, ValueError) as error:
-        _print(f"python -m groupkit check: {error}", sys.stderr)
+        _print(f"groupkit check: {error}", sys.stderr)
         return REFUSED
     except KeyboardInterrupt:
         why = "the check was interrupted"
+    except MemoryBound as error:
+        why = str(error)
     except MemoryError:
         why = "the memory ran out. Check a shorter history"
     _print(f"Not known whether linearizable: {why}.", sys.stdout)
@@ -43,7 +46,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
-        prog="python -m groupkit check",
+        prog="groupkit check",
         description="Check whether a history is linearizable. Takes Jepsen's history (EDN, JSON or text) and CSV files "
         "with the columns client, call, start, end and result.",
         epilog="Exit status: 0 if it is, 1 if it is not, 2 if the file or an option is refused, 3 if it is not known.",
@@ -55,6 +58,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--budget", metavar="STEPS", type=_limit, help="the most steps to search (default: none)")
     add("--seconds", type=float, help="the longest time to search (default: no limit)")
     add("--max-bytes", metavar="N", type=_limit, default=MAX_BYTES, help=f"of the file (default: {MAX_BYTES:,})")
+    add("--max-memory", metavar="N", type=_limit, default=MAX_MEMORY, help=f"in bytes (default: {MAX_MEMORY:,})")
     return parser
 
 
@@ -69,12 +73,17 @@ def _limit(text: str) -> int:
 
 
 def _check(given: argparse.Namespace) -> int:
-    reading = read(given.file, max_bytes=given.max_bytes)
+    reading = read(given.file, max_bytes=given.max_bytes, max_memory=given.max_memory)
     kind = MODELS[_model_name(reading, given)]
     model = kind() if given.initial is None else kind(value_of(given.initial))
     summary = "\n".join(_summary(reading, model))
     found = linearizable(
-        reading.operations, model, budget=given.budget, seconds=given.seconds, progress=Progress(summary)
+        reading.operations,
+        model,
+        budget=given.budget,
+        seconds=given.seconds,
+        progress=Progress(summary),
+        max_memory=given.max_memory,
     )
     if all(one.ret is None for one in reading.operations):
         status, verdict = NOT_KNOWN, "Not known whether linearizable: no call has a result, so nothing was checked."

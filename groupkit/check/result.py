@@ -61,6 +61,7 @@ class LinearizabilityResult:
     steps: int
     order: tuple[Operation, ...]
     failure: Failure | None = None
+    memory: str = ""  # says so if the bound on memory has ended the search
 
     def __bool__(self) -> bool:
         if self.linearizable is None:
@@ -150,6 +151,8 @@ def _headline(result: LinearizabilityResult) -> str:
     """The verdict, and what was checked."""
     apart = f" in {_count(result.parts, 'part')}" if result.keyed else ""
     what = f"{_count(len(result.history), 'operation')}{apart}, {result.model}"
+    if result.linearizable is None and result.memory:
+        return f"Not known whether linearizable ({what}){_undecided(result)}: the search {result.memory}."
     if result.linearizable is None:
         return (
             f"Not known whether linearizable ({what}): the budget ran out after {_count(result.steps, 'step')}"

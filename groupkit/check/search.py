@@ -110,6 +110,12 @@ class Search:
         """Some of the states in which an order can be when the operation at the frontier returns."""
         return [self.model.states[number] for number in self._states_there]
 
+    def close(self) -> None:
+        """Lets the memory be returned at once: the generators of the path refer to this search."""
+        self._path.clear()
+        if self._easier is not None:
+            self._easier.close()
+
     def _end(self, outcome: bool) -> None:
         self.outcome = outcome
         self._met.clear()

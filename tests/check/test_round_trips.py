@@ -118,7 +118,7 @@ def test_a_history_reads_back_the_same(write: Callable[[Calls, Random], str], tm
 def test_damaged_text_gives_a_verdict_or_a_refusal(
     write: Callable[[Calls, Random], str], seeds: range, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    beginnings = ["Linearizable", "Not linearizable", "python -m groupkit check: ", "Not known"]
+    beginnings = ["Linearizable", "Not linearizable", "groupkit check: ", "Not known"]
     for seed in seeds:
         rng = Random(seed)
         data = bytearray(write(random_calls(rng), rng).encode())

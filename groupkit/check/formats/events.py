@@ -13,6 +13,7 @@ from groupkit.check.formats.reading import NAMES, READS, Reading, call_name
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
 from groupkit.check.models import Operation, same, short_repr
+from groupkit.check.work import Work
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
 KEYED: Final = {"read": "get", "write": "put"}  # a register for each key is a key-value store
@@ -32,15 +33,15 @@ class Event:
     time: Time | None
 
 
-def paired(format: str, items: Iterable[tuple[int, Any]]) -> Reading:
+def paired(format: str, items: Iterable[tuple[int, Any]], work: Work) -> Reading:
     """The history of these maps, each with its line."""
-    events = _of_clients(items)
+    events = _of_clients(work.through(items, "Reading: {:,} events"))
     keyed = _has_keys([event for event in events if event.kind == "invoke"])
     found = Reading(format)
     if any(event.time is None for event in events):
         found.notes.append("Times are missing, so the events count in the order of the file.")
     waiting: dict[Any, tuple[float, Event]] = {}
-    for now, event in _in_order(events):
+    for now, event in work.through(_in_order(events), "Pairing: {:,} events"):
         called = waiting.pop(event.process, None)
         if event.kind == "invoke":
             if called:  # it never returned

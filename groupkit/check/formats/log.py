@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from groupkit.check.formats import edn
+from groupkit.check.formats.text import lines_of
 from groupkit.check.models import short_repr
 
 TYPE: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"
@@ -24,7 +25,7 @@ def has_events(text: str) -> bool:
 
 def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
     """Each event with its line."""
-    for number, line in enumerate(COLOUR.sub("", text).split("\n"), 1):
+    for number, line in enumerate(lines_of(COLOUR.sub("", text)), 1):
         found = EVENT.search(line)
         if found is None:
             if DAMAGED.search(line):

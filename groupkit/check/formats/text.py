@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
@@ -47,6 +48,11 @@ def text_of(path: Path, max_bytes: int) -> str:
         raise ValueError(f"{path.name} is no text file, or UTF-16 without a mark: save it as UTF-8")
     # Files that were joined have a byte order mark each.
     return text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
+
+
+def lines_of(text: str) -> Iterator[str]:
+    """The lines one by one: a list of them would be several times as large as the text."""
+    return (found[0] for found in re.finditer("^.*", text, re.MULTILINE))
 
 
 def check_value(value: Any, levels: int = DEEPEST) -> None:

@@ -1,0 +1,64 @@
+"""The checker cannot fill the memory, and shows that it works."""
+
+import subprocess
+import sys
+from itertools import count
+
+import pytest
+
+from groupkit import check
+from groupkit.check import work
+from groupkit.check.__main__ import NOT_KNOWN, main
+
+QUEUE = """
+import psutil
+from groupkit import check
+
+class Queue:
+    init = ()
+    def step(self, state, input, output):
+        return (True, (*state, input)) if input else (state[:1] == (output,), state[1:])
+
+calls = [check.Operation(n, 0, 1, n) for n in range(1, 72)] + [check.Operation(0, 2, 3, 0, "never put")]
+used, process = [], psutil.Process()
+for _ in range(3):
+    print(check.linearizable(calls, Queue, max_memory=2e7, progress=lambda _: used.append(process.memory_info().rss)))
+print(max(used) - used[0])
+"""
+
+
+def test_a_hard_history_ends_as_not_known_within_the_bound():
+    done = subprocess.run([sys.executable, "-c", QUEUE], capture_output=True, text=True, check=True)
+    *verdicts, grown = done.stdout.splitlines()
+    assert len(verdicts) == 3 and 2e7 < int(grown) < 6e7
+    assert all(text.startswith("Not known") and "more than 20 MB of memory; max_memory=" in text for text in verdicts)
+
+
+FILES = {
+    "csv": "client,call,start,end,result\n" + "".join(f"a,put {n} 1,{n},{n}.5,ok\n" for n in range(1000)),
+    "edn": "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n" * 500,
+    "log": "0 :invoke :read nil\n0 :ok :read nil\n" * 500,
+}
+
+
+@pytest.fixture
+def growing(monkeypatch):
+    """Each look finds a second and a gigabyte more."""
+    monkeypatch.setattr(work, "monotonic", count().__next__)
+    monkeypatch.setattr(work, "_memory", count(1, 10**9).__next__)
+
+
+@pytest.mark.parametrize("kind", FILES)
+def test_reading_has_the_bound_and_shows_progress(kind, tmp_path, growing, capsys):
+    (path := tmp_path / "history").write_text(FILES[kind], encoding="utf-8")
+    with pytest.raises(MemoryError, match="needs more than 1,000 MB"):
+        check.read_history(path)
+    assert main([str(path)]) == NOT_KNOWN and "--max-memory" in capsys.readouterr().out
+    assert main([str(path), "--max-memory", "none"]) == 0 and " in 5 s" in capsys.readouterr().err
+
+
+def test_keys_that_were_not_searched_do_not_pass(growing):
+    history = [check.Operation("a", n, n + 0.5, ("get", n)) for n in range(2000)]
+    assert check.linearizable(history, check.KeyValueModel).unknown
+    with pytest.raises(check.Undecided):
+        check.Linearizable(check.KeyValueModel)(None, history)
