@@ -44,6 +44,19 @@ def attributes_read(code: CodeType) -> tuple[str, ...]:
     return _names(code, *_READ_ATTRIBUTE)
 
 
+def attributes_read_outside(code: CodeType, method: str) -> Iterator[str]:
+    """The attributes that a function uses, except where they begin the arguments of ``method``: ``after(self.x, ...)``.
+
+    The beginning ends with the first call or condition."""
+    inside = False
+    for each in _all(code):
+        if each.opname in _READ_ATTRIBUTE and not inside:
+            inside = each.argval == method
+            yield each.argval
+        elif "CALL" in each.opname or "JUMP" in each.opname:
+            inside = False
+
+
 def attributes_set(code: CodeType) -> tuple[str, ...]:
     """The attributes that a function sets, of any object."""
     return _names(code, "STORE_ATTR")

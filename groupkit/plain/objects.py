@@ -46,6 +46,9 @@ def state_of(value: Any) -> dict[str, Any]:
 def set_state(value: Any, state: Mapping[str, Any]) -> None:
     """Set what ``state`` has, without calling validators or other methods of the object's own class."""
     slots, others = slots_of(value.__class__), vars(value)
+    if not slots and ITEMS not in state:
+        others.update(state)
+        return
     for name, part in state.items():
         if name in slots:
             slots[name].__set__(value, part)

@@ -17,7 +17,7 @@ from groupkit.experiments.explore.live import run_live
 from groupkit.experiments.explore.model import Limits, Wanted
 from groupkit.experiments.explore.nodes import NodeModel
 from groupkit.experiments.explore.raft import RaftModel
-from groupkit.experiments.explore.space import Space
+from groupkit.experiments.explore.space import Space, allowed
 from groupkit.nodes import host as node_host
 from groupkit.textbook import Raft
 from tests.helpers import virtual
@@ -237,7 +237,7 @@ def test_a_restart_leaves_the_state_before_it_as_it_was():
 
     model = NodeModel(1, Counting, ())
     space = Space(model, True, False)
-    ((_, first),) = space.beginnings(Limits(crashes=1), [])
+    ((_, first),) = space.beginnings(allowed(space.model, Limits(crashes=1)))
     ((_, second),) = space.next(first)
     assert [model.view(*space.locals(state).values()).starts for state in (first, second)] == [[0], [0, 1]]
 
@@ -340,7 +340,7 @@ def test_ignored_attributes():
     model = [NodeModel(1, Diary, ignore) for ignore in ((), ("journal",))]
     for one, states in zip(model, (6, 2)):
         space = Space(one, True, False)
-        ((_, state),) = space.beginnings(Limits(timers=5), [])
+        ((_, state),) = space.beginnings(allowed(space.model, Limits(timers=5)))
         seen = {space.locals(state)["a"]}
         for _ in range(5):
             ((_, state),) = space.next(state)
@@ -554,7 +554,7 @@ def test_a_new_leader_appends_an_entry_of_its_term_before_it_changes_the_voters(
 def walk(model, seed, limits, steps=40):
     """Some random events: the actions and the state after them."""
     random, space = Random(seed), Space(model, True, False)
-    actions, state = random.choice(list(space.beginnings(limits, [])))
+    actions, state = random.choice(list(space.beginnings(allowed(space.model, limits))))
     for _ in range(steps):
         found = list(space.next(state))
         if not found:

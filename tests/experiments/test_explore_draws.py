@@ -50,9 +50,10 @@ def until_another(node):
         (lambda node: node.random.randrange(100), 2, True),
     ],
 )
-def test_the_results_of_a_draw(draw, results, sampled):
+def test_the_results_of_a_draw(draw, results, sampled, recwarn):
     alone = explore(deciding(draw), 1, requests={"a": 1})
     assert alone.states == 1 + results and any("only samples" in one for one in alone.assumptions) == sampled
+    assert len(recwarn) == sampled
     both = explore(deciding(draw), 2, requests=AB, invariants=[agreed])
     assert both.verdict == "broken" and "; b draws " in both.steps[1]
 
@@ -65,7 +66,8 @@ def test_steps_say_what_was_drawn():
 def test_a_seed_makes_a_common_coin_and_floats_of_two_peers_differ():
     assert explore(deciding(lambda node: node.random.seed(7) or node.flip(5)), requests=AB, invariants=[agreed])
     differ = [lambda nodes: nodes[0].decided is None or nodes[0].decided != nodes[1].decided]
-    assert explore(deciding(lambda node: node.random.random()), requests=AB, invariants=differ)
+    with pytest.warns(RuntimeWarning, match="only samples of random"):
+        assert explore(deciding(lambda node: node.random.random()), requests=AB, invariants=differ)
 
 
 @pytest.mark.parametrize("where", ["__init__", "on_start"])
@@ -101,7 +103,7 @@ def test_ben_or():
         lambda node: setattr(node, "timeout", node.random.randint(150, 300)) or node.timeout / 1000,
     ],
 )
-def test_drawn_timeouts_do_not_multiply_the_states(timeout):
+def test_drawn_timeouts_do_not_multiply_the_states(timeout, recwarn):
     def ticking(seconds):
         class Ticks(Node):
             def on_start(self):
@@ -116,6 +118,7 @@ def test_drawn_timeouts_do_not_multiply_the_states(timeout):
         return explore(Ticks, timers=2).states
 
     assert ticking(timeout) == ticking(lambda node: 1)
+    assert len(recwarn) == ("setattr" in timeout.__code__.co_names), "it is read outside of after(), so it may decide"
 
 
 def test_walks_draw_too():
@@ -137,7 +140,9 @@ def test_walks_draw_too():
 
 def test_holds_names_its_assumptions_and_each_history_is_judged_once(monkeypatch):
     judged, linearizable = [], checker.linearizable
-    monkeypatch.setattr(checker, "linearizable", lambda *given: judged.append(repr(given[0])) or linearizable(*given))
+    monkeypatch.setattr(
+        checker, "linearizable", lambda *given, **_: judged.append(repr(given[0])) or linearizable(*given)
+    )
     requests = {"a": ("put", "x", 1), "b": ("get", "x")}
     result = explore(course.ABDLazy, invariants=[check.Linearizable(check.KeyValueModel)], requests=requests)
     assert repr(result).splitlines()[1:] == [

@@ -140,7 +140,7 @@ def forgets_return(nodes):
         ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "the field 'number' of 'ping' has"),
     ],
 )
-@pytest.mark.filterwarnings("ignore:explore says 'holds', but Clock")
+@pytest.mark.filterwarnings("ignore:explore says 'holds', but Clock", "ignore:explore says 'holds', but no timer")
 def test_a_result_says_why_it_may_mean_little(given, note):
     assert [one for one in explore(**given, progress=False).notes if note in one]
 
@@ -150,7 +150,7 @@ def test_a_search_from_a_violation_says_where_it_began():
         return all(node.role != "leader" for node in nodes)
 
     led = explore(timers=1, invariants=[no_leader], progress=False)
-    result = explore(start=led, requests={"a": "x"}, progress=False)
+    result = explore(start=led, requests={"a": "x"}, timers=0, progress=False)
     assert f"the search began after the {len(led.steps)} steps of start: it says nothing about" in repr(result)
 
 
@@ -163,6 +163,6 @@ def test_time_and_chance_are_noticed_inside_a_generator_or_a_lambda():
             self.late = any(self.now > limit for limit in (1, 2))
             self.answer(request, min(self.peers, key=lambda peer: self.random.random()))
 
-    with pytest.warns(RuntimeWarning, match="Gambler uses self.now"):
+    with pytest.warns(RuntimeWarning, match=r"Gambler uses self\.(now|random)"):
         notes = " ".join(explore(Gambler, requests={"a": 1}, progress=False).notes)
     assert "Gambler uses self.now" in notes and "Gambler uses self.random" in notes

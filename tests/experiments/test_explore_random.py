@@ -2,7 +2,7 @@
 
 from collections import deque
 from functools import cache
-from itertools import islice, product
+from itertools import islice, product, takewhile
 from random import Random
 
 import pytest
@@ -208,6 +208,21 @@ def compare_goal(seed):
     result = explore(**given, settled=lambda nodes: goal([node.log for node in nodes]), down=down, progress=False)
     if not result.why.startswith("nothing can happen"):
         ways = [steps for peer in ["", *PEERS * down] for steps in plain.steps_into_a_trap(states, goal, peer)]
+        if not ways and result.verdict == "broken":  # a trap behind the limit of timers: the plain search gets more
+            more = (
+                given["losses"],
+                given["duplicates"],
+                given["crashes"],
+                sum("runs out" in step for step in result.steps),
+            )
+            assert more[-1] > given["timers"], (seed, result)
+            behind = breadth_first(plain.firsts("".join(given["requests"]), more), plain.next)
+            states = dict(takewhile(lambda found: found[1] <= events(result), behind))
+            assert any(list(plain.steps_into_a_trap(states, goal, peer)) for peer in ["", *PEERS * down]), (
+                seed,
+                result,
+            )
+            return "broken behind the limit"
         assert (result.verdict, events(result)) == (("broken", min(ways)) if ways else ("holds", None)), (seed, result)
     return result.verdict
 

@@ -50,7 +50,7 @@ def led(nodes):
         (course.RingSwallows, a_leader, {"requests": AB}, "abc"),
         (course.RingForever, a_leader, {"requests": AB}, "abc"),
         (course.Polite, a_leader, {"peers": 2, "requests": AB, "timers": 2}, ""),
-        (Token, a_leader, {"peers": 2}, ""),
+        (Token, a_leader, {"peers": 2, "timers": 0}, ""),
         (textbook.Raft, led, {"timers": 1, "down": 1}, ""),
         (None, led, {"timers": 1, "down": 1}, ""),
         (None, led, {"timers": 1, "down": 2}, "c"),
@@ -79,7 +79,7 @@ def test_the_result_shows_the_way_in_and_who_waits():
 
 def test_a_search_goes_on_from_a_violation_and_a_peer_stays_down():
     prepared = explore(course.TwoPhase, requests=A, invariants=[nobody_blocked])
-    assert explore(start=prepared, settled=nobody_blocked)
+    assert explore(start=prepared, settled=nobody_blocked, timers=0)
     assert explore(start=prepared, settled=nobody_blocked, losses=1).steps[:2] == prepared.steps
     assert explore(start=blocked(), timers=1, crashes=1, invariants=[lambda nodes: len(nodes) == 2])
     assert explore(start=blocked(), settled=nobody_blocked).waiting == ("b", "c")
@@ -87,7 +87,7 @@ def test_a_search_goes_on_from_a_violation_and_a_peer_stays_down():
 
 def test_an_incomplete_search_finds_a_trap_and_never_holds():
     assert explore(course.RicartDeadlock, requests=AB, settled=nobody_waits, most_states=12).verdict == "broken"
-    part = explore(course.Ricart, requests=AB, settled=nobody_waits, most_states=12)
+    part = explore(course.Ricart, requests=AB, settled=nobody_waits, most_states=12, timers=0)
     assert part.verdict == "gave up" and "can always be reached" in explore(start=part).why
 
 
@@ -106,7 +106,7 @@ def far(nodes):
 
 
 def test_a_goal_that_is_too_far_away_is_no_verdict():
-    result = explore(Counts, 1, settled=far, most_states=10)
+    result = explore(Counts, 1, timers=0, settled=far, most_states=10)
     assert (result.verdict, result.why) == ("gave up", "far was not reached in the 1,000 states tried after the start")
     assert explore(start=result)
 
@@ -117,9 +117,9 @@ def test_the_seconds_and_the_stop_button_end_it_and_it_can_go_on(monkeypatch):
 
     with monkeypatch.context() as patch:
         patch.setattr(search, "time", type("Clock", (), {"monotonic": count().__next__}))
-        late = explore(Counts, 1, settled=far, seconds=4)
-        patch.setattr(settle, "_way_back", press)
-        stopped = explore(Counts, 1, settled=far)
+        late = explore(Counts, 1, timers=0, settled=far, seconds=4)
+        patch.setattr(settle, "way_back", press)
+        stopped = explore(Counts, 1, timers=0, settled=far)
     assert late.why == "not everything was tried within 4 seconds" and "it was stopped" in stopped.why
     assert explore(start=late) and explore(start=stopped)
 
@@ -130,7 +130,7 @@ def test_an_exception_behind_the_limits_is_a_violation():
             super().tick()
             assert self.count < 3
 
-    result = explore(Fails, 1, settled=far)
+    result = explore(Fails, 1, timers=0, settled=far)
     assert result.why.startswith("a has stopped: Fails.tick raised") and len(result.steps) == 3
 
 
@@ -140,7 +140,7 @@ def test_a_trap_must_hold_a_live_cluster_too():
             self.count = 2_000 * (self.now > 10)
             self.after(1, self.tick)
 
-    result = explore(Polls, 1, settled=far)
+    result = explore(Polls, 1, timers=0, settled=far)
     assert result.verdict == "gave up" and "by the clock" in result.why
 
 
@@ -157,7 +157,7 @@ def test_a_goal_may_assert_and_take_messages_or_the_history():
 
 def test_a_goal_about_a_peer_that_is_down_is_named():
     with pytest.warns(RuntimeWarning, match="counted as reached"):
-        result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1)
+        result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1, timers=0)
     assert "assumed: the goal counts as reached where it asks for a peer that is down" in repr(result)
 
 

@@ -224,14 +224,6 @@ def test_what_a_client_has_asked_for_belongs_to_the_state():
     assert result
 
 
-def test_attributes_in_slots_are_refused():
-    class Narrow(Node):
-        __slots__ = ("value",)
-
-    with pytest.raises(TypeError, match=r"explore cannot copy self\.value, which Narrow has in __slots__"):
-        explore(Narrow, 1, progress=False)
-
-
 # -- What all nodes share
 
 

@@ -15,7 +15,7 @@ import numpy as np
 import pydantic
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Node, SqliteLog, StateMachine, replay, storm
+from groupkit import Cluster, ConsensusConfig, Node, SqliteLog, StateMachine, explore, replay, storm
 from tests.helpers import virtual
 
 
@@ -242,6 +242,13 @@ async def test_a_node_equals_the_sum(node):
         if random.random() < 0.5:
             cluster.kill("a"), cluster.restart("a")
     assert replay(cluster.timeline).status() == cluster.status()
+
+
+@pytest.mark.parametrize("node", [one for one in styles(Server) if one.__name__ != "Handlers"])  # it has a lock
+def test_the_search_finds_every_sum_and_no_other(node):
+    limits = {"requests": [("a", 1), ("a", 4)], "crashes": 1, "progress": False}
+    assert explore(node, 1, settled=lambda nodes: nodes[0].read() == 5, **limits)
+    assert len(explore(node, 1, invariants=[lambda nodes: nodes[0].read() != 4], **limits).steps) == 1
 
 
 class Reversed(Container):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from itertools import pairwise
 from random import Random
@@ -14,6 +15,7 @@ from groupkit.sim.world import PeerRandom
 SMALL: Final = 12  # results of a draw that are all tried
 HUGE: Final = 1_000_000  # from so many results on, two peers do not draw the same
 MOST: Final = 256  # combinations of results in one event
+PROBES: Final = 16  # equal parts into which ``Samples`` divides a large draw
 CALLS: Final = (
     "random", "getrandbits", "randbytes", "randrange", "randint", "choice", "choices", "sample", "shuffle", "uniform",
     "triangular", *(name for name in vars(Random) if name.endswith("variate")), "gauss",
@@ -21,15 +23,18 @@ CALLS: Final = (
 
 
 class Draw(NamedTuple):
-    """How many results of a draw are ``tried``. If these are not all, ``sampled`` names the method that drew."""
+    """How many results of a draw are ``tried``. If these are not all, ``sampled`` names the method that drew, and
+    ``line`` where it was called."""
 
     tried: int
     sampled: str
+    line: Any
 
 
 class Script:
     """The draws of one peer in one event. ``chosen`` has the place of each result among those that are tried; later
-    draws get the first one. ``draws`` and ``shown`` say afterwards what was drawn."""
+    draws get the first one; -1, -2 and so on are probes. ``draws`` and ``shown`` say afterwards what was drawn.
+    ``harmless``: the timeouts of the event, and the numbers in attributes that the search ignores."""
 
     def __init__(self, chosen: Sequence[int], place: int) -> None:
         self._chosen = chosen
@@ -39,6 +44,8 @@ class Script:
         self.draws: list[Draw] = []
         self.shown: list[str] = []
         self.method = ""  # of ``Dice``, while a node calls it
+        self.line: Any = None  # of that call
+        self.harmless: list[Any] = []
         self.seeded: PeerRandom | None = None  # after ``seed(...)``, nothing is left to chance
 
     def below(self, count: int) -> int:
@@ -49,8 +56,9 @@ class Script:
             results = [self._rest.randrange(count)]
         self._combinations *= len(results)
         place = len(self.draws)
-        self.draws.append(Draw(len(results), "" if len(results) == count else self.method))
-        return results[self._chosen[place] % len(results) if place < len(self._chosen) else 0]
+        self.draws.append(Draw(len(results), "" if len(results) == count else f"{self.method}()", self.line))
+        chosen = self._chosen[place] if place < len(self._chosen) else 0
+        return results[chosen % len(results)] if chosen >= 0 else count * -chosen // PROBES
 
 
 class Event:
@@ -62,6 +70,7 @@ class Event:
         self.scripts: dict[str, Script] = {}  # of the peers that have drawn
         self.clock_readers: set[str] = set()  # names of classes
         self.timers: dict[Any, tuple[float, float]] = {}  # the least and the most seconds
+        self.timeouts: list[Any] = []  # also those that were replaced
 
     def __enter__(self) -> Event:
         self._token = searching.set(self)
@@ -88,6 +97,7 @@ class Event:
         """See ``Searcher``."""
         low, high = seconds if isinstance(seconds, tuple | list) else (seconds, seconds)
         self.timers[key] = float(low), float(high)
+        self.timeouts.append(seconds)
 
 
 class _Scripted(PeerRandom):
@@ -144,7 +154,8 @@ def _following_the_script(name: str) -> Callable[..., Any]:
         script = self._script()
         if script is None or script.seeded is not None:
             return getattr(PeerRandom, name)(self if script is None else script.seeded, *arguments, **named)
-        script.method = name
+        caller = sys._getframe(1)
+        script.method, script.line = name, (caller.f_code, caller.f_lasti)
         result = getattr(_Scripted(script), name)(*arguments, **named)
         shown = [*arguments, *named.values()][0] if name == "shuffle" and result is None else result
         script.shown.append(f"{shown:.6g}" if type(shown) is float else short_repr(shown))

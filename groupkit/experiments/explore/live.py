@@ -12,7 +12,6 @@ from groupkit.cluster.network import protocol_of, run_of
 from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.goal import Goal
 from groupkit.experiments.explore.model import Action, Model
-from groupkit.experiments.explore.search import Search
 from groupkit.printing import silence
 from groupkit.runtime.loop import default_pace
 from groupkit.runtime.unnoticed import pending_errors, unread_violations
@@ -41,21 +40,7 @@ def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Calla
     return cluster
 
 
-def happens(search: Search) -> bool:
-    """Whether the violation that was found also happens in a live cluster, with invariants that remember nothing."""
-    checks = [] if search.waiting else search.invariants.fresh()
-    with suppress(LookupError):  # a step that does not happen again
-        cluster = run_live(search.model, search.way(), checks)
-        if search.stopped:
-            return sum(not peer.alive for peer in cluster) > sum(action.kind == "stop" for action in search.way())
-        if search.waiting and search.goal is not None:
-            return _stays_stuck(cluster, search.goal)
-        names = {getattr(check, "__name__", type(check).__name__) for check in checks}
-        return any(violation.property in names for violation in cluster.violations)
-    return False
-
-
-def _stays_stuck(cluster: Any, goal: Goal) -> bool:
+def stays_stuck(cluster: Any, goal: Goal) -> bool:
     """Whether the goal stays false while the cluster goes on, now with a clock that runs and with real draws."""
     world = run_of(cluster).world
     protocol: Any = protocol_of(cluster)

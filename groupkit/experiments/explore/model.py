@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from groupkit.plain import short_repr
+from groupkit.plain import attributes, short_repr
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
@@ -87,6 +87,7 @@ class Model(Protocol):
     peers: Sequence[str]  # their names, sorted
     states: Numbers  # of single peers; each has ``node`` for ``view``, and ``due`` for ``timers``
     known: dict[tuple[int, Action], Mapping[Action, Outcome]]  # the results of ``act``
+    seconds: Mapping[int, Mapping[Action, tuple[float, float]]] = {}  # of the timers of each state; empty if not known
 
     def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
         """What each peer does at its start, for each result of its draws."""
@@ -128,7 +129,7 @@ class Model(Protocol):
 
     def attributes(self, state: int) -> dict[str, str]:
         """The attributes of the node in ``state``, as text."""
-        found = vars(self.view(state)).items()
+        found = attributes(self.view(state)).items()
         return {name: short_repr(value, 200) for name, value in found if name not in ("id", "_name", "_class")}
 
     def is_unchanged(self, state: int) -> bool:
@@ -149,7 +150,7 @@ class Model(Protocol):
         """The handler that runs, or ran last."""
         return "a step"
 
-    def notes(self, limits: Limits) -> Iterable[str]:
+    def notes(self) -> Iterable[str]:
         """What was not tried, in sentences."""
         return ()
 
@@ -160,9 +161,9 @@ class Model(Protocol):
         """The draws of which not all results were tried, in sentences."""
         return ()
 
-    def warnings(self) -> Iterable[str]:
-        """Those of the notes that make "holds" doubtful."""
-        return ()
+    def warnings(self, checks: Sequence[Callable[..., Any]] = ()) -> Mapping[str, str]:
+        """Those of the notes that may hide a violation of ``checks``, each with the way out."""
+        return {}
 
     def growing(self) -> Iterable[str]:
         """What made most states new, in sentences."""

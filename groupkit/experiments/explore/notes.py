@@ -26,6 +26,8 @@ def assumptions(search: Search) -> Iterator[str]:
     yield from model.assumptions()
     if goal is not None:
         yield "the faults end, and an unlucky order of events does not repeat for ever"
+        if any(model.seconds.values()):
+            yield "after the faults, messages are faster than timers"
         if goal.excused:
             yield f"{goal.name} counts as reached where it asks for a peer that is down"
 
@@ -47,9 +49,30 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
         yield f"the search began after the {len(search.earlier)} steps of start: it says nothing about other ways"
     if search.goal is None or search.limits.invariants:
         yield from search.invariants.notes()
-    yield from model.notes(search.limits)
+    yield from model.notes()
+    yield from _unused_timers(search)
     if verdict == "gave up":
         yield from model.growing()
+
+
+def doubts(search: Search, used_random: bool) -> Iterator[str]:
+    """What "holds" warns of: all that was left untried and can hide a violation, unless the caller has excluded it."""
+    limits = search.limits
+    for text, way_out in search.model.warnings([*limits.invariants, *filter(None, [limits.settled])]).items():
+        yield f"{text}. {way_out}"
+    if used_random:
+        yield "the module random was used, and only one result of each draw was tried. Use self.random"
+    if not search.chose_timers:
+        yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
+    if search.goal is not None and search.goal.excused:
+        yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
+    if search.invariants.broken_before:
+        yield f"within the steps of start, {search.invariants.broken_before}. Search without start"
+
+
+def _unused_timers(search: Search) -> Iterator[str]:
+    if not search.limits.timers and any(state.due for state in search.model.states.values):
+        yield f"no timer ran out{' before the faults ended' if search.goal else ''}: timers=1 allows one"
 
 
 class _Timer(NamedTuple):

@@ -7,16 +7,13 @@ from typing import Any, Final
 
 from groupkit.experiments.explore.draws import Script
 from groupkit.experiments.explore.model import Action, Outcome
+from groupkit.experiments.explore.samples import Run, Samples
 
 SHOWN: Final = 8  # results that a step names
 
 
-def all_outcomes(
-    action: Action, run: Callable[[Action], tuple[Outcome, Script | None]], alike: Callable[[int, int], bool]
-) -> dict[Action, Outcome]:
-    """``action`` with its draws, for each outcome; without them, if there is only one.
-
-    ``alike``: whether two states of a node differ in numbers only."""
+def all_outcomes(action: Action, run: Callable[[Action], Run], samples: Samples) -> dict[Action, Outcome]:
+    """``action`` with its draws, for each outcome; without them, if there is only one."""
     first, script = run(action)
     if script is None:
         return {action: first}
@@ -29,10 +26,13 @@ def all_outcomes(
             for result in range(1, draw.tried):
                 chosen = (*draws[:place], result)
                 other, its = run(action._replace(draws=chosen))
-                if draw.sampled and _other_timeout(outcome, other) and alike(outcome.state, other.state):
+                if draw.sampled and samples.is_timeout(draw, (outcome, script), (other, its)):
                     timers = _widened(timers, other.timers)  # a timer may run out at any moment anyway
                 elif its is not None:
                     runs.append((chosen, other, its))
+            if draw.sampled:
+                samples.add(draw.sampled, decides=draw.tried == 1)
+                samples.probe(draw, outcome, action._replace(draws=draws[:place]), run)
         drawn = ", ".join(script.shown[:SHOWN]) + (", ..." if len(script.shown) > SHOWN else "")
         key = outcome.state, tuple(outcome.sent), tuple(outcome.calls), outcome.error
         step = action._replace(draws=draws, drawn=drawn)
@@ -41,12 +41,6 @@ def all_outcomes(
             step, timers = min(earlier, step, key=lambda one: len(one.draws)), _widened(timers, same.timers)
         found[key] = step, outcome._replace(timers=timers)
     return dict(found.values()) if len(found) > 1 else {action: found[key][1]}
-
-
-def _other_timeout(one: Outcome, other: Outcome) -> bool:
-    """Whether both send the same, and set the same timers to other seconds."""
-    same = (one.sent, one.calls, one.timers.keys()) == (other.sent, other.calls, other.timers.keys())
-    return same and one.timers != other.timers
 
 
 def _widened(

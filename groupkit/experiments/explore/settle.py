@@ -2,36 +2,32 @@
 
 A state from which it cannot be reached is *stuck*. Each stuck state leads into a *trap*: states that all lead to each
 other, and nowhere else. Until the faults end, a peer that stays down looks like a slow one, so the search itself need
-not know of it."""
+not know of it.
+
+Where the way to the goal begins with a timer, a run in which timers take their time must reach the goal, too."""
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import combinations, count
+from random import Random
 from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.goal import Goal
 from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
+from groupkit.experiments.explore.timed import AHEAD, TimedRun, Trap, way_back
+from groupkit.experiments.explore.timed import FailedLater as FailedLater
+from groupkit.experiments.explore.timed import Undecided as Undecided
 
 SHOWN: Final = 6  # events of a trap that are named
 FEW: Final = 1_000  # states that are tried at least to reach the goal from one state
 OFTEN: Final = 256  # states between two looks at the clock
+RUNS: Final = 4  # timed runs from the beginning
+TRIES: Final = 8  # timed runs that must all miss the goal before a step by hand counts as the one that lost it
 Steps = dict[State, list[tuple[Action, State]]]  # what can happen in each state, and the state after it
-
-
-class Undecided(Exception):
-    """Too many states follow a state, and the goal is true in none of those that were tried."""
-
-
-class FailedLater(Exception):
-    """A handler raised an exception, in words, at the end of ``way``."""
-
-    def __init__(self, error: str, way: list[Action]) -> None:
-        super().__init__(error)
-        self.way = way
 
 
 class Ending(NamedTuple):
@@ -60,6 +56,9 @@ class Calm:
         self._rests: dict[int, int] = {}
         self._good: set[State] = set()  # from which the goal can be reached
         self._busy: set[State] = set()  # in which timers do not wait for messages
+        self._random = Random(0)
+        self._by_timer: set[State] = set()  # good ones whose way to the goal begins with a timer
+        self.unconfirmed: dict[State, int] = {}  # those of them that the search has found, with their places
         self.stops = [Action("stop", peer) for peer in down]
         self.stuck: Steps = {}
         self.traps: dict[State, Sequence[State]] = {}  # of each state that is in one
@@ -94,6 +93,27 @@ class Calm:
                 self.stuck.update({one: steps[one] for one in steps if one not in self.stuck})
         return state in self.stuck
 
+    def note(self, state: State, place: int) -> None:
+        """The search has this good state at ``place``. It also has those after each request, and they are enough."""
+        if state in self._by_timer:
+            if all(request.peer in self._space.down for request in self._space.left(state).requests):
+                self.unconfirmed.setdefault(state, place)
+            self._by_timer.remove(state)
+
+    def timed(self, state: State, most: int, between: Callable[[], None], ahead: int = 0) -> Trap | None:
+        """The trap in which a ``TimedRun`` ends. Raises ``FailedLater`` or ``Undecided``."""
+        run = TimedRun(self._space, state, self._random)
+        return run.trap(lambda one: self._judge.reached(one, self._goal), most, ahead, between)
+
+    def lost(self, state: State, most: int, between: Callable[[], None]) -> Trap | None:
+        """The same if several runs all end in one. It does not depend on earlier calls."""
+        self._random.seed(0)
+        trap = None
+        for _ in range(TRIES if any(self._space.model.seconds.values()) else 0):
+            if (trap := self.timed(state, most, between)) is None or not trap.again:  # another order does not end there
+                return None
+        return trap
+
     def _options(self, state: State) -> list[Option]:
         found = self._space.options(state)
         if found and found[0].action.sender and state not in self._busy:  # messages come first
@@ -114,7 +134,9 @@ class Calm:
         while waiting:
             state = waiting.popleft()
             if state in good or self._judge.reached(state, self._goal):
-                good.update([state, *[earlier for earlier, _ in _way_back(before, state)]])
+                back = dict(way_back(before, state))
+                self._by_timer.update([earlier for earlier, action in back.items() if action.kind == "timer"])
+                good.update([state, *back])
                 return {}
             if len(before) > most:
                 raise Undecided
@@ -126,7 +148,7 @@ class Calm:
                 try:
                     after = space.take(state, option)
                 except HandlerFailed as error:
-                    way = [error.action, *[action for _, action in _way_back(before, state)]]
+                    way = [error.action, *[action for _, action in way_back(before, state)]]
                     raise FailedLater(str(error), way[::-1]) from None
                 steps[state].append((option.action, after))
                 if after not in before:
@@ -137,25 +159,24 @@ class Calm:
                     (waiting.append if broad or option.action.kind == "timer" else waiting.appendleft)(after)
         return steps
 
-    def explain(self, state: State, ending: Ending) -> Ending:
+    def explain(self, state: State, ending: Ending, trap: Trap | None = None) -> Ending:
         """``ending``, which leads to the stuck ``state``, with who waits there, and what still happens."""
         goal, judge, model = self._goal, self._judge, self._space.model
         names = goal.waiting(judge.nodes(state), judge.more(state, goal.wanted), list(model.peers))
         who = f"{names[0]} waits" if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]} wait"
         why = f"{goal.name} can no longer be reached: {who}"
-        if state in self.traps:
-            again = list(
-                dict.fromkeys(model.sentence(step) for one in self.traps[state] for step, _ in self.stuck[one])
-            )
-            shown = "; ".join(again[:SHOWN]) + (f"; and {len(again) - SHOWN} more" if len(again) > SHOWN else "")
-            why += f", and only this happens again and again: {shown}" if again else ", and nothing more can happen"
+        if trap is None and state in self.traps:
+            trap = Trap(state, again=[step for one in self.traps[state] for step, _ in self.stuck[one]])
+        if trap is not None:
+            again, put_off = _listed(map(model.sentence, trap.again)), _listed(map(model.sentence, trap.put_off))
+            why += f", and only this happens again and again: {again}" if again else ", and nothing more can happen"
+            why += f". This is put off each time: {put_off}" if put_off else ""
         return ending._replace(why=why, waiting={name: self._space.locals(state)[name] for name in names})
 
 
-def _way_back(before: Mapping[State, tuple[State, Action] | None], state: State) -> Iterator[tuple[State, Action]]:
-    while (step := before[state]) is not None:
-        yield step
-        state = step[0]
+def _listed(sentences: Iterable[str]) -> str:
+    found = list(dict.fromkeys(sentences))
+    return "; ".join(found[:SHOWN]) + (f"; and {len(found) - SHOWN} more" if len(found) > SHOWN else "")
 
 
 def _flood(first: State, edges: Mapping[State, Iterable[State]], seen: set[State]) -> list[State]:
@@ -220,6 +241,42 @@ class Settling:
                     searches.remove(search)
         return None
 
+    def confirm(
+        self, firsts: Sequence[State], between: Callable[[], None], live: Callable[[Ending, Goal], bool]
+    ) -> Ending | None:
+        """After ``run`` has found nothing: what goes wrong if timers take their time. ``live`` asks a live cluster
+        whether it reaches the goal, for a model that does not know the seconds of its timers."""
+        for calm, state, place, ahead in self._doubtful(firsts):
+            ending = Ending(place, calm.stops)
+            try:
+                if not self._judge.space.model.seconds:
+                    between()
+                    if not live(ending, self._goal):
+                        raise Undecided
+                elif self._early:
+                    if trap := calm.lost(state, self.most, between):
+                        return calm.explain(state, ending, trap)
+                elif trap := calm.timed(state, self.most, between, ahead):
+                    return calm.explain(trap.state, Ending(place, [*calm.stops, *trap.way]), trap)
+            except FailedLater as error:
+                return Ending(place, [*calm.stops, *error.way], str(error), failed=True)
+            except Undecided:
+                self.undecided = ending
+                break
+        return None
+
+    def _doubtful(self, firsts: Sequence[State]) -> Iterator[tuple[Calm, State, int, int]]:
+        """The states that need a timed run, each with its place, and with the events that the run takes at least."""
+        for calm in self._calms.values():
+            for state, place in list(calm.unconfirmed.items()):
+                yield calm, state, place, 0
+                del calm.unconfirmed[state]
+        # The goal may be true only because the timers that start the protocol lie behind the limit.
+        if not self._early and any(self._judge.space.model.seconds.values()):
+            places = [place for place, state in enumerate(firsts) if state >= 0]
+            for place in Random(0).choices(places, k=RUNS):
+                yield self._calms[()], self._calms[()].of(firsts[place]), place, AHEAD
+
     def _search(
         self, calm: Calm, states: Sequence[State], levels: Sequence[range], between: Callable[[], None]
     ) -> Iterator[Ending | None]:
@@ -233,9 +290,11 @@ class Settling:
                     continue
                 most = FEW if self.undecided else self.most  # it cannot hold any more, but a small trap says more
                 try:
-                    if states[place] >= 0 and calm.is_stuck(state := calm.of(states[place]), most, between):
+                    state = calm.of(states[place]) if states[place] >= 0 else -1
+                    if state >= 0 and calm.is_stuck(state, most, between):
                         ways[state] = Ending(place, calm.stops)
                     elif place == calm.cleared:
+                        calm.note(state, place)
                         calm.cleared += 1
                 except FailedLater as error:
                     yield Ending(place, [*calm.stops, *error.way], str(error), failed=True)

@@ -141,13 +141,8 @@ class Space:
 
     # The first states.
 
-    def beginnings(self, limits: Limits, earlier: Sequence[Action]) -> Iterator[tuple[list[Action], State]]:
-        """The states at the beginning, each with what the peers drew at their start; or the one after the steps of an
-        earlier search. Raises ``HandlerFailed``."""
-        left = allowed(self.model, limits)
-        if earlier:
-            yield [], self._after(earlier, left)
-            return
+    def beginnings(self, left: Left) -> Iterator[tuple[list[Action], State]]:
+        """The states at the beginning, each with what the peers drew at their start. Raises ``HandlerFailed``."""
         for starts in product(*self.model.begin().values()):
             yield [start for start in starts if start.draws], self.started(starts, left)
 
@@ -162,16 +157,21 @@ class Space:
             state += self._worth(side, outcome.state, self._sent(((),) * len(self._sides), outcome))
         return state + self.rest(left, past)
 
-    def _after(self, steps: Sequence[Action], left: Left) -> State:
-        """The state after ``steps``, in which ``left`` may happen."""
+    def along(self, steps: Sequence[Action]) -> Iterator[tuple[Space, State]]:
+        """The first state and the one after each of ``steps``, in spaces of their own."""
         space, count = Space(self.model, self.ordered, self.with_history), len(steps)
         requests = tuple(step.event for step in steps if step.kind == "request")
-        starts = [step for step in steps if step.kind == "start"]
-        state = space.started(starts, Left(requests, count, count, count, count))
+        state = space.started(steps, Left(requests, count, count, count, count))
+        yield space, state
         for step in steps:
-            if step.kind not in ("start", "stop"):
+            if step.kind == "stop":
+                fewer = Space(self.model, self.ordered, self.with_history, (*space.down, step.peer))
+                space, state = fewer, fewer.adopt(space, state) + fewer.rest(space.left(state), space.past(state))
+            elif step.kind == "start":
+                continue
+            else:
                 state = space.step(state, step)
-        return self.adopt(space, state) + self.rest(left, space.past(state))
+            yield space, state
 
     def rest(self, left: Left, past: Past) -> int:
         """What a state has besides its nodes and messages. ``rest_mask`` has its bits."""
