@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import repeat
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.machines import Counter, KeyValue, Register
@@ -15,10 +16,11 @@ if TYPE_CHECKING:
 
 STEP: Final = 1e-9  # seconds between two events of the same instant: no two times are equal, and the order is kept
 LEFT_OUT: Final = object()
+UNKNOWN: Final = object()  # the result of a command
 
 
-def operations(rows: Iterable[Row], *, weak: bool = True) -> list[Operation]:
-    """The commands and queries among recorded ``rows``, for the linearizability checker.
+def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *, weak: bool = True) -> list[Operation]:
+    """The commands and queries among recorded ``rows``, with their ``results``, for the linearizability checker.
 
     Those of groupkit's own machines become the inputs of the ready-made models:
 
@@ -27,7 +29,8 @@ def operations(rows: Iterable[Row], *, weak: bool = True) -> list[Operation]:
     - ``Counter``: ``("inc", n)``, ``("dec", n)``, ``("reset",)``, ``("value",)``.
 
     Others stay as they are. Left out are commands that were certainly not executed, ``KeyValue.Items()``, which has no
-    single key, and with ``weak=False`` weak queries. A compare-and-set has no result, so its outcome is unknown.
+    single key, and with ``weak=False`` weak queries. A peer that received a snapshot instead of a command does not know
+    its result: the command counts as not answered, unless its ready-made model needs no result.
     """
     calls: dict[int, _Call] = {}
     now = 0.0
@@ -41,7 +44,7 @@ def operations(rows: Iterable[Row], *, weak: bool = True) -> list[Operation]:
         elif what == "submitted":
             calls[number] = _Call(row[2], now, row[5][1], happened=True, weak=False)
         elif number in calls:  # its first row may have been trimmed
-            calls[number].learn(row, now)
+            calls[number].learn(row, now, results.get(number, ()))
     return [operation for call in calls.values() if weak or not call.weak for operation in call.operations()]
 
 
@@ -53,14 +56,14 @@ class _Call:
     happened: bool  # or may have happened
     weak: bool
     ret: float | None = None
-    output: Any = None
+    outputs: Sequence[Any] = ()
 
-    def learn(self, row: Row, now: float) -> None:
+    def learn(self, row: Row, now: float, results: Sequence[Any]) -> None:
         """Take over the outcome from a later row."""
         if row[1] == "answer":
-            self.happened, self.ret, self.output = True, now, row[4]
+            self.happened, self.ret, self.outputs = True, now, (row[4],)
         elif row[4] == "committed":
-            self.ret = now
+            self.ret, self.outputs = now, results
         elif row[4] in ("lost", "offline"):
             self.happened = False
 
@@ -68,20 +71,21 @@ class _Call:
         """One for each command."""
         from groupkit.check import Operation
 
-        for given in self.given if self.happened else ():
-            command = opened(given)
-            input, output = _translated(command, self.output)
-            if input is not LEFT_OUT:
-                ret = None if isinstance(command, Register.CompareAndSet) else self.ret
-                yield Operation(self.client, self.call, ret, input, output)
+        for given, result in zip(self.given if self.happened else (), self.outputs or repeat(UNKNOWN)):
+            input, output = _translated(opened(given), result)
+            if output is UNKNOWN:
+                yield Operation(self.client, self.call, None, input)
+            elif input is not LEFT_OUT:
+                yield Operation(self.client, self.call, self.ret, input, output)
 
 
 def _translated(given: Any, output: Any) -> tuple[Any, Any]:
+    number = None if output is UNKNOWN else output  # the model of a counter does not need it
     match given:
         case Register.Write(value=value):
             return ("write", value), None
         case Register.CompareAndSet(old=old, new=new):
-            return ("cas", old, new), None
+            return ("cas", old, new), output if isinstance(output, bool) else UNKNOWN  # a subclass may not say
         case Register.Read():
             return ("read",), output
         case KeyValue.Put(key=key, value=value):
@@ -95,11 +99,11 @@ def _translated(given: Any, output: Any) -> tuple[Any, Any]:
         case KeyValue.Items():
             return LEFT_OUT, None
         case Counter.Increment(n=n):
-            return ("inc", n), None
+            return ("inc", n), number
         case Counter.Decrement(n=n):
-            return ("dec", n), None
+            return ("dec", n), number
         case Counter.Reset():
-            return ("reset",), None
+            return ("reset",), number
         case Counter.Value():
             return ("value",), output
     return given, output

@@ -159,7 +159,8 @@ class RaftProtocol:
 
     def history(self, *, weak: bool = True) -> list[Operation]:
         """All commands and queries with their results."""
-        return operations(self.run.timeline().recorder.rows, weak=weak)
+        recorder = self.run.timeline().recorder
+        return operations(recorder.rows, recorder.results, weak=weak)
 
     def answers(self) -> int:
         """How many commands and queries had their results so far."""

@@ -423,7 +423,7 @@ class ClientRequests:
         if submission.index <= log.base and log.known_term_at(submission.index) < 0:
             submission.report(submission, "unknown", ("snapshot_installed",))
         elif submission.sent > 1 and not submission.kept:
-            submission.index = 0
+            submission.index, submission.results = 0, []  # they were those of the other entries
             self.pending.insert(0, submission)
             self.flush()
         else:

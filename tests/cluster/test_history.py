@@ -22,20 +22,20 @@ async def test_the_history_of_a_counter_fits_its_model() -> None:
     await group.execute_many([Counter.Decrement(1), Counter.Reset(), Counter.Increment(2)])
     await group.query(Counter.Value())
     assert said(cluster) == [
-        (("inc", 3), None), (("dec", 1), None), (("reset",), None), (("inc", 2), None), (("value",), 2),
+        (("inc", 3), 3), (("dec", 1), 2), (("reset",), 0), (("inc", 2), 2), (("value",), 2),
     ]  # fmt: skip
     assert check.linearizable(cluster.history(), check.CounterModel())
 
 
 @virtual
-async def test_the_history_of_a_register_fits_its_model_and_a_swap_has_no_answer() -> None:
+async def test_the_history_of_a_register_fits_its_model() -> None:
     cluster, leader = await led(machine=Register)
     group = cluster[leader].group
     await group.execute(Register.Write(1))
     await group.execute(Register.CompareAndSet(1, 2))
     await group.query(Register.Read())
-    assert said(cluster) == [(("write", 1), None), (("cas", 1, 2), None), (("read",), 2)]
-    assert [one.ret is None for one in cluster.history()] == [False, True, False], "it never said whether it swapped"
+    assert said(cluster) == [(("write", 1), None), (("cas", 1, 2), True), (("read",), 2)]
+    assert all(one.ret is not None for one in cluster.history())
     assert check.linearizable(cluster.history(), check.RegisterModel())
 
 

@@ -9,6 +9,7 @@ import re
 import sys
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from types import ModuleType
@@ -16,6 +17,7 @@ from typing import Any, Final, NamedTuple
 from warnings import catch_warnings
 from xml.etree import ElementTree
 
+from groupkit.arguments import check_function
 from groupkit.cluster.invariants import name_of
 from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
@@ -26,7 +28,7 @@ from groupkit.experiments.sweep.runs import error_text
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
 
-FUNCTIONS: Final = ("requests", "settled", "commands", "invariants")
+FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "invariants")
 SHOWN: Final = 20  # failed storms in the table
 FAILED, WRONG_USE = 1, 2
 
@@ -102,14 +104,14 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="python -m groupkit storm",
         description="Run a protocol or a state machine with random faults, once for each seed, on all cores.",
-        epilog="requests, settled, commands and invariants are those of groupkit.storm. What is not named is taken "
+        epilog="requests, settled, commands, queries and invariants are those of groupkit.storm. What is not named is taken "
         "from the file, if it defines that name. Exit status: 0 if every storm held, 1 if one failed, 2 for a wrong "
         "call or if nothing was checked.",
     )
     parser.add_argument("file", metavar="FILE[:CLASS]", help="such as locks.py:Locks; default: the last class in it")
     parser.add_argument("--seeds", type=_seeds, default=range(100), help="a count, or such as 100-299 (default: 100)")
     parser.add_argument("--invariants", metavar="A,B", help="functions or classes in the file")
-    for name in ("requests", "settled", "commands"):
+    for name in ("requests", "settled", "commands", "queries"):
         parser.add_argument(f"--{name}", metavar="NAME", help="a function in the file")
     parser.add_argument("--peers", type=int, help="how many")
     parser.add_argument("--seconds", type=float, help="how long the faults last, in virtual time")
@@ -152,6 +154,10 @@ def _arguments(task: Task) -> dict[str, Any]:
     given: dict[str, Any] = {"node" if of_nodes else "machine": subject, **task.options}
     for name in ("requests", "settled") if of_nodes else ("commands",):
         given[name] = getattr(module, name, None)
+    for name in () if of_nodes else ("queries",):
+        with suppress(TypeError):  # the file may use this name for something else
+            check_function(getattr(module, name, None), name, None)
+            given[name] = getattr(module, name)
     for name, wanted in task.names.items():
         found = [_named(module, one) for one in wanted.split(",")]
         given[name] = found if name == "invariants" else found[0]

@@ -1,0 +1,220 @@
+"""Storms judge what commands and queries return: a lock, a queue and a store, each right and wrong."""
+
+from __future__ import annotations
+
+import datetime as dt
+import logging
+import random
+import time
+import uuid
+from contextlib import suppress
+from random import Random
+from time import monotonic as ticks
+
+import pytest
+
+from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMachine, check, replay, storm
+from tests.helpers import led, others, virtual
+
+
+class Lock(StateMachine):
+    holder = None
+
+    def apply(self, command, ctx):
+        name, client = command
+        allowed = self.holder == (None if name == "lock" else client)
+        if allowed:
+            self.holder = client if name == "lock" else None
+        return allowed
+
+    def query(self, query):
+        return self.holder
+
+
+class GenerousLock(Lock):
+    def apply(self, command, ctx):
+        return super().apply(command, ctx) or command[0] == "lock"
+
+
+class LockModel:
+    init = None
+
+    def step(self, holder, call, result):
+        match call:
+            case ("lock", client):
+                return result == (holder is None), holder or client
+            case ("unlock", client):
+                return result == (holder == client), None if holder == client else holder
+        return result == holder, holder
+
+
+class Queue(StateMachine):
+    end = 0
+
+    def __init__(self):
+        self.items = []
+
+    def apply(self, command, ctx):
+        if command[0] == "push":
+            return self.items.append(command[1])
+        return self.items.pop(self.end) if self.items else None
+
+    def query(self, query):
+        return len(self.items)
+
+
+class Stack(Queue):
+    end = -1
+
+
+class QueueModel:
+    init = ()
+
+    def step(self, items, call, result):
+        if call[0] == "push":
+            return result is None, (*items, call[1])
+        if call[0] == "pop":
+            return result == (items[0] if items else None), items[1:]
+        return result == len(items), items
+
+
+class BoastingRegister(Register):
+    def apply(self, command, ctx):
+        super().apply(command, ctx)
+        return True
+
+
+def locking(random):
+    return random.choice(["lock", "unlock"]), random.choice(["ann", "bob"])
+
+
+def queueing(random):
+    return random.choice([("push", random.randrange(3)), ("pop",)])
+
+
+def swapping(random):
+    return random.choice([Register.Write(random.randrange(3)), Register.CompareAndSet(*random.sample(range(3), 2))])
+
+
+def looking(random):
+    return ("look",)
+
+
+def reading(random):
+    return Register.Read()
+
+
+@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 24), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize(
+    ("right", "wrong", "model", "commands", "queries"),
+    [
+        (Lock, GenerousLock, LockModel, locking, looking),
+        (Queue, Stack, QueueModel, queueing, looking),
+        (Register, BoastingRegister, check.RegisterModel, swapping, reading),
+    ],
+)
+def test_the_right_machine_holds_and_the_wrong_one_fails(right, wrong, model, commands, queries, seeds):
+    given = {"commands": commands, "queries": queries, "invariants": [check.Linearizable(model)], "shrink": False}
+    for seed in seeds:
+        assert storm(seed, machine=right, **given)
+    failed = ["Linearizable violated" in storm(seed, machine=wrong, **given).harm for seed in seeds]
+    assert sum(failed) >= len(seeds) / 2
+
+
+class Echo(StateMachine):
+    def apply(self, command, ctx):
+        return [command]
+
+
+@pytest.mark.parametrize("seed", range(6))
+@virtual
+async def test_the_history_has_what_each_client_got(seed):
+    draw, waits, got = Random(seed), {}, {}
+    cluster, _ = await led(machine=Echo, seed=seed, config=ConsensusConfig(snapshot_every=3))
+    for number in range(0, 200, 2):
+        waits[number] = cluster[draw.choice("abc")].group.execute_many([number, number + 1])
+        await cluster.clock.advance(draw.choice([0.01, 0.02, 1]))
+        if draw.random() < 0.3:
+            cluster.heal()
+            cluster.isolate(draw.choice("abc"))
+    cluster.heal()
+    await cluster.clock.advance(30)
+    for number, wait in waits.items():
+        if wait.exception() is None:
+            with suppress(LookupError):  # the peer received a snapshot instead
+                got |= {place: [result.pop()] for place, result in enumerate(wait.result().results, number)}
+    assert len(got) > 50 and all(result == [command] for command, result in got.items())
+    assert {one.input: one.output for one in cluster.history() if one.ret is not None} == got
+    assert replay(cluster.timeline).history() == cluster.history()
+
+
+@virtual
+async def test_a_stale_read_after_a_compare_and_set_is_not_linearizable():
+    cluster, leader = await led(machine=Register)
+    await cluster[leader].group.execute(Register.Write(1))
+    await cluster.when().converged()
+    cluster.isolate(follower := others(cluster, leader)[0])
+    await cluster[leader].group.execute(Register.CompareAndSet(1, 2))
+    assert await cluster[follower].group.query(Register.Read(), "weak") == 1
+    assert not check.linearizable(cluster.history(), check.RegisterModel)
+
+
+@virtual
+async def test_results_are_dropped_with_their_rows():
+    cluster, leader = await led(machine=Echo)
+    for number in range(50):
+        await cluster[leader].group.execute(number)
+    cluster.recorder.keep_rows = 100
+    cluster.recorder.trim()
+    assert 0 < len(cluster.history()) <= len(cluster.recorder.results) < 10
+    assert all(one.output == [one.input] for one in cluster.history())
+
+
+def test_queries_find_stale_reads_and_leave_the_rest_of_the_storm_as_it_is():
+    given = {"machine": Register, "commands": swapping, "invariants": [check.Linearizable(check.RegisterModel)]}
+    given |= {"rules": Rules().without("read_index"), "shrink": False, "faults": ["isolated leader"], "peers": 3}
+    found = next(one for seed in range(100) if not (one := storm(seed, queries=reading, **given)))
+    assert "read -> " in found.harm and "queries=reading" in found.replay_line
+    without = storm(found.plan.seed, **given)
+    assert without and list(without.plan.actions) == [one for one in found.plan.actions if one[1] != "query"]
+
+
+class Peeking(Queue):
+    def query(self, query):
+        return self.items[0]
+
+
+def test_a_query_that_raises_fails_the_storm_and_its_script():
+    found = storm(0, machine=Peeking, commands=queueing, queries=looking, peers=3)
+    assert "the machine raised IndexError" in found.harm and len(found.smallest.actions) == 1
+    with pytest.raises(QueryError, match="IndexError"):
+        exec(found.script, {})
+
+
+def test_queries_need_a_machine_and_an_invariant_that_reads_them():
+    with pytest.raises(TypeError, match="queries= needs machine= and commands="):
+        storm(0, queries=looking)
+    with pytest.raises(TypeError, match="queries=.* belongs to groupkit's own Raft"):
+        storm(0, node=Node, queries=looking)
+    assert "answers to queries were not checked" in str(storm(0, machine=Lock, commands=locking, queries=looking))
+
+
+def lease_with(read):
+    class Lease(Lock):
+        def apply(self, command, ctx):
+            if read() == "expired":
+                self.holder = None
+            return super().apply(command, ctx)
+
+    return Lease
+
+
+@pytest.mark.parametrize("read", [time.time, ticks, lambda: dt.datetime.now(dt.UTC), random.random, uuid.uuid4])
+def test_a_machine_that_reads_the_real_time_or_random_numbers_is_named(read):
+    with pytest.warns(RuntimeWarning, match=r"Lease.apply calls \w+\.\w+\(\), .* into the command"):
+        assert storm(0, machine=lease_with(read), commands=locking, peers=1, seconds=2)
+
+
+@pytest.mark.parametrize("read", [lambda: logging.getLogger("lease").error("hello"), lambda: Random(1).random()])
+def test_a_machine_may_log_and_draw_from_a_seed(read):
+    assert not storm(0, machine=lease_with(read), commands=locking, peers=1, seconds=2).doubt
