@@ -232,7 +232,7 @@ def fallen(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str
     name = name_of(check)
     try:
         result = check(nodes, **more)
-        return "" if result is True or _holds(check, result) else f"{name} does not hold"
+        return "" if result is True or holds(check, result) else f"{name} does not hold"
     except NodeDown:
         return ""
     except AssertionError as error:
@@ -250,7 +250,7 @@ def name_of(check: Any) -> str:
     return getattr(check, "__name__", type(check).__name__)
 
 
-def _holds(check: Any, result: Any) -> bool:
+def holds(check: Any, result: Any) -> bool:
     """What the result of an invariant means. None is the result of one that uses ``assert``."""
     if result is None:
         if sys.flags.optimize and not str(getattr(check, "__module__", "")).startswith("groupkit."):

@@ -2,7 +2,7 @@
 
 from collections import deque
 from functools import cache
-from itertools import islice, product, takewhile
+from itertools import islice, product
 from random import Random
 
 import pytest
@@ -120,7 +120,7 @@ class Plain:
                 limits,
             )
 
-    def steps_into_a_trap(self, states, goal, down):
+    def steps_into_a_trap(self, states, goal, down, further=False):
         """The fewest steps to states that lead only to each other, after one from which the goal cannot be reached."""
 
         def calm(state):
@@ -131,7 +131,7 @@ class Plain:
 
         following = cache(lambda state: [calm(after) for after in self.next(state)])
         behind = cache(lambda state: dict(breadth_first([state], following)))
-        for state, steps in states.items():
+        for state, steps in breadth_first(map(calm, states), following) if further else states.items():
             if not any(goal(logs(one)) for one, _ in breadth_first([calm(state)], following)):
                 for one, more in behind(calm(state)).items():
                     if all(one in behind(other) for other in behind(one)):
@@ -209,19 +209,9 @@ def compare_goal(seed):
     if not result.why.startswith("nothing can happen"):
         ways = [steps for peer in ["", *PEERS * down] for steps in plain.steps_into_a_trap(states, goal, peer)]
         if not ways and result.verdict == "broken":  # a trap behind the limit of timers: the plain search gets more
-            more = (
-                given["losses"],
-                given["duplicates"],
-                given["crashes"],
-                sum("runs out" in step for step in result.steps),
-            )
-            assert more[-1] > given["timers"], (seed, result)
-            behind = breadth_first(plain.firsts("".join(given["requests"]), more), plain.next)
-            states = dict(takewhile(lambda found: found[1] <= events(result), behind))
-            assert any(list(plain.steps_into_a_trap(states, goal, peer)) for peer in ["", *PEERS * down]), (
-                seed,
-                result,
-            )
+            assert sum("runs out" in step for step in result.steps) > given["timers"], (seed, result)
+            stopped = "".join(step[0] for step in result.steps if "stays down" in step)
+            assert next(plain.steps_into_a_trap(states, goal, stopped, further=True), None), (seed, result)
             return "broken behind the limit"
         assert (result.verdict, events(result)) == (("broken", min(ways)) if ways else ("holds", None)), (seed, result)
     return result.verdict

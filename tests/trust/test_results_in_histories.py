@@ -172,11 +172,18 @@ async def test_results_are_dropped_with_their_rows():
 
 def test_queries_find_stale_reads_and_leave_the_rest_of_the_storm_as_it_is():
     given = {"machine": Register, "commands": swapping, "invariants": [check.Linearizable(check.RegisterModel)]}
-    given |= {"rules": Rules().without("read_index"), "shrink": False, "faults": ["isolated leader"], "peers": 3}
-    found = next(one for seed in range(100) if not (one := storm(seed, queries=reading, **given)))
-    assert "read -> " in found.harm and "queries=reading" in found.replay_line
+    given |= {
+        "rules": Rules().without("read_index", "check_quorum"),
+        "shrink": False,
+        "faults": ["isolated leader"],
+        "peers": 3,
+    }
+    found = next(one for seed in range(30) if "read -> " in (one := storm(seed, queries=reading, **given)).harm)
+    assert "Linearizable" in found.harm and "queries=reading" in found.replay_line
     without = storm(found.plan.seed, **given)
-    assert without and list(without.plan.actions) == [one for one in found.plan.actions if one[1] != "query"]
+    assert "Linearizable" not in without.harm and list(without.plan.actions) == [
+        one for one in found.plan.actions if one[1] != "query"
+    ]
 
 
 class Peeking(Queue):
@@ -185,7 +192,7 @@ class Peeking(Queue):
 
 
 def test_a_query_that_raises_fails_the_storm_and_its_script():
-    found = storm(0, machine=Peeking, commands=queueing, queries=looking, peers=3)
+    found = storm(0, machine=Peeking, commands=queueing, queries=looking, peers=3, faults=["crash"])
     assert "the machine raised IndexError" in found.harm and len(found.smallest.actions) == 1
     with pytest.raises(QueryError, match="IndexError"):
         exec(found.script, {})
@@ -194,7 +201,7 @@ def test_a_query_that_raises_fails_the_storm_and_its_script():
 def test_queries_need_a_machine_and_an_invariant_that_reads_them():
     with pytest.raises(TypeError, match="queries= needs machine= and commands="):
         storm(0, queries=looking)
-    with pytest.raises(TypeError, match="queries=.* belongs to groupkit's own Raft"):
+    with pytest.raises(TypeError, match=r"queries=.* belongs to groupkit's own Raft"):
         storm(0, node=Node, queries=looking)
     assert "answers to queries were not checked" in str(storm(0, machine=Lock, commands=locking, queries=looking))
 

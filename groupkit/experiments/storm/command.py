@@ -1,4 +1,4 @@
-"""``python -m groupkit storm``: many storms over a class in a file, on all cores, for continuous integration."""
+"""``groupkit storm``: many storms over a class in a file, on all cores, for continuous integration."""
 
 from __future__ import annotations
 
@@ -22,13 +22,15 @@ from groupkit.cluster.invariants import name_of
 from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
+from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.recovery import answers, checked_text
 from groupkit.experiments.storm.unchecked import StormWarning, cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
+from groupkit.machines import KeyValue
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
 
-FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "invariants")
+FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")
 SHOWN: Final = 20  # failed storms in the table
 FAILED, WRONG_USE = 1, 2
 
@@ -87,7 +89,7 @@ def main(arguments: Sequence[str]) -> int:
         first = next((one.seed for one in results if one.harm), None)
         script = "" if first is None else _storm(task, first, shrink=True).script
     except Exception as error:  # of an argument, or of the user's functions
-        print(f"python -m groupkit storm: {error_text(error)}", file=sys.stderr)
+        print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
     print(_table(task, results, checked, script, time.monotonic() - begun), flush=True)
     for kind, texts in (("warning", checked.warnings), ("error", checked.errors)):
@@ -102,16 +104,16 @@ def main(arguments: Sequence[str]) -> int:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
-        prog="python -m groupkit storm",
-        description="Run a protocol or a state machine with random faults, once for each seed, on all cores.",
-        epilog="requests, settled, commands, queries and invariants are those of groupkit.storm. What is not named is taken "
-        "from the file, if it defines that name. Exit status: 0 if every storm held, 1 if one failed, 2 for a wrong "
-        "call or if nothing was checked.",
+        prog="groupkit storm",
+        description="Run a protocol, a state machine or apps with random faults, once for each seed, on all cores.",
+        epilog="requests, settled, commands, queries, setup and invariants are those of groupkit.storm. What is not "
+        "named is taken from the file, if it defines that name. Exit status: 0 if every storm held, 1 if one failed, "
+        "2 for a wrong call or if nothing was checked.",
     )
     parser.add_argument("file", metavar="FILE[:CLASS]", help="such as locks.py:Locks; default: the last class in it")
     parser.add_argument("--seeds", type=_seeds, default=range(100), help="a count, or such as 100-299 (default: 100)")
     parser.add_argument("--invariants", metavar="A,B", help="functions or classes in the file")
-    for name in ("requests", "settled", "commands", "queries"):
+    for name in ("requests", "settled", "commands", "queries", "setup"):
         parser.add_argument(f"--{name}", metavar="NAME", help="a function in the file")
     parser.add_argument("--peers", type=int, help="how many")
     parser.add_argument("--seconds", type=float, help="how long the faults last, in virtual time")
@@ -154,9 +156,8 @@ def _arguments(task: Task) -> dict[str, Any]:
     given: dict[str, Any] = {"node" if of_nodes else "machine": subject, **task.options}
     for name in ("requests", "settled") if of_nodes else ("commands",):
         given[name] = getattr(module, name, None)
-    for name in () if of_nodes else ("queries",):
-        with suppress(TypeError):  # the file may use this name for something else
-            check_function(getattr(module, name, None), name, None)
+    for name in ("setup",) if of_nodes else ("queries", "setup"):
+        if _defines(module, name):
             given[name] = getattr(module, name)
     for name, wanted in task.names.items():
         found = [_named(module, one) for one in wanted.split(",")]
@@ -166,12 +167,28 @@ def _arguments(task: Task) -> dict[str, Any]:
     return {**given, "invariants": [check() if isinstance(check, type) else check for check in checks]}
 
 
+def _defines(module: ModuleType, name: str) -> bool:
+    """Whether the file has such a function of one argument. It may use the name for something else."""
+    with suppress(TypeError):
+        check_function(getattr(module, name, None), name, None)
+        return True
+    return False
+
+
 def _subject(task: Task) -> type:
-    """The class to run: the named one, or the last protocol or state machine that the file defines."""
+    """The class to run: the named one, or the last protocol or state machine that the file defines. Apps also run
+    on the one that it imports, or else on ``KeyValue``."""
     module, file = load_file(task.path), os.path.basename(task.path)
     classes = [one for one in vars(module).values() if isinstance(one, type) and issubclass(one, Node | StateMachine)]
     own = [one.__name__ for one in classes if one.__module__ == module.__name__]
     named = [one for one in classes if one.__name__ == (task.subject or (own or [""])[-1])]
+    if not named and task.subject in ("", "KeyValue") and ("setup" in task.names or _defines(module, "setup")):
+        imported = [one for one in classes if one not in (Node, StateMachine)]
+        if len(imported) > 1:
+            raise LookupError(
+                f"{file} imports several classes: name the one for its apps, as in {file}:{imported[0].__name__}"
+            )
+        return imported[0] if imported else KeyValue
     if not named:
         what = f"{file} has no class {task.subject}" if task.subject else f"{file} defines no class"
         known = f"; it has {', '.join(own)}" if own else ""
@@ -200,16 +217,18 @@ def _checked(task: Task, results: Sequence[Result]) -> Checked:
                 errors.append(f"{name} is not used: rename it to {wanted}")
     idle = cannot_fail(checks, _subject(task))
     warnings += idle
-    if len(idle) == len(checks):
+    if len(idle) == len(checks) and "setup" not in given:
         meant = not of_nodes or given["settled"] or (not checks and "invariants" in defined)
         text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
         (warnings if meant else errors).append(text)
     needed = needs_history(checks)
-    if of_nodes and not answered and (needed or hasattr(given["node"], "on_client_request")):
+    takes_requests = of_nodes and "setup" not in given and hasattr(given["node"], "on_client_request")
+    if of_nodes and not answered and (needed or takes_requests):
         way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
         (errors if needed else warnings).append(f"no request was answered: {way_out}")
     else:
-        (errors if of_nodes else warnings).extend(sorted({one.doubt for one in results if one.doubt}))
+        for doubt in sorted({line for one in results for line in one.doubt.splitlines()}):
+            (errors if doubt == NO_APP or (of_nodes and "setup" not in given) else warnings).append(doubt)
     return Checked([name_of(check) for check in checks], answered, asked, errors, warnings)
 
 

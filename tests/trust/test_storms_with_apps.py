@@ -1,0 +1,125 @@
+"""``storm(setup=)`` finds the mistakes of apps, and what it prints repeats them."""
+
+import asyncio
+import logging
+import random
+import time
+import uuid
+from functools import partial
+
+import pytest
+import tenacity
+
+from groupkit import AppFailed, Counter, KeyValue, StateMachine, run, storm, textbook
+from groupkit.experiments.storm.command import main
+from tests.repository.cells import run_cell
+from tests.trust import jobs
+
+CASES = {
+    "reports": (jobs.reports, {}),
+    "lease": (jobs.lease, {}),
+    "retries": (jobs.retries, {"machine": Counter, "peers": 3, "seconds": 10}),
+    "nodes": (jobs.reports, {"node": textbook.Raft, "seconds": 10}),
+    "clients": (jobs.reports, {"machine": Counter, "commands": lambda random: Counter.Increment(1)}),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 15), marks=pytest.mark.long)], ids=str)
+def test_the_mistake_is_found_and_its_cell_and_script_repeat_it(case, seeds):
+    setup, given = CASES[case]
+    assert all(storm(seed, setup=partial(setup, sound=True), **given) for seed in seeds)
+    failed = [seed for seed in seeds if not storm(seed, setup=setup, shrink=False, **given)]
+    assert len(failed) >= len(seeds) / 5
+    found, names = storm(failed[0], setup=setup, **given), {}
+    assert len(found.smallest.actions) <= 6 and "app_time='virtual'" in found.cell
+    for again in (lambda: run(run_cell, found.cell, "cell", names), lambda: exec(found.script, {})):
+        with pytest.raises(AppFailed if case == "lease" else AssertionError) as raised:
+            again()
+        assert str(raised.value) in found.shrunk().harm
+
+
+KEPT = []
+log = logging.getLogger("jobs")
+
+
+def each_second(work):
+    def setup(cluster):
+        @cluster.on_each_peer
+        async def app(group):
+            while True:
+                await asyncio.sleep(1)
+                await work(group)
+
+    return setup
+
+
+async def keeps(group):
+    KEPT.append(1)
+
+
+@pytest.mark.parametrize(
+    ("setup", "text"),
+    [
+        (lambda cluster: None, "has started no app"),
+        (lambda cluster: lambda: True, "has started no app"),
+        (each_second(keeps), "has changed KEPT"),
+        (each_second(lambda group: asyncio.sleep(random.random())), "does not repeat"),
+        (each_second(lambda group: asyncio.sleep(random.Random().random())), "does not repeat"),
+        (each_second(lambda group: asyncio.sleep(0, time.monotonic())), r"uses time\.monotonic"),
+    ],
+)
+def test_a_setup_that_says_little_is_named(setup, text):
+    with pytest.warns(RuntimeWarning, match=text):
+        storm(0, setup=setup, peers=1, seconds=1)
+
+
+@tenacity.retry(wait=tenacity.wait_fixed(1), retry=tenacity.retry_if_exception_type(Exception))
+async def usual(group):
+    log.info("it writes")
+    await asyncio.sleep(random.Random(1).random())
+    await group.execute(KeyValue.Put("request", uuid.uuid4()))
+
+
+def test_usual_habits_cause_no_warning():
+    assert storm(0, setup=each_second(usual), peers=3, seconds=3)
+
+
+def test_a_failure_that_does_not_repeat_is_not_shrunk():
+    numbers = iter(range(10**6))
+    found = storm(0, setup=each_second(lambda group: asyncio.sleep(1 / next(numbers))), peers=1, seconds=1)
+    assert "ZeroDivisionError" in found.harm and "does not repeat" in found.harm and found.smallest is None
+
+
+class Divides(StateMachine):
+    def apply(self, command, ctx):
+        return 1 / command
+
+
+def divide(cluster):
+    @cluster.on_leader
+    async def job(group):
+        await group.execute(0)
+
+
+def test_a_machine_that_an_app_stops():
+    found = storm(0, setup=divide, machine=Divides, peers=3, seconds=3)
+    assert "ZeroDivisionError" in found.harm
+    with pytest.raises(Exception, match="ZeroDivisionError"):
+        exec(found.script, {})
+
+
+@pytest.mark.parametrize("setup", [keeps, lambda: None, lambda cluster: True, lambda cluster: lambda nodes: True])
+def test_a_wrong_setup_is_refused(setup):
+    with pytest.raises(TypeError, match="setup"):
+        storm(0, setup=setup)
+
+
+@pytest.mark.parametrize(
+    ("text", "status"),
+    [("from tests.trust.jobs import Counter, retries as setup", 1), ("def setup(cluster): pass", 2)],
+)
+def test_the_command_takes_the_setup_of_a_file(text, status, tmp_path, capsys):
+    (file := tmp_path / f"apps_{status}.py").write_text(text, encoding="utf-8")
+    assert main([str(file), "--seeds", "3", "--seconds", "10"]) == status
+    assert ("check = retries(c)" if status == 1 else "started no app") in "".join(capsys.readouterr())
