@@ -1,0 +1,43 @@
+"""What a reader does with the mouse. This module runs in the kernel of a lesson."""
+
+import asyncio
+import math
+import sys
+
+from groupkit.cluster.run import Run
+from groupkit.timeline.verbs import undo
+from groupkit_widgets.actions import Actions
+
+DO = Run.do
+
+
+def cluster():
+    return vars(sys.modules["__main__"])["cluster"]
+
+
+def leader():
+    return str(cluster().leader() or "a")
+
+
+def follower():
+    return "c" if leader() == "b" else "b"
+
+
+def click(what, **details):
+    Actions().do(cluster(), {"do": what, **details})
+
+
+def cause(verb, *args):
+    click("verb", verb=verb, args=args)
+
+
+def stop_at_fault(on):
+    """Press the stop button at the worst moment: when a cell that takes time has caused a fault."""
+
+    def do(run, verb, *arguments):
+        if run.clock.pace < math.inf and undo(verb, "a"):
+            stop_at_fault(False)
+            asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)  # as ipykernel does
+        return DO(run, verb, *arguments)
+
+    Run.do = do if on else DO

@@ -1,0 +1,101 @@
+"""No cell of a lesson hangs or raises for a reader who runs it twice, stops it, or clicks as the text invites."""
+
+import re
+from queue import Empty
+
+import nbformat
+import pytest
+from jupyter_client.manager import run_kernel
+
+from tests.notebooks.hurry import hurry
+from tests.notebooks.test_notebooks import LESSONS
+
+pytestmark = [pytest.mark.slow, pytest.mark.long]
+
+HANGS = 180  # seconds; the slowest cell needs a few
+# Words of a lesson, and what the reader does then in the dashboard of `cluster`. Nothing of it is undone.
+CLICKS = {
+    r"press \*(write|add 1)\*": "click('write', peer=None)",
+    r"set \*pace\*": "click('pace', pace=0.1)",
+    r"click on (the leader|a peer)\W[^.]*to (stop|kill)": "cause('kill', leader())",
+    r"click on (`b`|a peer)": "cause('kill', 'b')",
+    r"(click on|stop) a follower": "cause('kill', follower())",
+    r"stop peers until": "[cause('kill', peer) for peer in 'abc']",
+    r"click on (a|the) line between": "cause('cut', leader(), follower())",
+    r"cut all links of the leader|click only on the \*lines\*": "cause('isolate', leader())",
+    r"draw a line": "cause('partition', [leader(), follower()])",
+    r"choose \*freeze\*|freeze it": "cause('freeze', leader())",
+    r"\*align\*": "cause('align_timers')",
+    r"\*random faults\*": "cause('random_faults', 1)",
+    r"press \*pause\*": "click('pause')",
+}
+
+
+class Notebook:
+    """Runs cells as JupyterLab does, with their ids. ``errors``: what they have raised."""
+
+    def __init__(self, client):
+        self.client, self.errors = client, []
+
+    def execute(self, code, **metadata):
+        content = {"code": code, "silent": False, "stop_on_error": False}
+        request = self.client.session.msg("execute_request", content, metadata=metadata)
+        self.client.shell_channel.send(request)
+        while (reply := self.client.get_shell_msg(timeout=HANGS))["parent_header"]["msg_id"] != request["msg_id"]:
+            pass
+        return reply["content"]
+
+    def reader(self, code):
+        reply = self.execute(f"exec({code!r}, vars(__import__('reader')))")
+        assert reply["status"] == "ok", f"{code}: {reply.get('evalue')}"
+
+    def run(self, cell, when, allowed=None):
+        """Returns whether the cell ran to its end."""
+        try:
+            reply = self.execute(cell.source, cellId=cell.id)
+        except Empty:
+            raise AssertionError("\n\n".join([*self.errors, f"This cell hangs {when}:\n{cell.source}"])) from None
+        if (
+            reply["status"] != "ok"
+            and reply["ename"] != allowed
+            and "raises-exception" not in cell.metadata.get("tags", ())
+        ):
+            self.errors.append(f"This cell raises {reply['ename']}({reply['evalue']!r}) {when}:\n{cell.source}")
+        return reply["status"] == "ok"
+
+
+def invited(cell):
+    return [click for words, click in CLICKS.items() if re.search(words, " ".join(cell.source.lower().split()))]
+
+
+@pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
+def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
+    monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
+    hurry(tmp_path / "ipython")
+    (tmp_path / "reader.py").write_bytes(request.path.with_name("reader.py").read_bytes())
+    with run_kernel(cwd=tmp_path, startup_timeout=HANGS) as client:
+        notebook, above, clicks = Notebook(client), None, []
+        for cell in nbformat.read(path, as_version=4).cells:
+            if cell.cell_type == "markdown":
+                clicks += invited(cell)
+                for click in invited(cell):
+                    notebook.reader(click)
+                    notebook.run(above, f"after {click}")
+                continue
+            notebook.reader("; ".join([*clicks, "stop_at_fault(True)"]))
+            ended = notebook.run(cell, f"after {clicks}" if clicks else "at its first run", allowed="CancelledError")
+            notebook.reader("stop_at_fault(False)")
+            if not ended:
+                notebook.execute(
+                    "await cluster.clock.advance(5)"
+                )  # the reader takes a moment, and the fault has effects
+                notebook.run(cell, "after the stop button")
+            notebook.run(cell, "at its second run")
+            above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # a task may begin with its picture
+    if notebook.errors:
+        pytest.fail("\n\n".join(notebook.errors), pytrace=False)
+
+
+def test_each_click_is_invited_somewhere():
+    cells = [cell for path in LESSONS for cell in nbformat.read(path, as_version=4).cells]
+    assert {click for cell in cells if cell.cell_type == "markdown" for click in invited(cell)} == {*CLICKS.values()}
