@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import combinations, count
 from random import Random
 from typing import Final, NamedTuple
@@ -102,7 +103,13 @@ class Calm:
 
     def timed(self, state: State, most: int, between: Callable[[], None], ahead: int = 0) -> Trap | None:
         """The trap in which a ``TimedRun`` ends. Raises ``FailedLater`` or ``Undecided``."""
-        run = TimedRun(self._space, state, self._random)
+
+        def stuck(one: State) -> bool:
+            with suppress(Undecided, FailedLater):  # the run goes on, and finds out itself
+                return self.is_stuck(one, FEW, between)
+            return False
+
+        run = TimedRun(self._space, state, self._random, stuck)
         return run.trap(lambda one: self._judge.reached(one, self._goal), most, ahead, between)
 
     def lost(self, state: State, most: int, between: Callable[[], None]) -> Trap | None:

@@ -18,6 +18,7 @@ from groupkit.experiments.explore.space import Space, State
 LATENCY: Final = 0.0125  # the most seconds that a message takes; less if timers are short
 STRETCH: Final = 50  # events without anything new, after which the run skips ahead to a long timer
 ENDLESS: Final = 2_000  # events without anything new, after which the run counts as one that repeats for ever
+PATIENCE: Final = 50_000  # the same, after which it stops waiting for a lucky draw
 AHEAD: Final = 300  # events for which a run goes on though the goal is reached
 Before = Mapping[State, tuple[State, Action] | None]  # the step that first led to each state
 
@@ -57,9 +58,12 @@ class _Timer(NamedTuple):
 
 
 class TimedRun:
-    """One run from ``state``, in which all timers have just been set. Draws and latencies come from ``random``."""
+    """One run from ``state``, in which all timers have just been set. Draws and latencies come from ``random``.
 
-    def __init__(self, space: Space, state: State, random: Random) -> None:
+    ``stuck`` says whether no order of events and no draw leads from a state to the goal."""
+
+    def __init__(self, space: Space, state: State, random: Random, stuck: Callable[[State], bool]) -> None:
+        self._stuck = stuck
         self._space, self._model, self._state, self._random = space, space.model, state, random
         self._locals = space.locals(state)
         self._now, self._latency = 0.0, LATENCY
@@ -97,8 +101,8 @@ class TimedRun:
             if (step := (action, self._locals[action.peer])) not in seen:
                 seen.add(step)
                 news, since = events + 1, self._now
-                if len(seen) > most:
-                    break
+            if len(seen) > most or events - news > PATIENCE:
+                break
             if not events % STRETCH:
                 between()
         raise Undecided
@@ -108,7 +112,7 @@ class TimedRun:
         if len(self._steps) - first < ENDLESS or any(timer.event <= first for timer in self._timers.values()):
             return None
         steps = self._steps[-ENDLESS // 2 :]
-        if any(action.draws for action, _ in steps):
+        if any(action.draws for action, _ in steps) and not self._stuck(self._state):
             return None
         states, actions = {state for _, state in steps}, {action for action, _ in steps}
         entry = next(state for state in self._before if state in states)
