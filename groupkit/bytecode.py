@@ -44,15 +44,16 @@ def attributes_read(code: CodeType) -> tuple[str, ...]:
     return _names(code, *_READ_ATTRIBUTE)
 
 
-def attributes_read_outside(code: CodeType, method: str) -> Iterator[str]:
-    """The attributes that a function uses, except where they begin the arguments of ``method``: ``after(self.x, ...)``.
+def names_used(code: CodeType, method: str) -> Iterator[tuple[str, bool]]:
+    """The attributes and global names that a function reads, each with whether it only computes its result from it.
 
-    The beginning ends with the first call or condition."""
-    inside = False
-    for each in _all(code):
-        if each.opname in _READ_ATTRIBUTE and not inside:
+    Those in the arguments of ``method`` are left out, up to the first call or condition: ``after(self.x, ...)``."""
+    found, own, inside = list(_all(code)), len(_own(code)), False
+    for place, each in enumerate(found):
+        if each.opname in (*_READ_ATTRIBUTE, *_READ_GLOBAL) and not inside:
             inside = each.argval == method
-            yield each.argval
+            user = next(one for one in found[place:] if not one.opname.startswith(("LOAD_", "BINARY_OP")))
+            yield each.argval, user.opname == "RETURN_VALUE" and place < own
         elif "CALL" in each.opname or "JUMP" in each.opname:
             inside = False
 

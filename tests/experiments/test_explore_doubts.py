@@ -1,7 +1,7 @@
 """A verdict that rests on something that was not tried says so."""
 
 import random
-from random import Random
+from contextlib import nullcontext
 
 import pytest
 
@@ -44,42 +44,106 @@ def test_a_goal_that_samples_do_not_reach():
     assert "only samples of random()" in Stepping(Rare, peers=2, settled=lambda nodes: nodes["a"].done).violation
 
 
-@pytest.mark.parametrize("seed", range(8))
-def test_a_search_in_stages_remembers_what_one_search_does(seed):
-    values = Random(seed).choices(range(4), k=3)
+class Waits(Node):
+    done = False
 
-    class Keeps(Node):
-        value = None
-
-        def on_client_request(self, request, value):
-            self.value = value
-
-    class NeverBack:
-        def __init__(self):
-            self.seen = []
-
-        def __call__(self, nodes):
-            if self.seen[-1:] != [nodes[0].value]:
-                self.seen.append(nodes[0].value)
-            return len(self.seen) == len(set(self.seen))
-
-    one = explore(Keeps, 1, requests={"a": values[0]}, invariants=[lambda nodes: nodes[0].value is None])
-    two = explore(start=one, requests={"a": "other"}, invariants=[lambda nodes: nodes[0].value != "other"])
-    for last in values:
-        assert bool(explore(start=two, requests={"a": last}, invariants=[NeverBack()])) is (last != values[0])
+    def tick(self):
+        self.done = True
 
 
-@pytest.mark.parametrize("use", ["timeout", "value", "rare"])
-def test_a_sampled_draw_warns_unless_it_is_only_a_timeout(use, recwarn):
-    class Draws(Node):
-        value = 0
+class SetsTwice(Waits):
+    def on_start(self):
+        for _ in range(2):
+            self.after(self.random.uniform(1, 2), self.tick)
 
-        def on_client_request(self, request, value):
-            drawn = self.random.randrange(1, 1000)
-            if use == "timeout":
-                self.after(drawn, self.on_start)
-            elif use == "value" or drawn == 417:
-                self.value = drawn
 
-    assert explore(Draws, 1, requests={"a": 1}, timers=1, invariants=[lambda nodes: nodes[0].value != 417])
-    assert ["only samples of randrange()" in str(one.message) for one in recwarn] == [True] * (use != "timeout")
+class DrawsOnce(Waits):
+    def __init__(self):
+        self.timeout = self.random.uniform(1, 2)
+
+    def on_client_request(self, request, value):
+        self.after(2 * self.timeout, self.tick)
+
+
+class Keeps(Waits):
+    def on_start(self):
+        self.timeout = self.random.uniform(1, 2)
+        self.after(self.seconds(), self.tick)
+
+    def seconds(self):
+        return self.timeout
+
+
+class DecidesLater(Keeps):
+    def tick(self):
+        self.done = self.seconds() > 1.5
+
+
+class DecidesInBetween(Waits):
+    def on_start(self):
+        seconds = self.random.uniform(1, 2)
+        self.done = 1.4 < seconds < 1.6
+        self.after(seconds, self.tick)
+
+
+class DrawsBesides(Waits):
+    def on_start(self):
+        self.after(self.random.random(), self.tick)
+        self.done = 0.4 < self.random.random() < 0.4001
+
+
+@pytest.mark.parametrize(
+    ("node", "more", "warns"),
+    [
+        (SetsTwice, {}, False),
+        (DrawsOnce, {"requests": {"a": 1}}, False),
+        (DrawsOnce, {"requests": {"a": 1}, "ignore": "timeout"}, False),
+        (Keeps, {}, False),
+        (Keeps, {"invariants": [lambda nodes: all(node.timeout < 1.5 for node in nodes)]}, True),
+        (DecidesLater, {}, True),
+        (DecidesInBetween, {}, True),
+        (DrawsBesides, {}, True),
+    ],
+)
+def test_a_sampled_draw_warns_if_it_decides_more_than_a_timeout(node, more, warns):
+    with pytest.warns(RuntimeWarning, match="only samples.*at most 12 results") if warns else nullcontext():
+        assert explore(node, 2, timers=1, **more)
+
+
+class Shows(Node):
+    def __init__(self, values):
+        self.values, self.place = values, 0
+
+    def on_start(self):
+        self.after(1, self.tick)
+
+    def tick(self):
+        self.place += 1
+        self.on_start()
+
+
+class NeverTwice:
+    def __init__(self):
+        self.seen = {}
+
+    def __call__(self, nodes):
+        (node,) = nodes
+        return self.seen.setdefault(node.values[node.place], node.place) == node.place
+
+
+def in_stages(values, stages):
+    result, given = None, {"node": lambda: Shows(values), "peers": 1}
+    for end in stages:
+        result = explore(**given, start=result, timers=9, invariants=[lambda nodes, end=end: nodes[0].place < end])
+    return explore(start=result, timers=len(values) - 1 - stages[-1], invariants=[NeverTwice()])
+
+
+def test_invariants_remember_the_steps_of_start():
+    for seed in range(30):
+        draw = random.Random(seed)
+        values = (*draw.sample(range(9), 4), *draw.choices(range(9), k=2))
+        twice = next((place for place, value in enumerate(values) if value in values[:place]), 0)
+        result = in_stages(values, sorted(draw.sample(range(1, 5), 2)))
+        assert (result.verdict, len(result.steps)) == ("broken" if twice else "holds", twice), seed
+    with pytest.warns(RuntimeWarning, match="within the steps of start, NeverTwice does not hold"):
+        in_stages((1, 1, 2, 3), [2])

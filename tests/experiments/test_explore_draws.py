@@ -103,7 +103,7 @@ def test_ben_or():
         lambda node: setattr(node, "timeout", node.random.randint(150, 300)) or node.timeout / 1000,
     ],
 )
-def test_drawn_timeouts_do_not_multiply_the_states(timeout, recwarn):
+def test_drawn_timeouts_do_not_multiply_the_states(timeout):
     def ticking(seconds):
         class Ticks(Node):
             def on_start(self):
@@ -118,7 +118,6 @@ def test_drawn_timeouts_do_not_multiply_the_states(timeout, recwarn):
         return explore(Ticks, timers=2).states
 
     assert ticking(timeout) == ticking(lambda node: 1)
-    assert len(recwarn) == ("setattr" in timeout.__code__.co_names), "it is read outside of after(), so it may decide"
 
 
 def test_walks_draw_too():

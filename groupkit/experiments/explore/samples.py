@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Set
 from types import CodeType
 from typing import Any
 
-from groupkit.bytecode import attributes_read, attributes_read_outside
+from groupkit.bytecode import attributes_read, names_used
 from groupkit.experiments.explore.draws import PROBES, Draw, Script
 from groupkit.experiments.explore.model import Action, Outcome
 
@@ -59,7 +59,9 @@ class Samples:
         """Those that may hide a violation. ``readers``: all functions that see the nodes."""
         codes = list(readers) if self._kept else []
         read = {name for code in codes for name in attributes_read(code)}
-        deciding = {name for code in codes for name in attributes_read_outside(code, "after")}
+        uses = [(name, returned and code.co_name) for code in codes for name, returned in names_used(code, "after")]
+        used_names = {name for name, _ in uses}
+        deciding = {name for name, returned_by in uses if not returned_by or returned_by in used_names}
         kept = {what for what, name, used in self._kept if name in deciding or not (used or name in read)}
         return (self._sentence(what) for what in sorted(self._decides) if self._decides[what] or what in kept)
 
