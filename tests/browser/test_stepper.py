@@ -1,6 +1,13 @@
 """The stepper in JupyterLab."""
 
+from random import Random
+
 import pytest
+
+from groupkit_widgets import Stepper
+from tests.browser.test_stand_ins import RENDER, THEMES, UNREADABLE
+from tests.experiments.test_stepping_effects import SHORT
+from tests.widgets.test_stepper import page_of
 
 SETUP = """
 import asyncio
@@ -11,6 +18,14 @@ stepper = Stepper(rules=rules, timers=2, losses=1, requests={"a": "<b>x</b>"})
 stepper
 """
 AWAITS = "while not stepper.violation:\n    await asyncio.sleep(0.05)\nlen(stepper.steps)"
+# The labels of a picture that overlap another one, or are not wholly inside its box.
+BAD_LABELS = """(box) => {
+  const labels = [...box.querySelectorAll("text")];
+  const [outer, ...all] = [box, ...labels].map((one) => one.getBoundingClientRect());
+  const meet = (a, b) => a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+  const cut = (a) => a.left < outer.left || a.right > outer.right || a.top < outer.top || a.bottom > outer.bottom + 1;
+  return labels.filter((_, at) => cut(all[at]) || all.some((one) => meet(one, all[at]))).map((one) => one.textContent);
+}"""
 
 
 @pytest.mark.browser
@@ -45,7 +60,26 @@ def test_a_puzzle_is_solved_with_clicks_and_keys_while_a_cell_awaits(notebook):
     nb.wait_text(".gk-violation", "both lead in term 1")
     nb.wait_done()
     assert nb.outputs()[1] == "6"
+    assert nb.locator(".gk-events kbd").first.is_visible()
     press("c")
     exec(nb.locator(".gk-says textarea").input_value(), {})
     press("u")
     nb.page.wait_for_selector("[data-gk-still] img[alt='Raft after 5 steps']", state="attached")
+    press("Escape")
+    nb.locator(".gk-events kbd").first.wait_for(state="hidden")
+
+
+@pytest.mark.browser
+@pytest.mark.parametrize(("peers", "theme"), [(3, "no colours"), (5, "Colab, dark")])
+def test_all_labels_can_be_read_in_the_panel_of_a_laptop_and_in_a_saved_notebook(page, peers, theme):
+    stepper, random = Stepper(peers=peers, rules=SHORT, timers=8, losses=1, requests={"a": "W" * 60}), Random(3)
+    page.set_viewport_size({"width": 1100, "height": 514})
+    for steps in (1, 6, 12, 30):
+        while len(stepper.steps) < steps:
+            stepper.take(random.choices(stepper.choices, [9 if " -> " in one else 1 for one in stepper.choices])[0])
+        page.set_content(f"<!DOCTYPE html><style>{THEMES[theme]}</style>{stepper._still()[1]}")
+        page.evaluate(RENDER, ["out", stepper.get_state(), [page_of(stepper)("open")]])
+        page.evaluate("() => { Object.assign(out, { className: 'gk-side', style: 'top: 0; width: 434px' }); }")
+        assert page.evaluate(UNREADABLE) == []
+        for box in (".gk-so-far", ".gk-steps"):
+            assert page.eval_on_selector(box, BAD_LABELS) == [], (steps, box)

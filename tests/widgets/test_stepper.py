@@ -6,8 +6,10 @@ from xml.etree import ElementTree
 
 import pytest
 
+from groupkit import Node, textbook
 from groupkit_widgets import Stepper
 from tests.experiments.test_stepping import BLOCKS, BROKEN, TWICE
+from tests.experiments.test_stepping_effects import A_LEADS, SHORT
 
 
 def page_of(stepper):
@@ -59,3 +61,52 @@ def test_the_goal_is_shown_and_wrong_messages_change_nothing():
     assert "b waits" in ask("take", step="a crashes and stays down")["violation"]
     with pytest.raises(ValueError, match="losses"):
         Stepper(losses=-1)
+
+
+def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
+    monkeypatch.setattr("groupkit.experiments.explore.stepping.GLANCE", 60)
+    stepper = Stepper(rules=SHORT.without("log_up_to_date"), timers=2, requests={"a": "x"})
+    ask = page_of(stepper)
+    assert "'x' is lost" in ask("take", step=stepper.choices[0])["effects"][0]["text"]
+    stepper.take(*A_LEADS)
+    assert ask("look") == {"k": "outlook", "outlook": "Since step 1, no violation can be reached.", "back": 0}
+    stepper.undo(4)
+    stepper.take(*A_LEADS)
+    assert not ask("look")["outlook"]
+
+
+def test_a_search_that_gave_up_finds_no_dead_end():
+    stepper = Stepper(rules=SHORT, timers=2, most_states=5)
+    stepper.take(*A_LEADS)
+    assert not page_of(stepper)("look")["outlook"]
+
+
+@pytest.mark.parametrize("given", [{"rules": SHORT}, {"node": textbook.Raft}])
+def test_a_leader_has_a_crown_and_its_entry_a_cell(given):
+    stepper = Stepper(**given, timers=1, requests={"a": "x"})
+    stepper.take(stepper.choices[1], "a -> b", "b -> a", "a client")
+    peers = page_of(stepper)("open")["peers"]
+    assert ["gk-crown" in peer["token"] for peer in peers] == [True, False, False]
+    assert peers[0]["log"] == [{"text": "'x'", "term": 1, "colour": "gk-c-1", "committed": False}]
+
+
+def test_attributes_in_slots_are_shown():
+    class Slotted(Node):
+        __slots__ = ("seen",)
+
+        def on_client_request(self, request, value):
+            self.seen = value
+
+    stepper = Stepper(Slotted, requests={"a": 7})
+    view = page_of(stepper)("take", step=stepper.choices[0])
+    assert view["peers"][0]["values"] == [{"name": "seen", "value": "7", "before": "not set"}]
+    assert stepper.nodes["a"].seen == 7
+
+
+def test_the_saved_picture_has_all_words_of_the_steps_and_the_violation():
+    stepper = Stepper(**TWICE, requests={"a": "<b> & " * 5})
+    stepper.take("a client")
+    stepper.take(*stepper.hint().steps)
+    text = " ".join(ElementTree.fromstring(stepper._still()[1]).itertext())
+    assert all(step.replace("->", "→") in text for step in stepper.steps)
+    assert stepper.violation.replace("one_leader_a_term", "Violation: Election Safety") in text

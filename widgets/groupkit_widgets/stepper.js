@@ -86,10 +86,10 @@ class Board {
   receive(content) {
     clearTimeout(this.late);
     this.late = 0;
+    this.root.hidden = false;
     if (content.k === "view") this.show(content);
     else if (content.k === "error") setText(this.says, content.text);
     else if (content.k === "cell" && content.page === this.page) this.copy(content.text);
-    this.root.hidden = false;
   }
 
   /** @param {View & Outlook} view */

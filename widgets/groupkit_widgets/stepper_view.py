@@ -24,7 +24,7 @@ def view(board: Board, positions: Sequence[Position], place: int) -> Data:
     space, stuck = now.judge.space, board.stuck(now, QUICK)
     left = space.left(now.state)._asdict() | {"down": board.limits.down - len(space.down)}
     violation = now.violation or stuck or ""
-    notes = [*overtaken(model, now.actions), *(model.assumptions() if stuck else model.warnings())] if violation else []
+    notes = [*overtaken(model, now.actions), *(model.assumptions() if stuck else board.warnings())] if violation else []
     return {
         "name": model.name,
         "off": board.subject.rules.off() if board.subject.rules else (),

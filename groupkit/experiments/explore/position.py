@@ -68,6 +68,10 @@ class Board:
         built_in = [name_of(check) for check in self.checks if check in self.model.invariants]
         return PROPERTIES.get(name, name) + space + rest if name in built_in else text
 
+    def warnings(self) -> Iterable[str]:
+        """What may hide a violation from a search, in sentences."""
+        return self.model.warnings([*self.limits.invariants, *filter(None, [self.limits.settled])])
+
     def first(self) -> Position:
         """The position at the beginning."""
         judge = new_judge(self.model, self.subject, self.limits, ())

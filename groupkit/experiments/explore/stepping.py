@@ -215,7 +215,7 @@ class Stepping:
         return Hint(f"No violation can be reached from here within the limits.{undo}{self._doubts()}")
 
     def _doubts(self) -> str:
-        return "".join(f" But {text}." for text in self._board.model.warnings())
+        return "".join(f" But {text}." for text in self._board.warnings())
 
     def _dead_end(self) -> int | None:
         """The first step after which no violation can be reached, as far as is known; 0 for the beginning."""

@@ -1,0 +1,98 @@
+"""What a step by hand says that it did."""
+
+import re
+from random import Random
+
+import pytest
+
+from groupkit import Node, Rules, Stepping
+
+SHORT = Rules().without("pre_vote", "check_quorum")
+A_LEADS = ("the election timeout runs out at a", "a -> b", "b -> a")
+SAYS = {
+    "print": "a prints: hello",
+    "send": "a sends to b: ping()",
+    "timer": "a sets the timer ring: 2 s",
+    "answer": "a answers the request",
+    "refuse": "a refuses the request",
+    "raise": "in on_client_request: raise KeyError(order)",
+}
+
+
+class Obeys(Node):
+    def on_client_request(self, request, orders):
+        for order in orders:
+            match order:
+                case "print":
+                    print("hello")
+                case "send":
+                    self.send("b", "ping")
+                case "timer":
+                    self.after(2, self.ring)
+                case "cancel":
+                    self.cancel(self.ring)
+                case "answer":
+                    self.answer(request, 7)
+                case "refuse":
+                    self.refuse(request, "busy")
+                case _:
+                    raise KeyError(order)
+
+    def on_ping(self, sender):
+        pass
+
+    def ring(self):
+        pass
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_a_step_names_what_the_handler_did_and_nothing_else(seed):
+    random = Random(seed)
+    orders = random.sample(["print", "send", "timer", random.choice(["answer", "refuse"])], random.randint(1, 4))
+    play = Stepping(Obeys, requests={"a": tuple(orders)})
+    play.take("a client")
+    assert {order for order, text in SAYS.items() if text in "\n".join(play.effects)} == set(orders)
+    assert len(play.effects) == len(orders)
+
+
+def test_an_exception_comes_with_its_line_after_what_was_printed():
+    play = Stepping(Obeys, requests={"a": ("print", "raise")})
+    play.take("a client")
+    printed, raised = play.effects
+    assert printed == SAYS["print"] and raised.startswith("a raises KeyError") and raised.endswith(SAYS["raise"])
+
+
+@pytest.mark.parametrize(("order", "verb"), [("timer", "restarts"), ("cancel", "cancels")])
+def test_a_timer_that_runs(order, verb):
+    play = Stepping(Obeys, requests=[("a", ("timer",)), ("a", (order,))])
+    for _ in range(2):
+        play.take(play.choices[0])
+    assert play.effects[0].startswith(f"a {verb} the timer ring")
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_no_request_to_raft_ends_without_a_word(seed):
+    random, requests, said = Random(seed), {"a": "x", "b": "y"}, []
+    play = Stepping(rules=SHORT, timers=1 + seed % 2, requests=requests)
+    play.take(*A_LEADS)
+    while play.choices:
+        play.take(random.choices(play.choices, [5 if " -> " in step else 1 for step in play.choices])[0])
+        said += play.effects
+    answered = re.findall(r"answers the request for '(.)'", "\n".join(said))
+    logs = {node.id: [command for _, command in node.log] for node in play.nodes}
+    assert sorted(answered) == [
+        one for peer, one in requests.items() if one in logs[peer][: play.nodes[peer].committed]
+    ]
+    gone = [one for one in requests.values() if not any(one in log for log in logs.values())]
+    removed = [one for one in gone if re.search(f"removes .*'{one}'", "\n".join(said))]
+    assert len(gone) - len(removed) <= sum("is lost" in text for text in said) <= len(requests) - len(answered)
+
+
+def test_a_cell_names_the_rules_that_are_off():
+    assert 'Rules().without("one_vote_a_term")' in Stepping(rules=Rules(one_vote_a_term=False)).as_cell()
+
+
+def test_a_cell_of_version_0_3_still_runs():
+    play = Stepping(rules=SHORT, timers=1, requests={"a": "x"})
+    play.take(*A_LEADS, "a client", "a -> b", "a -> b: 1 entries after index 0 (term 0), committed 0, term 1")
+    assert len(play.nodes["b"].log) == 1
