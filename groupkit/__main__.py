@@ -31,7 +31,7 @@ def main(arguments: list[str]) -> int:
     text = "\n".join(
         [
             f"groupkit {__version__}: run, watch and break a Raft cluster.\n",
-            "usage: python -m groupkit COMMAND ...\n",
+            "usage: groupkit COMMAND ...\n",
             *lines,
             "\nEach has --help. In a notebook or a script: from groupkit import Cluster",
         ]

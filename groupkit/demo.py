@@ -1,4 +1,4 @@
-"""A demo for the terminal: ``python -m groupkit.demo [--seed N] [--png PATH]``.
+"""A demo for the terminal: ``groupkit demo [--seed N] [--png PATH]``.
 
 Five peers elect a leader, commit commands, lose the leader and elect another one. Then the network is partitioned and
 healed. The same seed gives the same output.
@@ -267,7 +267,7 @@ async def play(console: Console, seed: int) -> tuple[Timeline, list[Moment]]:
 
 def main(words: Sequence[str] | None = None) -> int:
     """The command line. Returns the exit status."""
-    parser = argparse.ArgumentParser(prog="python -m groupkit.demo", description="A Raft cluster in the terminal.")
+    parser = argparse.ArgumentParser(prog="groupkit demo", description="A Raft cluster in the terminal.")
     parser.add_argument("--seed", type=int, default=7, help="seed of all random numbers (default 7)")
     parser.add_argument("--png", type=Path, default=PNG, help=f"file for the commit plot (default {PNG})")
     given = parser.parse_args(words)

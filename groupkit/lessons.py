@@ -1,4 +1,4 @@
-"""Copies the lessons into a folder: ``python -m groupkit lessons [FOLDER]``.
+"""Copies the lessons into a folder: ``groupkit lessons [FOLDER]``.
 
 ``dev.py`` and ``hatch_build.py`` run this file before anything is installed, so it uses only the standard library.
 """
@@ -27,7 +27,7 @@ CODE_OR_LINK = re.compile(
 def main(arguments: list[str]) -> int:
     """Run the command line. Returns the exit status."""
     parser = argparse.ArgumentParser(
-        prog="python -m groupkit lessons",
+        prog="groupkit lessons",
         description="Copy the lessons into a folder. Run it again to get new and corrected lessons. "
         "A file that you have changed is never overwritten.",
     )

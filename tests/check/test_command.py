@@ -1,4 +1,4 @@
-"""`python -m groupkit check`: what was not checked or not understood never passes."""
+"""`groupkit check`: what was not checked or not understood never passes."""
 
 from __future__ import annotations
 

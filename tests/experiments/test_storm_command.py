@@ -1,4 +1,4 @@
-"""``python -m groupkit storm`` in continuous integration."""
+"""``groupkit storm`` in continuous integration."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`python -m groupkit lessons` copies the lessons with their data and the pages that they link to."""
+"""`groupkit lessons` copies the lessons with their data and the pages that they link to."""
 
 import re
 from urllib.parse import unquote

@@ -22,7 +22,7 @@ from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupt
 from groupkit.runtime.loop import BackgroundThread, inside_run, needs_thread, run_here
 from groupkit.runtime.unnoticed import pending_errors, raise_first
 
-Scenario = Callable[..., Coroutine[Any, Any, dict[str, Any]]]
+Scenario = Callable[..., Coroutine[Any, Any, dict[Any, Any]]]
 Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
 
 RESERVED = ("seed", "error")  # columns that the frame of every sweep has

@@ -1,0 +1,34 @@
+"""Editors know the types: mypy and pyright accept a user's script outside the project."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from groupkit import Cluster
+from tests.repository.tree import ROOT
+
+PYRIGHT = ROOT / "node_modules" / "pyright" / "index.js"
+CHECKERS = {
+    "mypy": [sys.executable, "-m", "mypy", "--strict"],
+    "pyright": ["node", PYRIGHT, "--pythonpath", sys.executable],
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("checker", CHECKERS)
+def test_the_types_of_a_users_script(checker, tmp_path):
+    if checker == "pyright" and not PYRIGHT.exists() and not os.environ.get("CI"):
+        pytest.skip("`dev.py check` installs pyright")
+    script = shutil.copy(Path(__file__).with_name("typed_script.py"), tmp_path)
+    done = subprocess.run([*CHECKERS[checker], script], cwd=tmp_path, capture_output=True, encoding="utf-8")
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_help_of_when_lists_the_conditions():
+    cluster = Cluster(1)
+    for owner in (cluster, cluster["a"].group):
+        assert not [name for name in dir(owner.when()) if name[0] != "_" and f"``{name}(" not in owner.when.__doc__]
