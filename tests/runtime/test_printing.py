@@ -1,13 +1,16 @@
 """What handlers and apps print reaches their own run, also while other threads print."""
 
+import asyncio
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar
 from threading import Event
 
 import pytest
 
-from groupkit import Cluster, Node, run
+from groupkit import Cluster, Node, NoOp, run
 from groupkit.printing import Capture, silence
+from tests.fake_time import in_wall_time
 
 
 def printed(cluster):
@@ -84,3 +87,24 @@ def test_a_program_without_a_console_records_its_lines(monkeypatch):
     monkeypatch.setattr(sys, "stdout", None)
     assert run(in_handler, lambda: print("kept", flush=True)) == ["kept"]
     assert sys.stdout is None
+
+
+def test_events_run_in_the_context_of_the_cell_that_caused_them_and_not_of_one_that_watches():
+    cell, seen = ContextVar("cell"), []
+
+    class Notes(NoOp):
+        def apply(self, command, ctx):
+            seen.append(cell.get())
+
+    async def watch(cluster):
+        cell.set("watcher")
+        while cluster.clock.now < 5:
+            await asyncio.sleep(0.005)
+
+    async def main(loop):
+        cluster = Cluster(3, machine=Notes, pace=1)
+        cell.set("writer")
+        await asyncio.gather(cluster["a"].group.execute(1), watch(cluster))
+
+    in_wall_time(main)
+    assert seen == ["writer"] * 3
