@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import repeat
-from typing import TYPE_CHECKING, Any, Final
+from itertools import count, repeat
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.machines import Counter, KeyValue, Register
 from groupkit.plain import opened
@@ -17,6 +18,15 @@ if TYPE_CHECKING:
 STEP: Final = 1e-9  # seconds between two events of the same instant: no two times are equal, and the order is kept
 LEFT_OUT: Final = object()
 UNKNOWN: Final = object()  # the result of a command
+
+
+class History(list["Operation"]):
+    """Operations with their ``likely_order``, which ``check.Linearizable`` tries before it searches."""
+
+    likely_order: Sequence[Operation] = ()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return list, (list(self),)
 
 
 def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *, weak: bool = True) -> list[Operation]:
@@ -33,8 +43,10 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
     its result: the command counts as not answered, unless its ready-made model needs no result.
     """
     calls: dict[int, _Call] = {}
-    now = 0.0
+    now, log = 0.0, _Log()
     for row in rows:
+        if row[1] in ("log", "committed"):
+            log.learn(row)
         if row[1] not in ("command", "query", "answer"):
             continue
         now = max(row[0], now + STEP)
@@ -44,8 +56,50 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
         elif what == "submitted":
             calls[number] = _Call(row[2], now, row[5][1], happened=True, weak=False)
         elif number in calls:  # its first row may have been trimmed
-            calls[number].learn(row, now, results.get(number, ()))
-    return [operation for call in calls.values() if weak or not call.weak for operation in call.operations()]
+            calls[number].learn(row, now, results.get(number, ()), log)
+    found = [one for call in calls.values() if weak or not call.weak for one in call.operations()]
+    history = History(one.operation for one in found)
+    history.likely_order = log.order(found)
+    return history
+
+
+class _Placed(NamedTuple):
+    operation: Operation
+    given: Any
+    place: float | None  # the index of a command that was acknowledged; a query lies between two
+
+
+class _Log:
+    """The committed commands, as far as the rows show them."""
+
+    def __init__(self) -> None:
+        self.committed: dict[str, int] = defaultdict(int)
+        self._entries: dict[str, dict[int, Any]] = defaultdict(dict)  # of each peer, until it commits them
+        self._commands: dict[int, Any] = {}
+
+    def learn(self, row: Row) -> None:
+        """Take over new entries of a peer, or its committed index."""
+        peer, index = row[2:4]
+        entries = self._entries[peer]
+        if row[1] == "log":
+            entries.update(enumerate(row[4], index))
+            return
+        for place in range(self.committed[peer] + 1, index + 1):
+            if place in entries:
+                self._commands.setdefault(place, entries.pop(place)[1])
+        self.committed[peer] = index
+
+    def order(self, found: Sequence[_Placed]) -> list[Operation]:
+        """Those that took effect, in the order of the log. A command without an answer is looked for in it."""
+        placed = [(one.place, one.operation) for one in found if one.place is not None]
+        unanswered = defaultdict(list)
+        for one in reversed(found):
+            if one.place is None:
+                unanswered[id(one.given)].append(one.operation)
+        for index in sorted(self._commands.keys() - {place for place, _ in placed}):
+            if same := unanswered.get(id(self._commands[index])):
+                placed.append((index, same.pop()))
+        return [operation for _, operation in sorted(placed, key=lambda one: one[0])]
 
 
 @dataclass(slots=True, eq=False)
@@ -57,26 +111,29 @@ class _Call:
     weak: bool
     ret: float | None = None
     outputs: Sequence[Any] = ()
+    place: float | None = None
 
-    def learn(self, row: Row, now: float, results: Sequence[Any]) -> None:
+    def learn(self, row: Row, now: float, results: Sequence[Any], log: _Log) -> None:
         """Take over the outcome from a later row."""
         if row[1] == "answer":
             self.happened, self.ret, self.outputs = True, now, (row[4],)
+            self.place = log.committed[self.client] + 0.5
         elif row[4] == "committed":
-            self.ret, self.outputs = now, results
+            self.ret, self.outputs, self.place = now, results, row[5][1]
         elif row[4] in ("lost", "offline"):
             self.happened = False
 
-    def operations(self) -> Iterator[Operation]:
+    def operations(self) -> Iterator[_Placed]:
         """One for each command."""
         from groupkit.check import Operation
 
-        for given, result in zip(self.given if self.happened else (), self.outputs or repeat(UNKNOWN)):
+        places = repeat(None) if self.place is None else count(self.place)
+        for given, result, place in zip(self.given if self.happened else (), self.outputs or repeat(UNKNOWN), places):
             input, output = _translated(opened(given), result)
             if output is UNKNOWN:
-                yield Operation(self.client, self.call, None, input)
+                yield _Placed(Operation(self.client, self.call, None, input), given, place)
             elif input is not LEFT_OUT:
-                yield Operation(self.client, self.call, self.ret, input, output)
+                yield _Placed(Operation(self.client, self.call, self.ret, input, output), given, place)
 
 
 def _translated(given: Any, output: Any) -> tuple[Any, Any]:

@@ -7,13 +7,14 @@ import logging
 import random
 import time
 import uuid
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from random import Random
 from time import monotonic as ticks
 
 import pytest
 
 from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMachine, check, replay, storm
+from groupkit.cluster.operations import History
 from tests.helpers import led, others, virtual
 
 
@@ -119,6 +120,40 @@ def test_the_right_machine_holds_and_the_wrong_one_fails(right, wrong, model, co
         assert storm(seed, machine=right, **given)
     failed = ["Linearizable violated" in storm(seed, machine=wrong, **given).harm for seed in seeds]
     assert sum(failed) >= len(seeds) / 2
+
+
+def numbering(random):
+    return random.choice([("push", random.randrange(10**6)), ("pop",)])
+
+
+@pytest.mark.parametrize("seed", [32, 54, 89, 106])
+def test_a_right_queue_needs_no_search_however_many_calls_overlap(seed):
+    invariants = [check.Linearizable(QueueModel, budget=1)]
+    assert storm(seed, machine=Queue, commands=numbering, queries=looking, invariants=invariants, shrink=False)
+
+
+def test_a_storm_does_not_hold_if_the_budget_runs_out():
+    invariants = [check.Linearizable(QueueModel, budget=1_000)]
+    found = storm(15, machine=Stack, commands=queueing, queries=looking, invariants=invariants, shrink=False)
+    assert not found and "Not known" in found.harm and "budget=1000" in found.replay_line
+
+
+def test_no_likely_order_changes_a_verdict():
+    verdicts = []
+    for draw in map(Random, range(1_500)):
+        history = History()
+        for call in draw.sample(range(6), 3):
+            command, ret = queueing(draw), draw.choice([None, call, call + 2])
+            history.append(
+                check.Operation("a", call, ret, command, draw.choice([None, 0]) if "pop" in command else None)
+            )
+        history.likely_order = draw.choices(
+            [*history, check.Operation("b", 0, None, ("push", 0))], k=draw.randint(2, 4)
+        )
+        verdicts.append(check.linearizable(history, QueueModel).linearizable)
+        with nullcontext() if verdicts[-1] else pytest.raises(AssertionError):
+            check.Linearizable(QueueModel)((), history)
+    assert 300 < sum(verdicts) < 1_200
 
 
 class Echo(StateMachine):
