@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-import enum
 import math
-import sys
 from collections.abc import Callable, Iterable
-from contextlib import suppress
-from dataclasses import fields, is_dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.arguments import seconds
@@ -18,7 +14,7 @@ from groupkit.cluster.invariants import copied_invariants
 from groupkit.cluster.member import Member
 from groupkit.cluster.network import nodes_of, raft_of, run_of
 from groupkit.cluster.run import VERBS
-from groupkit.plain import Shown, decode, of_groupkit
+from groupkit.plain.revival import revived
 from groupkit.runtime.clock import checked_pace
 from groupkit.runtime.loop import default_pace
 from groupkit.runtime.unnoticed import unread_violations
@@ -134,51 +130,3 @@ def _apply(cluster: Cluster, verb: str, arguments: tuple[Any, ...]) -> None:
         raise ValueError(
             f"the recording has an input {verb!r} that this groupkit does not know: use the one that wrote it"
         )
-
-
-def revived(value: Any, machine: Any) -> Any:
-    """``value`` with commands in place of every ``Shown``, which is what a file has for them.
-
-    Their types are looked up in the module of ``machine`` (a class, or a function that makes one) and among groupkit's
-    own machines, so a file never runs code. ``ValueError`` if a type is not there, or is no frozen dataclass or enum.
-    """
-    if isinstance(value, tuple | list | set | frozenset):
-        return type(value)([revived(part, machine) for part in value])
-    if isinstance(value, dict):
-        return {revived(key, machine): revived(part, machine) for key, part in value.items()}
-    if not isinstance(value, Shown):
-        return value
-    form = value.form or {}
-    kind = _find(str(form.get("type", "")), machine)
-    if isinstance(kind, type) and is_dataclass(kind) and kind.__dataclass_params__.frozen:  # type: ignore[attr-defined]
-        said = form.get("fields", {})
-        made = {f.name: revived(decode(said[f.name]), machine) for f in fields(kind) if f.name in said}
-        return kind(**made)
-    if isinstance(kind, type) and issubclass(kind, enum.Enum):
-        for member in kind:
-            if repr(member) == value.text:
-                return member
-    raise ValueError(
-        f"the recording has a command {value.text} of type {form.get('type')!r}, which is not here: define or import "
-        "it beside its state machine, and give that, replay(timeline, machine=...)"
-    )
-
-
-def _modules(machine: Any) -> set[str]:
-    """Where ``machine`` is defined; of a dict, where each of its classes is."""
-    if isinstance(machine, dict):
-        return {module for each in machine.values() for module in _modules(each)}
-    return {getattr(machine, "__module__", "")}
-
-
-def _find(name: str, machine: Any) -> Any:
-    module, _, path = name.partition(":")
-    if module.split(".")[0] == "groupkit":
-        with suppress(AttributeError):
-            return of_groupkit(path)
-    if module != "__main__" and module not in _modules(machine):
-        return None
-    found: Any = sys.modules.get(module)
-    for part in path.split("."):
-        found = getattr(found, part, None)
-    return found

@@ -11,9 +11,10 @@
 | the term of an entry under bonded quorum | ``{"term": [3, "a"]}`` |
 | inf, -inf, nan | ``{"float": "inf"}`` |
 | an integer of more than 600 digits | ``{"int": "0x…"}``: Python refuses to read and write it in decimal |
-| anything else | ``{"shown": its text, "type": "module:name", "fields": {…}}``, the last for dataclasses |
+| anything else | ``{"shown": its text, "type": "module:name", "fields": {…}}`` |
 
-"Anything else", such as a user's command, comes back as ``Shown``: reading a file never runs code.
+"Anything else", such as a user's command, comes back as ``Shown``: reading a file never runs code. Only
+dataclasses and named tuples have ``fields``.
 """
 
 from __future__ import annotations
@@ -90,7 +91,14 @@ def _encode_object(value: Any) -> dict[str, Any]:
     form: dict[str, Any] = {"shown": stable_repr(value), "type": f"{_home(kind)}:{kind.__qualname__}"}
     if is_dataclass(kind):
         form["fields"] = {f.name: encode(getattr(value, f.name)) for f in fields(kind)}
+    elif is_named_tuple(kind):
+        form["fields"] = dict(zip(kind._fields, map(encode, value)))
     return form
+
+
+def is_named_tuple(kind: type) -> bool:
+    """Whether this class was made with ``NamedTuple`` or ``namedtuple``."""
+    return issubclass(kind, tuple) and hasattr(kind, "_fields")
 
 
 def _home(kind: type) -> str:

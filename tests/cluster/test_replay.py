@@ -5,8 +5,14 @@ from __future__ import annotations
 import enum
 import itertools
 from dataclasses import dataclass
+from datetime import UTC, date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from fractions import Fraction
+from http import HTTPStatus
 from pathlib import Path
-from typing import Any
+from random import Random
+from typing import Any, NamedTuple
+from uuid import UUID
 
 import pytest
 
@@ -25,6 +31,8 @@ from groupkit import (
     Timeline,
     replay,
 )
+from groupkit.plain import Shown
+from groupkit.plain.revival import revived
 from tests.helpers import led, others, virtual
 
 
@@ -100,6 +108,55 @@ async def test_a_machine_of_ones_own_is_played_again_out_of_a_file_with_its_comm
     again = replay(loaded, machine=Wall)
     assert again.timeline.digest() == cluster.timeline.digest()
     assert again[leader].group._host.replica.machine.painted == cluster[leader].group._host.replica.machine.painted
+
+
+class Pair(NamedTuple):
+    left: Any
+    right: Any
+
+
+@dataclass(frozen=True)
+class Box:
+    content: Any
+
+
+class Side(enum.Flag):
+    IN = 1
+    OUT = 2
+
+
+LEAVES = [
+    "x", 1 - 2j, bytearray(b"x"), Decimal("-1.50"), Fraction(-1, 3), UUID(int=7), Colour.RED, Side.IN | Side.OUT,
+    HTTPStatus.OK, date(2020, 2, 29), time(1, fold=1), timedelta(-1, 5), datetime(2020, 1, 2, tzinfo=UTC),
+    datetime(2020, 1, 2, tzinfo=timezone(timedelta(hours=-3), "West")),
+]  # fmt: skip
+
+
+def any_command(random: Random, levels: int) -> Any:
+    if not levels:
+        return random.choice(LEAVES)
+    one, other = (any_command(random, random.randrange(levels)) for _ in range(2))
+    return random.choice([Pair(one, other), Box(one), (one, other), [one], {"k": one}])
+
+
+@virtual
+async def test_commands_of_all_kinds_come_back_as_they_were(tmp_path: Path) -> None:
+    commands = [*LEAVES, *(any_command(Random(seed), 3) for seed in range(60))]
+    cluster, leader = await led(machine=Wall)
+    for command in commands:
+        await cluster[leader].group.execute(command)
+    cluster.timeline.save(tmp_path / "run.gz")
+    for timeline in (cluster.timeline, Timeline.load(tmp_path / "run.gz")):
+        painted = replay(timeline, machine=Wall)[leader].node.machine.painted
+        assert painted == commands and repr(painted) == repr(commands)
+
+
+def test_the_text_of_a_command_is_read_and_never_run() -> None:
+    form = {"type": f"{__name__}:Pair"}  # without fields, as 0.3.0 wrote it
+    assert revived(Shown("Pair(left=Decimal('2'), right=[1])", form), Wall) == Pair(Decimal(2), [1])
+    for text in ("print(1)", "Decimal(len('x'))", "Decimal(1).sqrt()", "bytearray(9)", "Fraction('1e9')", "("):
+        with pytest.raises(ValueError, match="which is not here"):
+            revived(Shown(text, form), Wall)
 
 
 @virtual

@@ -1,0 +1,94 @@
+"""Makes commands again of what a file has for them.
+
+A file never runs code: only frozen dataclasses, named tuples and enums that stand beside the machine are made, and the
+classes in ``VALUES``.
+"""
+
+from __future__ import annotations
+
+import ast
+import enum
+import sys
+from collections import Counter, OrderedDict
+from contextlib import suppress
+from dataclasses import fields
+from datetime import UTC, date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from fractions import Fraction
+from typing import Any, Final
+from uuid import UUID
+from zoneinfo import ZoneInfo
+
+from groupkit.plain.encoding import Shown, decode, is_named_tuple
+from groupkit.plain.pickles import of_groupkit
+
+VALUES: Final[dict[str, Any]] = {  # by the names in their ``repr``
+    **{kind.__name__: kind for kind in (Decimal, UUID, Counter, OrderedDict)},
+    **{f"datetime.{kind.__name__}": kind for kind in (date, datetime, time, timedelta, timezone)},
+    "zoneinfo.ZoneInfo": ZoneInfo,
+    "Fraction": lambda above, below: Fraction(above, below),  # with other arguments, these two can fill the memory
+    "bytearray": lambda data: bytearray(memoryview(data)),
+}
+
+
+def revived(value: Any, machine: Any) -> Any:
+    """``value`` with a command in place of every ``Shown``; ``ValueError`` if one cannot be made.
+
+    ``machine`` is a class, a function that makes an object, or a dict of these."""
+    if type(value) in (tuple, list, set, frozenset):
+        return type(value)([revived(part, machine) for part in value])
+    if type(value) is dict:
+        return {revived(key, machine): revived(part, machine) for key, part in value.items()}
+    if not isinstance(value, Shown):
+        return value
+    form = value.form or {}
+    kind = _find(str(form.get("type", "")), machine)
+    said = {name: revived(decode(part), machine) for name, part in form.get("fields", {}).items()}
+    if hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen:
+        return kind(**{field.name: said[field.name] for field in fields(kind) if field.init and field.name in said})
+    if is_named_tuple(kind) and "fields" in form:
+        return kind(**said)
+    if issubclass(kind, enum.Enum):
+        for member in kind:
+            if repr(member) == value.text:
+                return member
+    with suppress(Exception):  # any text may stand there
+        if issubclass(kind, enum.Flag):
+            return kind(int(value.text.rpartition(": ")[2].removesuffix(">")))
+        classes = {**VALUES, kind.__name__: kind} if is_named_tuple(kind) else VALUES  # older files have no fields
+        return _read(ast.parse(value.text, mode="eval").body, classes)
+    raise ValueError(
+        f"the recording has a command {value.text} of type {form.get('type')!r}, which is not here: define or import "
+        "it beside its state machine, and give that, replay(timeline, machine=...). Of your own classes, a file holds "
+        "frozen dataclasses, named tuples and enums"
+    )
+
+
+def _read(node: ast.expr, classes: dict[str, Any]) -> Any:
+    """The value of a literal, or of a call of one of ``classes``."""
+    if isinstance(node, ast.Call):
+        named = {str(keyword.arg): _read(keyword.value, classes) for keyword in node.keywords}
+        return classes[ast.unparse(node.func)](*[_read(part, classes) for part in node.args], **named)
+    return UTC if ast.unparse(node) == "datetime.timezone.utc" else ast.literal_eval(node)
+
+
+def _modules(machine: Any) -> list[str]:
+    """Where ``machine`` is defined; of a dict, where each of its classes is."""
+    if isinstance(machine, dict):
+        return [module for each in machine.values() for module in _modules(each)]
+    return [getattr(machine, "__module__", "")]
+
+
+def _find(name: str, machine: Any) -> Any:
+    """The class "module:path", if the machine's module defines or imports it. Otherwise ``object``."""
+    module, _, path = name.partition(":")
+    if module.split(".")[0] == "groupkit":
+        with suppress(AttributeError):
+            return kind if isinstance(kind := of_groupkit(path), type) else object
+    for home in (*_modules(machine), "__main__"):
+        found: Any = sys.modules.get(home)
+        for part in path.split("."):
+            found = getattr(found, part, None)
+        if isinstance(found, type) and module in (home, found.__module__):
+            return found
+    return object
