@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.nodes.node import Node
 from groupkit.plain import plain_copy, short_repr
+from groupkit.plain.definitions import is_local
 
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
@@ -67,6 +70,7 @@ class Recording:
     def _record_state(self, seen: tuple[Any, Any, Any]) -> None:
         self._seen = seen
         role, term, leader = seen
+        role, leader = _as_text(role), _as_text(leader)
         if not isinstance(role, str | None):
             self._show("role")
             role = None
@@ -123,7 +127,11 @@ class Recording:
         node, values, changed = self._host.node, self._values, False
         for name in self.shows:
             value = getattr(node, name, None)
-            if name not in values or values[name] != value:
+            try:
+                differs = bool(values[name] != value)
+            except Exception:  # it is new, or has no single answer, as an array
+                differs = True
+            if differs:
                 shown = _shown(value)
                 if name not in values or values[name] != shown:
                     values[name] = shown
@@ -132,9 +140,16 @@ class Recording:
             self._host.record("values", tuple(values.items()))
 
 
+def _as_text(value: Any) -> Any:
+    """Of a member of a ``StrEnum`` its text."""
+    return str.__str__(value) if isinstance(value, str) and isinstance(value, Enum) else value
+
+
 def _shown(value: Any) -> Any:
     """A copy for the recorder; of what is no plain data its text."""
     try:
         return plain_copy(value)
     except TypeError:
+        if isinstance(value, defaultdict) and is_local(value.default_factory):
+            return {_shown(key): _shown(part) for key, part in value.items()}
         return short_repr(value)

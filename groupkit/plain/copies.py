@@ -7,6 +7,7 @@ import datetime
 import decimal
 import enum
 import operator
+import pickle
 import uuid
 from collections.abc import Callable
 from dataclasses import fields, is_dataclass
@@ -15,7 +16,7 @@ from numbers import Real
 from typing import Any, Final
 
 from groupkit.plain.pickles import Packed
-from groupkit.plain.text import short_repr
+from groupkit.plain.text import short_repr, short_str
 
 FIXED: Final = frozenset(
     {
@@ -40,6 +41,11 @@ def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any
         raise TypeError(
             f"{where()} is a {type(value).__name__} that contains itself, or is nested too deeply: use flatter data"
         ) from None
+    except (AttributeError, pickle.PicklingError) as error:
+        raise TypeError(
+            f"{where()} cannot be copied ({short_str(error)}): use data without lambdas, and classes that are "
+            "defined once, outside of functions"
+        ) from error
 
 
 def opened(command: Any) -> Any:

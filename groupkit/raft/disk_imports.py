@@ -24,8 +24,8 @@ OF_VALUES: Final = (
     "abc array asyncio.locks asyncio.queues base64 binascii bisect blake2 builtins calendar cmath collections "
     "configparser copy copyreg csv dataclasses datetime decimal difflib elementtree email enum fnmatch fractions "
     "functools graphlib hashlib heapq hmac html http.cookies ipaddress itertools json math numbers operator pprint "
-    "queue random re sched secrets statistics string struct textwrap time typing unicodedata urllib.parse uuid xml "
-    "zlib zoneinfo"
+    "queue random re sched secrets statistics string struct textwrap threading.BoundedSemaphore threading.Condition "
+    "threading.Event threading.Semaphore time typing unicodedata urllib.parse uuid xml zlib zoneinfo"
 )
 RUNS_CODE: Final = re.compile(
     r"eval|exec|execfile|system|[pP]open|runstring|read_pickle|load|loads|compile|open|input|breakpoint|"
@@ -93,7 +93,7 @@ def _is_usable(real: Any, module: str, name: str) -> bool:
         return False
     home = getattr(real, "__module__", None) or module  # a module also has the names that it imports
     package = home.partition(".")[0]
-    return _is_of_values(home) if package in sys.stdlib_module_names else package != "groupkit"
+    return _is_of_values(f"{home}.{name}") if package in sys.stdlib_module_names else package != "groupkit"
 
 
 def _is_of_values(module: str) -> bool:

@@ -53,9 +53,10 @@ def lines(recorder: Recorder) -> Iterator[str]:
 
 class Texts:
     """``show`` with a cache, since one entry or message appears in many rows. The recorder keeps the objects alive, so
-    their ids are unique."""
+    their ids are unique. ``pickles``: whether the text of a snapshot message has its data."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, pickles: bool = True) -> None:
+        self._pickles = pickles
         self._known: dict[int, str] = {}
         self._last: tuple[Any, str] = (None, "")  # messages that share one object were sent one after another
 
@@ -92,6 +93,8 @@ class Texts:
         last, text = self._last
         if message is not last:
             fields = message.payload
+            if not self._pickles and message.kind == "snapshot":
+                fields = {**fields, "data": None}
             text = f"{message.kind} {message.term} {','.join(fields)}={self.join(fields.values())}"
             self._last = (message, text)
         return text
@@ -127,7 +130,8 @@ Step = tuple[float, str, Any]  # (time, canonical text, what to make a sentence 
 
 def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf) -> Difference:
     """The first difference up to and at ``until`` (virtual seconds). Rows about wall time are ignored, and so are what
-    nodes print, users' invariants, and what the recorders have dropped."""
+    nodes print, users' invariants, and what the recorders have dropped. So are the states of machines, which
+    follow from the commands: their pickles differ between processes, and "Machines Equal" between versions."""
     rows = _first(_rows(ours, until), _rows(theirs, until), sentence)
     messages = _first(_messages(ours, until), _messages(theirs, until), str)
     return min(rows, messages, key=lambda found: found.time)
@@ -144,16 +148,16 @@ def _first(ours: Iterable[Step], theirs: Iterable[Step], text: Callable[[Any], s
 def _rows(recorder: Recorder, until: float) -> Iterator[Step]:
     texts = Texts()
     for row in recorder.rows:
-        if row[0] <= until and row[1] not in UNCOMPARED and not _of_invariant(row):
+        if row[0] <= until and row[1] not in UNCOMPARED and not _of_users_code(row):
             yield row[0], texts.row(row), row
 
 
-def _of_invariant(row: Row) -> bool:
-    return row[1] == "violation" and bool(row[4][:1] == ("invariant",))
+def _of_users_code(row: Row) -> bool:
+    return row[1] == "violation" and bool(row[4][:1] == ("invariant",) or row[3] == "Machines Equal")
 
 
 def _messages(recorder: Recorder, until: float) -> Iterator[Step]:
-    texts, planned = Texts(), planned_arrivals(recorder.rows)
+    texts, planned = Texts(pickles="protocol" in recorder.meta), planned_arrivals(recorder.rows)
     for number, sent, arrival, src, dst, message in recorder.messages:
         if sent <= until:
             arrival = planned.get(number, arrival)

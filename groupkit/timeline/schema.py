@@ -6,6 +6,7 @@ A check takes a JSON value and returns the value to record. It raises ``ValueErr
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -42,6 +43,12 @@ def text(value: Any) -> str:
     if type(value) is str:
         return value
     raise wrong(value, "text")
+
+
+def role(value: Any) -> str:
+    """The role of a user's node. Files up to 0.3.0 have the ``repr`` of a member of a ``StrEnum``."""
+    member = type(value) is dict and re.fullmatch(r"<[\w.]+: '(.*)'>", str(value.get("shown")))
+    return member[1] if member else text(value)
 
 
 def reason(value: Any) -> Any:
@@ -232,7 +239,7 @@ ROWS: dict[str, tuple[Check, ...]] = {
 }
 NODE_ROWS: dict[str, tuple[Check, ...]] = {  # of users' own protocols
     **{kind: ROWS[kind] for kind in ("log", "fault", "violation", "stall", "pace", "print")},
-    "state": (text, optional(number), optional(name)),
+    "state": (role, optional(number), optional(name)),
     "committed": (number,),
     "values": (several(fields(text, decode)),),
 }

@@ -3,19 +3,23 @@
 import copy
 import enum
 import json
+import pickle
+import queue
 import threading
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field
 from functools import cached_property, partial
+from pathlib import Path
 from random import Random
 from typing import ClassVar
 
 import attrs
 import numpy as np
+import pandas as pd
 import pydantic
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Node, SqliteLog, StateMachine, explore, replay, storm
+from groupkit import Cluster, ConsensusConfig, Node, SqliteLog, StateMachine, Timeline, explore, replay, storm
 from tests.helpers import virtual
 
 
@@ -197,7 +201,20 @@ class Copied(Machine):
         return copy.deepcopy(vars(self))
 
 
-MACHINES = [*styles(Machine), Pydantic, Container, SetAsList, SetAsJson, Copied]
+class Pickled(Copied):
+    def snapshot(self):
+        return pickle.dumps(vars(self))
+
+    def restore(self, data):
+        vars(self).update(pickle.loads(data))
+
+
+MACHINES = [*styles(Machine), Pydantic, Container, SetAsList, SetAsJson, Copied, Pickled]
+
+
+def from_a_file(cluster, folder):
+    cluster.timeline.save(folder / "run.jsonl")
+    return Timeline.load(folder / "run.jsonl")
 
 
 @pytest.mark.parametrize("trusted", [None, False])
@@ -219,7 +236,7 @@ async def test_a_machine_equals_a_plain_object(machine, trusted, tmp_path):
                 await cluster.when().converged()
                 assert {(await peer.group.query(None, "weak")).result for peer in cluster} == {plain.read()} == {total}
             if first:
-                async with replay(cluster.timeline) as again:
+                async with replay(from_a_file(cluster, tmp_path), machine=machine) as again:
                     assert {peer.node.machine.read() for peer in again} == {total}
 
 
@@ -251,6 +268,73 @@ def test_the_search_finds_every_sum_and_no_other(node):
     assert len(explore(node, 1, invariants=[lambda nodes: nodes[0].read() != 4], **limits).steps) == 1
 
 
+class Jobs(StateMachine):
+    def __init__(self):
+        self.waiting = queue.Queue()
+
+    def apply(self, word, ctx):
+        self.waiting.put(word)
+        return self.waiting.qsize()
+
+
+@virtual
+async def test_a_queue_of_equal_words_is_replayed_and_opened_again(tmp_path):
+    """The words are one object in the run and several in its replay, so the snapshots have different pickles."""
+    options = {"config": ConsensusConfig(snapshot_every=2), "storage": lambda name: SqliteLog(tmp_path / name)}
+    async with Cluster(3, machine=Jobs, **options) as cluster:
+        cluster.kill("b")
+        for _ in range(7):
+            await cluster["a"].group.execute("wash")
+        cluster.restart("b")
+        await cluster.when().converged()
+        assert "snapshot" in set(cluster.timeline.messages()["kind"])
+        async with replay(from_a_file(cluster, tmp_path), machine=Jobs) as again:
+            assert again["b"].node.machine.waiting.qsize() == 7
+    async with Cluster(3, machine=Jobs, **options) as cluster:
+        assert (await cluster["b"].group.execute("dry")).result == 8
+
+
+@pytest.mark.parametrize(
+    "make", [lambda: np.zeros(2, int), lambda: pd.DataFrame([[0, 0]]), lambda: defaultdict(lambda: 0)]
+)
+@virtual
+async def test_a_node_shows_any_value_and_has_an_enum_as_its_role(make, tmp_path):
+    class Shows(Server):
+        durable = shows = ("data",)
+        role = Ruler.role
+
+        def __init__(self):
+            self.data = make()
+
+        def add(self, number):
+            self.data[0] += number
+
+        def read(self):
+            return int(np.sum(self.data[0]))
+
+    cluster = Cluster(1, node=Shows)
+    for total in (21, 42):
+        assert await cluster["a"].request(21) == total
+        cluster.kill("a"), cluster.restart("a")
+    loaded = from_a_file(cluster, tmp_path)
+    assert "leader" in set(loaded.roles()["role"]) and "42" in str(loaded.states().iloc[-1]["data"])
+    assert replay(loaded, node=Shows)["a"].node.read() == 42
+
+
+class Ruler(Node):
+    role = enum.StrEnum("Role", ["leader"]).leader
+
+
+@virtual
+async def test_files_of_0_3_0_replay():
+    """Its snapshots lack slots, it found equal sets unequal, and it wrote the ``repr`` of a role."""
+    folder = Path(__file__).parents[1] / "data" / "styles-0.3.0"
+    for machine in (MACHINES[0], SetAsList, Copied):
+        again = replay(Timeline.load(folder / f"{machine.__name__}.jsonl.gz"), machine=machine)
+        assert {peer.node.machine.read() for peer in again} == {sum(range(13))} and not again.violations
+    assert replay(Timeline.load(folder / "Ruler.jsonl.gz"), node=Ruler)["a"].node.role == "leader"
+
+
 class Reversed(Container):
     def restore(self, data):
         self[:] = data[::-1]
@@ -272,7 +356,13 @@ class Unequal(Machine):
         self.total += id(self)
 
 
-@pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal])
+class UnequalClosures(Container):
+    def add(self, number):
+        address = id(self)
+        self.append(lambda: address)
+
+
+@pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal, UnequalClosures])
 def test_wrong_machines_fail(machine):
     assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
 
