@@ -28,6 +28,7 @@ class WallLoop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         self._wall = _Selector()
         super().__init__(self._wall)
+        self._clock_resolution = 1e-9  # on Windows, timers would run up to 16 ms early
 
     def time(self) -> float:
         return self._wall.clock

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import asyncio
 import os
 import re
 import traceback
@@ -27,6 +28,7 @@ from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.printing import silence
 from groupkit.runtime.loop import run
+from groupkit.runtime.oversights import UnreadErrors
 from groupkit.runtime.unnoticed import pending_errors
 from groupkit.textbook import Raft
 
@@ -259,6 +261,8 @@ def _explained(wrong: str, steps: Steps, part: Section) -> str:
 async def _wrong(trial: Trial, steps: Steps) -> str:
     """What is wrong in this run; "" if nothing is. An exception that shows no mistake of the solution is raised."""
     errors: list[Exception] = []
+    unread = UnreadErrors()
+    unread.watch(asyncio.get_running_loop())
     try:
         await trial.prepare()
         result: Any = steps(trial)
@@ -273,6 +277,7 @@ async def _wrong(trial: Trial, steps: Steps) -> str:
         trial.check()
     except Exception as error:
         errors.append(error)
+    errors += [error for error in unread.take() if isinstance(error, AssertionError | Mistake)]
     if text := _first_mistake(errors):
         return text if text.endswith((".", "?")) else f"{text}."
     if errors:

@@ -83,8 +83,8 @@ class Trial:
         self.limit.watch(run_of(cluster).pump)
         return cluster
 
-    def storm(self, seeds: int = 5, peers: int = 3, *, most_events: int | None = None, **options: Any) -> None:
-        """So many storms; ``Mistake`` if one of them fails. The options are those of ``groupkit.storm``.
+    def storm(self, seeds: int = 5, peers: int = 3, *, most_events: int | None = None, **options: Any) -> bool:
+        """So many storms: True, or ``Mistake`` if one fails. The options are those of ``groupkit.storm``.
 
         ``most_events`` as for ``start``; its default grows beyond 20 seconds and beyond five peers."""
         if whole(seeds, "seeds") == 0:
@@ -103,8 +103,9 @@ class Trial:
                 self.cluster = result.cluster
                 text = re.sub(r".*Limit does not hold: (?=the run was stopped)", "", wrong.splitlines()[0])
                 raise Mistake(f"in storm {seed}, {text.rstrip('.')}") from self._node_failure()
+        return True
 
-    def explore(self, peers: int = 3, **options: Any) -> None:
+    def explore(self, peers: int = 3, **options: Any) -> bool:
         """A search with the options of ``groupkit.explore``. ``Mistake`` if it finds one, ``NotReached`` if it gives
         up. It is limited by ``most_states`` (default: 20,000), so that a slow computer gives the same mark."""
         more = {"most_states": 20_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
@@ -115,6 +116,7 @@ class Trial:
             raise Mistake(f"{result.why}, after these steps: {'; '.join(result.steps)}") from self._node_failure()
         if not result:
             raise NotReached(f"the end of the search ({result.why})")
+        return True
 
     async def until(self, condition: Callable[[Any], Any], within: float = PATIENCE) -> bool:
         """Wait until ``condition(nodes)`` is true. Returns whether it was within so many virtual seconds."""

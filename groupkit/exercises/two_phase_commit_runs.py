@@ -117,6 +117,12 @@ class Transaction(Trial):
             if one.ret is not None and set(self.atomicity.decided.values()) - {one.output}:
                 raise Mistake(f"the client was answered {one.output!r}, but the decisions are {self.atomicity.decided}")
 
+    async def wait_for_long_timers(self) -> None:
+        """No timeout is long enough to be safe. The wait ends early if the peers keep busy."""
+        await self.wait(PATIENCE)
+        enough = self.limit.events + 100
+        await self.until(lambda _: self.limit.events > enough, 1e6)
+
     def _sent(self) -> list[tuple[float, str]]:
         """The time and the sender of each message."""
         return [(time, sender) for _, time, _, sender, *_ in run_of(self.cluster).world.recorders[0].sent]
@@ -152,7 +158,7 @@ async def cut_off_worker(run: Transaction) -> None:
         run.begin(no)
         run.cluster.at(moment, "isolate", run.unlucky)
         await run.completed(run.unlucky)
-        await run.wait(PATIENCE)
+        await run.wait_for_long_timers()
         run.cluster.heal()
         await run.end()
 

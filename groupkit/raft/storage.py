@@ -203,7 +203,7 @@ class SqliteLog:
         if os.fspath(path) in ("", b"") or "\0" in str(path):
             raise ValueError(f"SqliteLog takes the path of a file, not {path!r}")
         self.path = Path(path)
-        if self.path.exists() and self.path.stat().st_size > 0:
+        if self.path.is_dir() or (self.path.exists() and self.path.stat().st_size > 0):
             self._inspect()
         elif not self.path.parent.is_dir():
             raise FileNotFoundError(f"the folder of {self.path} does not exist: make it first")

@@ -3,10 +3,44 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 from collections.abc import Iterator
 from typing import Any, Final
 
 from groupkit.runtime import internals
+
+
+class UnreadErrors:
+    """The exceptions that asyncio would only log: of callbacks, and of tasks and gathers that are never awaited."""
+
+    def __init__(self) -> None:
+        self._tasks: list[asyncio.Task[Any]] = []
+        self._logged: list[BaseException] = []
+
+    def watch(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Collect those of this loop, which groupkit has made."""
+        loop.set_task_factory(self._create_task)
+        loop.set_exception_handler(self._log)
+
+    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+        task: asyncio.Task[Any] = asyncio.Task(coroutine, loop=loop, **options)
+        self._tasks.append(task)
+        return task
+
+    def _log(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if isinstance(error := context.get("exception"), Exception):
+            self._logged.append(error)
+        loop.default_exception_handler(context)
+
+    def take(self) -> list[Any]:
+        """Those since the last call."""
+        raised = [error for task in self._tasks if (error := internals.exception_of(task)) is not None]
+        futures = [*self._tasks]
+        if raised:  # a gather has read the exception of its task, and holds it
+            futures += [one for one in gc.get_referrers(*raised) if isinstance(one, asyncio.Future)]
+        found = [*[one.exception() for one in futures if internals.has_unread_exception(one)], *self._logged]
+        self._tasks, self._logged = [], []
+        return found
 
 
 class Oversights:
@@ -19,7 +53,7 @@ class Oversights:
         """A test begins or ends."""
         self._in_test, self._marked = in_test, marked
         self._results: dict[int, tuple[object, str]] = {}  # by id
-        self._tasks: list[asyncio.Task[Any]] = []
+        self._unread = UnreadErrors()
         self._waits: list[tuple[asyncio.Future[None], str]] = []
 
     def failed(self, result: object, text: str) -> None:
@@ -39,16 +73,11 @@ class Oversights:
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
         """Keep the tasks of this new loop."""
         if self._marked:
-            loop.set_task_factory(self._create_task)
-
-    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
-        task: asyncio.Task[Any] = asyncio.Task(coroutine, loop=loop, **options)
-        self._tasks.append(task)
-        return task
+            self._unread.watch(loop)
 
     def report(self) -> Iterator[str]:
         """A warning for each oversight. An ``assert`` that failed in a task is raised."""
-        for error in [task.exception() for task in self._tasks if internals.has_unread_exception(task)]:
+        for error in self._unread.take():
             if isinstance(error, AssertionError):
                 error.add_note("This failed in a task that the test did not await.")
                 raise error

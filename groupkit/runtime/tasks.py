@@ -160,15 +160,16 @@ class AppTasks:
         if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt | SystemExit):
             return
         callbacks = [callback for callback, _ in internals.callbacks_of(task)]
-        if not callbacks:
+        if not callbacks or (self.ended and isinstance(error, AssertionError)):
             task.add_done_callback(lambda task: task.exception())  # or it would be reported a second time
             self.fail(error)
         elif not any(map(internals.combines, callbacks)):
             task.add_done_callback(self._fail_if_unread)  # after the other callbacks
         elif isinstance(error, AssertionError):  # other errors may be read long after asyncio.wait: see _task_class
-            self.pump.world.alarm(self.pump.world.now, partial(self._fail_if_unread, task))
+            for future in (task, *internals.gathers_of(task)):
+                self.pump.world.alarm(self.pump.world.now, partial(self._fail_if_unread, future))
 
-    def _fail_if_unread(self, task: asyncio.Task[Any]) -> None:
+    def _fail_if_unread(self, task: asyncio.Future[Any]) -> None:
         if internals.has_unread_exception(task) and (error := task.exception()) is not None:
             self.fail(error)
 

@@ -84,7 +84,7 @@ def test_given_a_process_killed_in_the_middle_of_a_run_then_nothing_it_acknowled
             reported = [int(child.stdout.readline()) for _ in range(lines)]
             child.kill()  # SIGKILL: it runs no handler, flushes nothing, closes nothing
             reported += [int(line) for line in child.stdout if line.endswith("\n")]
-        assert child.returncode == -9
+        assert child.returncode == (1 if sys.platform == "win32" else -9)
         assert reported == list(range(reported[0], reported[0] + len(reported))) and reported[0] > acknowledged
         acknowledged = reported[-1]
     terms = sorted(last_term(tmp_path / f"{name}.db") for name in "abc")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -141,4 +142,4 @@ def test_the_command_says_whether_a_file_is_linearizable(tmp_path: Path, capsys:
     assert main(["check", str(tmp_path / "missing")]) == 2
     printed, errors = capsys.readouterr()
     assert printed.startswith("Linearizable: 4 operations") and "Not linearizable at key 7" in printed
-    assert "No such file" in errors
+    assert ("WinError 2" if sys.platform == "win32" else "No such file") in errors

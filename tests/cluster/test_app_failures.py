@@ -84,6 +84,26 @@ def test_a_client_that_catches_everything_hides_no_failure(start, error, end):
         run(main) if end == "run" else asyncio.run(main())
 
 
+@pytest.mark.parametrize("where", ["gather", "finally"])
+def test_an_assert_fails_the_run_though_the_app_never_comes_to_it(where):
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            workers = asyncio.gather(*[fails(cluster, AssertionError) for _ in range(2 * (where == "gather"))])
+            try:
+                await cluster.clock.sleep(100)
+                await workers
+            finally:
+                assert where != "finally"
+
+        await cluster.clock.sleep(5)
+
+    with pytest.raises(AppFailed, match="AssertionError"):
+        run(main)
+
+
 def test_nor_does_it_hide_a_violation():
     async def main():
         cluster = Cluster(3, strict=True, invariants=[lambda nodes: len(nodes) == 3])

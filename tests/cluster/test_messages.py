@@ -33,7 +33,7 @@ async def test_a_message_on_its_way_can_be_read() -> None:
     cluster, leader, message = await sending()
     assert message.src == leader and message.dst in others(cluster, leader) and message.term == 1
     assert message.sent == cluster.clock.now and 0.01 <= message.arrival - message.sent <= 0.015
-    assert message.payload["entries"][0][1] == INC() and message.brief.startswith("1 entries after index 0")
+    assert message.payload["entries"][0][1] == INC() and message.brief.startswith("1 entry after index 0")
     assert fate(cluster, message.number)[0] == "on its way"
     with pytest.raises(AttributeError):
         message.arrival = 0.0

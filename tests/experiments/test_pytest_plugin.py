@@ -274,3 +274,34 @@ def test_each_seed_has_its_own_output_and_instance(tmp_path: Path) -> None:
     printed = pytest_in(tmp_path)
     assert re.findall(r"(?:printed|logged) \d", printed) == ["printed 3", "logged 3"]
     assert "1 failed, 1 passed" in printed
+
+
+IN_THE_BACKGROUND = """
+import asyncio, pytest
+from groupkit import Cluster
+
+def check(*_):
+    assert 1 == 2
+
+@pytest.mark.seeds(1)
+@pytest.mark.parametrize("how", ["kept", "dropped", "callback", "awaited"])
+async def test_it(how):
+    cluster = Cluster(1)
+    async def client():
+        check(await cluster.clock.sleep(1))
+    if how == "callback":
+        cluster.clock.sleep(1).add_done_callback(check)
+    elif how == "dropped":
+        asyncio.gather(client(), client())
+    else:
+        test_it.clients = asyncio.gather(client(), client())
+    await cluster.clock.advance(2)
+    if how == "awaited":
+        with pytest.raises(AssertionError):
+            await test_it.clients
+"""
+
+
+def test_an_assert_in_a_gather_or_a_callback_fails_the_test(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(IN_THE_BACKGROUND, encoding="utf-8")
+    assert "FFF." in pytest_in(tmp_path)

@@ -219,7 +219,8 @@ def test_a_run_gets_nothing_from_the_run_before():
         return {"tasks": tasks}
 
     assert quiet(leaves, {}, 6)["tasks"].tolist() == [1] * 6
-    assert [one is other for one, other in pairwise(loops)] == [True, False, True, False, True]
+    shared = sys.platform != "win32"  # there a stopped loop always has a callback of its own left
+    assert [one is other for one, other in pairwise(loops)] == [shared, False, shared, False, shared]
     assert len(late) == 1 and late[0].cancelled()
 
 

@@ -53,7 +53,7 @@ def test_a_task_that_sleeps(loop):
     assert list(map(internals.ends_sleep, internals.planned_callbacks(loop))) == [False]
     turn(loop)
     assert asyncio.isfuture(internals.awaited_by(task))
-    assert list(map(internals.ends_sleep, internals.planned_callbacks(loop))) == [True]
+    assert sum(map(internals.ends_sleep, internals.planned_callbacks(loop))) == 1  # on Windows the loop has one more
     assert internals.awaited_functions(task.get_coro(), asyncio.tasks) == ["sleep"]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -203,7 +204,7 @@ def test_foreign_files_are_refused(tmp_path: Path) -> None:
         (gzip.compress(b"\xff\xfe\n"), "damaged"),
     ):
         path.write_bytes(content)
-        with pytest.raises(TimelineFileError, match=f"{path}, line 1: .*{what}"):
+        with pytest.raises(TimelineFileError, match=f"{re.escape(str(path))}, line 1: .*{what}"):
             Timeline.load(path)
 
 

@@ -34,7 +34,7 @@ def storms(seeds, **options):
 
 
 def holds(**options):
-    result = explore(progress=False, seconds=3600, most_states=10**6, **options)
+    result = explore(progress=False, seconds=3600, most_states=10**6, **{"timers": 0, **options})
     assert result, str(result)
 
 

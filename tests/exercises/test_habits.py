@@ -1,0 +1,78 @@
+"""Habits of lecturers and students that the examples do not have."""
+
+import asyncio
+
+import pytest
+
+from groupkit import Node, exercises
+
+
+async def client(cluster):
+    assert await cluster["a"].request(1) == 1
+
+
+async def in_a_task(run):
+    await asyncio.wait([asyncio.create_task(client(run.start()))])
+
+
+async def in_a_gather(run):
+    run.clients = asyncio.gather(client(run.start()))
+    await run.wait(1)
+
+
+def is_one(nodes):
+    return nodes[0].number == 1
+
+
+def asserted(run):
+    assert run.storm(seeds=1, seconds=1, invariants=[is_one])
+    assert run.explore(requests={"a": 1}, invariants=[is_one])
+
+
+@pytest.mark.parametrize("steps", [in_a_task, in_a_gather, asserted])
+@pytest.mark.parametrize("number", [0, 1])
+def test_the_asserts_of_a_run_count_wherever_they_stand(steps, number):
+    class Mine(Node):
+        def __init__(self):
+            self.number = number
+
+        def on_client_request(self, request, value):
+            self.answer(request, self.number)
+
+    parts = [exercises.Section("one", "the notes", [steps])]
+    assert exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine).score == number
+
+
+@pytest.mark.parametrize("timeout", [None, 120, 86_400])
+def test_no_timeout_of_a_prepared_worker_is_long_enough(timeout):
+    class Worker(Node):
+        durable, decision = "decision", None
+
+        def on_prepare(self, sender, no):
+            self.send(sender, "vote", yes=self.id not in no)
+            if timeout:
+                self.after(timeout, self.on_decided, sender, "abort")
+
+        def on_decided(self, sender, decision):
+            self.decision = self.decision or decision
+
+    class Coordinator(Node):
+        durable, decision, asked, votes = "decision", None, None, 0
+
+        def on_client_request(self, request, value):
+            self.asked = request
+            self.broadcast("prepare", no=value)
+            self.after(1, self.decide, "abort")
+
+        def on_vote(self, sender, yes):
+            self.votes += yes
+            if self.votes == len(self.others):
+                self.decide("commit")
+
+        def decide(self, decision):
+            if self.asked and not self.decision:
+                self.decision = decision
+                self.broadcast("decided", decision=decision)
+                self.answer(self.asked, decision)
+
+    assert bool(exercises.two_phase_commit.check(Coordinator, Worker)) is (timeout is None)
