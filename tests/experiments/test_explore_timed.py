@@ -7,6 +7,7 @@ import pytest
 
 import groupkit
 from groupkit import Cluster, Node, explore, textbook
+from groupkit.experiments.explore.stepping import Stepping
 from tests.experiments import course
 
 PEERS, MOODS = "abc", range(3)
@@ -195,3 +196,8 @@ def test_holds_warns_if_timers_were_left_out():
         with pytest.warns(RuntimeWarning, match="no timer ran out.*timers=1 allows one"):
             assert explore(by_a_timer(course.Ricart), **checks)
         assert explore(by_a_timer(course.Ricart), timers=0, **checks)
+
+
+def test_steps_by_hand_know_of_a_timeout_that_is_put_off():
+    assert "put off each time" in Stepping(Watches, 2, settled=course.a_leader, timers=1).violation
+    assert not Stepping(type("Slow", (Watches,), {"period": 0.3}), 2, settled=course.a_leader, timers=1).violation

@@ -148,9 +148,10 @@ class Board:
         calm = self._calms[position.judge]
         state = calm.of(position.state)
         try:
-            if not calm.is_stuck(state, most, lambda: None):
+            trap = None
+            if not (calm.is_stuck(state, most, lambda: None) or (trap := calm.lost(state, most, lambda: None))):
                 return ""
-            return "; but ".join([calm.explain(state, Ending(0, [])).why, *self.model.samples()])
+            return "; but ".join([calm.explain(state, Ending(0, []), trap).why, *self.model.samples()])
         except FailedLater as error:
             return f"on the way to {self.goal.name}, {error}"
         except Undecided:
