@@ -60,6 +60,7 @@ paxos = Exercise(
                 runs.old_proposal,
                 runs.mixed_promises,
                 runs.mixed_acceptances,
+                runs.chosen_without_proposer,
                 runs.late_value,
                 turns.four_turns,
                 turns.three_turns,

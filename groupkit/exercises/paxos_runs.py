@@ -190,6 +190,21 @@ async def mixed_acceptances(run: Peers) -> None:
         await run.choose("e", "z", asks="bd")
 
 
+async def chosen_without_proposer(run: Peers) -> None:
+    """Five peers. While a waits for promises, it promises a newer proposal of e, which reaches no other peer. So b, c
+    and d accept the value of a, and a itself does not."""
+    run.direct(5)
+    run.turn("a", "x", asks="bc")
+    await run.sends("b", "a")
+    run.hold("b", until=LATE)
+    run.turn("e", "y", asks="a")
+    await run.sends("e", "a")
+    await run.hops(2)
+    await run.skip_to(LATE)
+    run.end_turn()
+    await run.hops(6)
+
+
 async def late_value(run: Peers) -> None:
     """Only a has accepted its own value. Then b proposes another one, and the promise of a arrives after others: one
     proposal must not have two values."""

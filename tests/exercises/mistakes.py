@@ -357,6 +357,12 @@ class TakesAnyValue(paxos.Paxos):
         super().on_promise(sender, number, (0, "") if value is None else (1, ""), value)
 
 
+@fails("paxos", "competing proposals", "answered None", "a itself does not")
+class AnnouncesWhatItAcceptedItself(paxos.Paxos):
+    def broadcast(self, kind, value):
+        super().broadcast(kind, value=self.value)
+
+
 @fails("paxos", "crashes", "Agreement")
 class ForgetsPromises(paxos.Paxos):
     durable = ("accepted", "value", "chosen")
