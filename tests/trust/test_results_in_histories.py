@@ -134,8 +134,8 @@ def test_a_right_queue_needs_no_search_however_many_calls_overlap(seed):
 
 def test_a_storm_does_not_hold_if_the_budget_runs_out():
     invariants = [check.Linearizable(QueueModel, budget=1_000)]
-    found = storm(15, machine=Stack, commands=queueing, queries=looking, invariants=invariants, shrink=False)
-    assert not found and "Not known" in found.harm and "budget=1000" in found.replay_line
+    found = storm(15, machine=Stack, commands=queueing, queries=looking, invariants=invariants)
+    assert not found and found.unknown and found.smallest is None and "budget=1000" in found.replay_line
 
 
 def test_no_likely_order_changes_a_verdict():
