@@ -23,9 +23,13 @@ const ICONS = {
  * @param {Record<string, string | number>} attributes
  */
 function svg(inside, attributes) {
-  const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
+  // Nothing runs in a parsed document, and only shapes leave it: a text that was not escaped can do no harm.
+  const element = new DOMParser().parseFromString(`<svg>${inside}</svg>`, "text/html").getElementsByTagName("svg")[0];
+  for (const part of element.querySelectorAll("*")) {
+    const isShape = part.matches("svg, g, path, line, rect, circle, marker, text, title");
+    if (!isShape || part.getAttributeNames().some((name) => name.startsWith("on"))) part.remove();
+  }
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
-  element.innerHTML = inside;
   return element;
 }
 
