@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import gc
 import statistics
+import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from heapq import heapify, heappop, heappush
 
-clock = time.process_time
+clock = time.perf_counter if sys.platform == "win32" else time.process_time
 """CPU seconds of this process. Nothing here waits, so on an idle computer they equal wall time, and on a busy one they
-still measure the work."""
+still measure the work. Windows counts them in steps of 16 ms, so there it is wall time."""
 
 CALM = 1.15  # a heap push and pop may cost so many times the lowest price of the run
 ATTEMPTS = 3  # of each figure at most

@@ -13,6 +13,7 @@ that do nothing, and the next command is handed in from inside the callback of t
 from __future__ import annotations
 
 import os
+import sys
 from collections import deque
 from collections.abc import Callable
 from typing import Any
@@ -100,7 +101,7 @@ class Group:
             logCompactionMinTime=NEVER,
         )
         peer = Machine(node, [other for other in nodes if other is not node], conf, transport=wire)
-        if self.tuned:
+        if self.tuned or sys.platform == "win32":  # there select() refuses to wait for no socket
             _close_pipe(peer)
             peer._SyncObj__pipeNotifier = peer._poller = Idle()
         return peer
