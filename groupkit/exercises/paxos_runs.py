@@ -195,8 +195,9 @@ async def chosen_without_proposer(run: Peers) -> None:
     and d accept the value of a, and a itself does not."""
     run.direct(5)
     run.turn("a", "x", asks="bc")
-    await run.sends("b", "a")
-    run.hold("b", until=LATE)
+    for peer in "bc":
+        await run.sends(peer, "a")
+        run.hold(peer, until=LATE)
     run.turn("e", "y", asks="a")
     await run.sends("e", "a")
     await run.hops(2)

@@ -35,7 +35,7 @@ class UnreadErrors:
     def take(self) -> list[Any]:
         """Those since the last call."""
         raised = [error for task in self._tasks if (error := internals.exception_of(task)) is not None]
-        futures = [*self._tasks]
+        futures: list[asyncio.Future[Any]] = [*self._tasks]
         if raised:  # a gather has read the exception of its task, and holds it
             futures += [one for one in gc.get_referrers(*raised) if isinstance(one, asyncio.Future)]
         found = [*[one.exception() for one in futures if internals.has_unread_exception(one)], *self._logged]
