@@ -39,6 +39,11 @@ def globals_read(code: CodeType) -> tuple[str, ...]:
     return _names(code, *_READ_GLOBAL)
 
 
+def globals_set(code: CodeType) -> tuple[str, ...]:
+    """The names that the statements of a module define."""
+    return tuple(each.argval for each in _own(code) if each.opname in ("STORE_NAME", "STORE_GLOBAL"))
+
+
 def attributes_read(code: CodeType) -> tuple[str, ...]:
     """The attributes and methods that a function uses, of any object."""
     return _names(code, *_READ_ATTRIBUTE)
@@ -110,6 +115,16 @@ def _raises(code: CodeType) -> bool:
 def may_raise_or_return_false(code: CodeType) -> bool:
     """Whether a function has a ``raise`` or an ``assert``, or returns False or a computed value."""
     return _raises(code) or any(value is False or value is _COMPUTED for value in _returned(code))
+
+
+def raises_or_returns_false(code: CodeType) -> bool:
+    """Whether a function has a ``raise``, an ``assert`` or a ``return False``."""
+    return _raises(code) or any(value is False for value in _returned(code))
+
+
+def may_return_none(code: CodeType) -> bool:
+    """Whether a function can end without a result."""
+    return any(value is None for value in _returned(code))
 
 
 def only_asserts(code: CodeType) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import partial
 from inspect import Parameter, signature
-from types import MethodType
+from types import CodeType, MethodType
 from typing import Any
 
 from groupkit.bytecode import same_instructions
@@ -77,16 +77,21 @@ def written(value: Any, otherwise: str = "...") -> str:
 
 
 def _source(function: Any) -> str:
-    """The source of a lambda; "" if it is not known, or needs variables of a function around it."""
+    """The source of a lambda; "" if it is not known."""
     code = function.__code__
     with suppress(SyntaxError, ValueError):
         for node in ast.walk(ast.parse("".join(linecache.getlines(code.co_filename)))):
-            if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno and not code.co_freevars:
+            if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno:
                 text = ast.unparse(node)
-                same = compile(text, "", "eval").co_consts[0]
+                around = _first_function(compile(f"lambda {', '.join(code.co_freevars)}: {text}", "", "eval"))
+                same = _first_function(around)
                 if same_instructions(same, code):  # there may be several in this line
                     return text
     return ""
+
+
+def _first_function(code: CodeType) -> CodeType:
+    return next(one for one in code.co_consts if isinstance(one, CodeType))
 
 
 def definitions_in(value: Any) -> Iterator[Any]:

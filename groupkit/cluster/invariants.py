@@ -232,7 +232,7 @@ def fallen(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str
     name = name_of(check)
     try:
         result = check(nodes, **more)
-        return "" if result is True or holds(check, result) else f"{name} does not hold"
+        return "" if result is True or _holds(check, result) else f"{name} does not hold"
     except NodeDown:
         return ""
     except AssertionError as error:
@@ -250,7 +250,7 @@ def name_of(check: Any) -> str:
     return getattr(check, "__name__", type(check).__name__)
 
 
-def holds(check: Any, result: Any) -> bool:
+def _holds(check: Any, result: Any) -> bool:
     """What the result of an invariant means. None is the result of one that uses ``assert``."""
     if result is None:
         if sys.flags.optimize and not str(getattr(check, "__module__", "")).startswith("groupkit."):
@@ -261,11 +261,18 @@ def holds(check: Any, result: Any) -> bool:
     several = getattr(result, "ndim", 0) or (isinstance(result, COLLECTIONS) and any(map(_is_bool, result)))
     if several or _is_lazy(result):
         _refuse(check, result)
-    if hasattr(result, "__bool__") and not hasattr(result, "__float__"):  # such as the result of ``linearizable``
+    if is_verdict(result):
         return bool(result)
     # 0 and [] may mean "false" as well as "nothing is wrong"
     _warn(check, f"returns a value of type {type(result).__name__}, which is never a violation: return True or False")
     return True
+
+
+def is_verdict(result: Any) -> bool:
+    """Whether it is True or False, or a result that says so, such as that of ``linearizable``."""
+    return _is_bool(result) or (
+        not (getattr(result, "ndim", 0) or hasattr(result, "__float__")) and hasattr(result, "__bool__")
+    )
 
 
 def _is_bool(value: Any) -> bool:

@@ -1,69 +1,107 @@
 """Finds the source of what was defined in a script or a notebook, so that another script can define it, too."""
 
 from __future__ import annotations
+import __future__
 
 import ast
 import linecache
-import re
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
+from contextlib import suppress
+from traceback import walk_stack
+from types import CodeType
+from typing import Final, NamedTuple
 
-DEFINITIONS = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
+from groupkit.bytecode import globals_set
 
-
-def definitions(names: Iterable[str]) -> tuple[str, list[str]]:
-    """The statements of ``__main__`` that define ``names`` and everything that they use. Then the names not found."""
-    found: dict[str, tuple[int, int]] = {}  # name -> cell and place of the statement that defined it last
-    cells = [(text.splitlines(), ast.parse(text).body) for text in _cells()]
-    for number, (_, statements) in enumerate(cells):
-        for place, statement in enumerate(statements):
-            found |= dict.fromkeys(_defined(statement), (number, place))
-    wanted, needed = list(dict.fromkeys(names)), set[tuple[int, int]]()
-    missing = [name for name in wanted if name not in found]
-    wanted += [name for name in found if wanted and name.startswith("* ")]
-    while wanted:
-        where = found.get(wanted.pop())
-        if where is not None and where not in needed:
-            needed.add(where)
-            statement = cells[where[0]][1][where[1]]
-            wanted += [node.id for node in ast.walk(statement) if isinstance(node, ast.Name)]
-    texts = [_text(*cells[number], place) for number, place in sorted(needed)]
-    return re.sub(r"\n{3,}", "\n\n\n", "\n".join(texts)).strip("\n"), missing
+DEFINITIONS: Final = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
+BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
+ANNOTATIONS: Final = "from __future__ import annotations"
+LAZY: Final = __future__.annotations.compiler_flag
 
 
-def _cells() -> Iterator[str]:
-    """What ran in ``__main__``: the cells of a notebook, or a file."""
-    main = sys.modules["__main__"]
-    texts: list[str] = list(getattr(main, "In", ()))
-    if not texts:
-        texts = ["".join(linecache.getlines(str(getattr(main, "__file__", ""))))]
-    for text in texts:
-        try:
-            ast.parse(text)
-        except (SyntaxError, ValueError):  # a cell that did not run either
-            continue
-        yield text
+class Statement(NamedTuple):
+    """A statement at the top level. What a ``block`` sets cannot be told from its text."""
+
+    text: str
+    code: CodeType
+    block: bool
 
 
-def _defined(statement: ast.stmt) -> Iterator[str]:
-    if isinstance(statement, DEFINITIONS):
-        yield statement.name
-    elif isinstance(statement, ast.Import | ast.ImportFrom):
-        for alias in statement.names:
-            stars = f"* {ast.unparse(statement)}"  # may define anything
-            yield stars if alias.name == "*" else alias.asname or alias.name.partition(".")[0]
-    elif isinstance(statement, ast.Assign | ast.AnnAssign):
-        for node in ast.walk(statement):
-            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-                yield node.id
-    elif isinstance(statement, ast.Try):  # an import that may fail
-        for inner in statement.body:
-            yield from _defined(inner)
+class Main:
+    """What has run at the top level of ``__main__``. ``lazy``: its annotations are not evaluated.
+
+    ``places`` has for each name the statement that defined it last, and those that have changed it since."""
+
+    def __init__(self) -> None:
+        self.variables = vars(sys.modules["__main__"])
+        self.statements: list[Statement] = []
+        self.places: dict[str, list[int]] = {}
+        self.lazy = False
+        for cell in self._cells():
+            with suppress(SyntaxError, ValueError):  # a cell that did not run either
+                self._read(cell)
+
+    def _cells(self) -> list[str]:
+        file = str(self.variables.get("__file__", ""))
+        return list(self.variables.get("In", ())) or ["".join(linecache.getlines(file))]
+
+    def _read(self, cell: str) -> None:
+        lines, running = cell.splitlines(), self._running_line(cell)
+        for node in ast.parse(cell).body:
+            if node.lineno > running:
+                break
+            match node:
+                case ast.Expr(ast.Call(ast.Attribute(attr="run_cell_magic"), [ast.Constant("time"), _, body])):
+                    self._read(ast.literal_eval(body))
+                case ast.ImportFrom("__future__"):
+                    self.lazy |= any(alias.name == "annotations" for alias in node.names)
+                case _:
+                    self._add(node, lines)
+
+    def _running_line(self, cell: str) -> int:
+        """The last line that has begun to run."""
+        for frame, line in walk_stack(sys._getframe()):
+            at_top = frame.f_globals is self.variables and frame.f_code.co_name == "<module>"
+            if at_top and "".join(linecache.getlines(frame.f_code.co_filename)).strip() == cell.strip():
+                return line
+        return sys.maxsize
+
+    def _add(self, node: ast.stmt, lines: list[str]) -> None:
+        first = min(one.lineno for one in (node, *getattr(node, "decorator_list", ())))
+        text, place = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
+        code = compiled(text, self.lazy)
+        text = f"\n\n{text}\n\n" if isinstance(node, DEFINITIONS) else text
+        self.statements.append(Statement(text, code, isinstance(node, BLOCKS)))
+        changed = set(self._changed(node))
+        for name in changed:
+            self.places.setdefault(name, []).append(place)
+        self.places |= {name: [place] for name in globals_set(code) if name not in changed}
+        if isinstance(node, ast.ImportFrom) and node.names[0].name == "*":  # may define anything
+            self.places.setdefault("*", []).append(place)
+
+    def _changed(self, node: ast.AST) -> Iterator[str]:
+        """The variables in ``x += 1``, ``x[key] = 1`` and ``x.append(1)``."""
+        match node:
+            case ast.AugAssign(ast.Name(name)):
+                yield name
+            case ast.Subscript(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()):
+                yield _first_name(node)
+            case ast.Expr(ast.Call(ast.Attribute() as method)):
+                if isinstance(self.variables.get(_first_name(method)), list | dict | set):
+                    yield _first_name(method)
+            case _ if not isinstance(node, DEFINITIONS | ast.Lambda):
+                for part in ast.iter_child_nodes(node):
+                    yield from self._changed(part)
 
 
-def _text(lines: list[str], statements: list[ast.stmt], place: int) -> str:
-    statement = statements[place]
-    decorators = getattr(statement, "decorator_list", [])
-    first = min([one.lineno for one in (statement, *decorators)])
-    text = "\n".join(lines[first - 1 : statement.end_lineno])
-    return f"\n\n{text}\n\n" if isinstance(statement, DEFINITIONS) else text
+def compiled(text: str, lazy: bool) -> CodeType:
+    """The code of statements. ``lazy``: their annotations are not evaluated."""
+    code: CodeType = compile(text, "", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT | LAZY * lazy, dont_inherit=True)
+    return code
+
+
+def _first_name(node: ast.expr) -> str:
+    while isinstance(node, ast.Subscript | ast.Attribute):
+        node = node.value
+    return node.id if isinstance(node, ast.Name) else ""

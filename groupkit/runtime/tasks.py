@@ -38,6 +38,12 @@ def guard(pump: Pump) -> asyncio.Task[None]:
     return task
 
 
+def belongs_to_apps(task: asyncio.Task[Any]) -> bool:
+    """Whether this is the task of an app, or a ``guard``."""
+    coroutine: Any = task.get_coro()
+    return isinstance(coroutine, _Steps) or getattr(coroutine, "__qualname__", "").startswith("guard.")
+
+
 class AppTasks:
     """One call of an app's function, with all tasks that it creates.
 
@@ -61,6 +67,7 @@ class AppTasks:
         self._failed = failed
         self._ended = False
         self._calls = 0
+        self._first: asyncio.Task[Any] | None = None  # that of the app's function, while it runs
         self._frozen: list[PassiveWait[None]] = []
         self.timers = Timers(self, guard.get_loop()) if virtual_time else None
 
@@ -83,7 +90,7 @@ class AppTasks:
         """Run ``coroutine`` before the next event, in a copy of ``context``."""
         context = context.copy()
         context.run(current_app.set, self)
-        self._create_task(coroutine, context=context)
+        self._first = self._create_task(coroutine, context=context)
         self.pump.let_tasks_run()
 
     def follow(self) -> None:
@@ -157,17 +164,30 @@ class AppTasks:
         task = asyncio.current_task()
         assert task is not None
         self.tasks.pop(task, None)
+        is_first, self._first = task is self._first, None if task is self._first else self._first
+        if is_first and isinstance(error, asyncio.CancelledError) and not (self.ended or task.cancelling()):
+            error.add_note("The app was not cancelled itself: catch this where it awaits what was cancelled.")
+            self.fail(error)
         if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt | SystemExit):
             return
         callbacks = [callback for callback, _ in internals.callbacks_of(task)]
         if not callbacks or (self.ended and isinstance(error, AssertionError)):
             task.add_done_callback(lambda task: task.exception())  # or it would be reported a second time
+            if not (is_first or isinstance(error, AssertionError)):
+                error.add_note("No task awaited this task of the app at that moment: catch the error inside it.")
             self.fail(error)
         elif not any(map(internals.combines, callbacks)):
             task.add_done_callback(self._fail_if_unread)  # after the other callbacks
         elif isinstance(error, AssertionError):  # other errors may be read long after asyncio.wait: see _task_class
-            for future in (task, *internals.gathers_of(task)):
-                self.pump.world.alarm(self.pump.world.now, partial(self._fail_if_unread, future))
+            self.pump.world.alarm(self.pump.world.now, partial(self._fail_if_lost, task, internals.gathers_of(task)))
+
+    def _fail_if_lost(self, task: asyncio.Task[Any], gathers: list[asyncio.Future[Any]]) -> None:
+        """A gather passes on only the first exception of its tasks, and drops the others."""
+        error, raised = internals.exception_of(task), [internals.exception_of(one) for one in gathers]
+        if raised and None not in raised and error not in raised and not self._ended:
+            self.fail(error)
+        for future in (task, *gathers):
+            self._fail_if_unread(future)
 
     def _fail_if_unread(self, task: asyncio.Future[Any]) -> None:
         if internals.has_unread_exception(task) and (error := task.exception()) is not None:

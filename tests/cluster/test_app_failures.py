@@ -1,7 +1,7 @@
 """The failure of an app belongs to the run, however its tasks are made and whoever else catches exceptions."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 
 import pytest
@@ -101,6 +101,44 @@ def test_an_assert_fails_the_run_though_the_app_never_comes_to_it(where):
         await cluster.clock.sleep(5)
 
     with pytest.raises(AppFailed, match="AssertionError"):
+        run(main)
+
+
+@pytest.mark.parametrize("later", [0, 1])
+@pytest.mark.parametrize("error", [AssertionError, KeyError])
+def test_a_gather_that_has_failed_already_drops_no_assert(later, error):
+    async def second(cluster):
+        await cluster.clock.sleep(later)
+        await fails(cluster, error)
+
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            with suppress(KeyError):
+                await asyncio.gather(fails(cluster, KeyError), second(cluster))
+
+        await cluster.clock.sleep(5)
+
+    with pytest.raises(AppFailed) if error is AssertionError else nullcontext():
+        run(main)
+
+
+def test_an_app_does_not_end_in_silence_because_it_awaits_a_cancelled_task():
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            helper = asyncio.create_task(fails(cluster, KeyError))
+            await asyncio.sleep(0)
+            helper.cancel()
+            await helper
+
+        await cluster.clock.sleep(5)
+
+    with pytest.raises(AppFailed, match="was not cancelled itself"):
         run(main)
 
 

@@ -88,7 +88,8 @@ def test_the_raft_of_the_textbook_holds(first: int) -> None:
 def in_a_cell(found: Any, **names: Any) -> Any:
     """What the cell of a storm ends with."""
     *lines, last = found.cell.splitlines()
-    code = "\n    ".join(["async def cell():", *lines, f"return {last}"])
+    future = lines.pop(0) if lines[0].startswith("from __future__") else ""
+    code = "\n    ".join([f"{future}\nasync def cell():", *lines, f"return {last}"])
     names = {**globals(), **names}
     exec(code, names)
     return run(names["cell"])

@@ -54,6 +54,14 @@ def each_second(work):
     return setup
 
 
+def checked_by(check):
+    def setup(cluster):
+        jobs.reports(cluster)
+        return lambda: check(cluster)
+
+    return setup
+
+
 async def keeps(group):
     KEPT.append(1)
 
@@ -64,6 +72,7 @@ async def keeps(group):
         (lambda cluster: None, "has started no app"),
         (lambda cluster: lambda: True, "has started no app"),
         (each_second(keeps), "has changed KEPT"),
+        (checked_by(lambda cluster: {}.get("done")), "returned None, and has no assert"),
         (each_second(lambda group: asyncio.sleep(random.random())), "does not repeat"),
         (each_second(lambda group: asyncio.sleep(random.Random().random())), "does not repeat"),
         (each_second(lambda group: asyncio.sleep(0, time.monotonic())), r"uses time\.monotonic"),
@@ -122,4 +131,65 @@ def test_a_wrong_setup_is_refused(setup):
 def test_the_command_takes_the_setup_of_a_file(text, status, tmp_path, capsys):
     (file := tmp_path / f"apps_{status}.py").write_text(text, encoding="utf-8")
     assert main([str(file), "--seeds", "3", "--seconds", "10"]) == status
-    assert ("check = retries(c)" if status == 1 else "started no app") in "".join(capsys.readouterr())
+    assert ("check_end = retries(c)" if status == 1 else "started no app") in "".join(capsys.readouterr())
+
+
+def with_a_task(cluster):
+    jobs.reports(cluster)
+    return asyncio.create_task(asyncio.sleep(5)).done
+
+
+@pytest.mark.parametrize("given", [{}, {"node": textbook.Raft}], ids=["machine", "node"])
+@pytest.mark.parametrize(
+    ("setup", "text"),
+    [
+        (with_a_task, "a task outside its apps"),
+        (checked_by(lambda cluster: []), r"returned \[\]"),
+        (checked_by(lambda cluster: 0), "returned 0"),
+        (checked_by(lambda cluster: asyncio.Event().wait()), "waits for something other than the cluster"),
+        (checked_by(lambda cluster: asyncio.wait_for(asyncio.Event().wait(), 5)), "something other than the cluster"),
+        (checked_by(lambda cluster: cluster.clock.sleep(1e6)), "has not ended in 600 virtual seconds"),
+    ],
+)
+def test_what_a_storm_cannot_judge_is_refused(setup, text, given):
+    with pytest.raises(TypeError, match=text):
+        storm(0, setup=setup, peers=1, seconds=1, **given)
+
+
+async def in_a_group():
+    async def child():
+        raise AssertionError("job 7 ran twice")
+
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(child())
+
+
+@pytest.mark.parametrize(
+    "setup",
+    [
+        each_second(lambda group: in_a_group()),
+        checked_by(lambda cluster: in_a_group()),
+        checked_by(lambda cluster: pytest.fail("job 7 ran twice")),
+    ],
+)
+def test_the_failure_has_the_text_of_the_user(setup):
+    assert "job 7 ran twice" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
+
+
+@pytest.mark.parametrize("style", ["assert", "return"])
+def test_the_smallest_storm_has_the_same_failure(style):
+    def setup(cluster):
+        in_order, started = jobs.reports(cluster), set()
+
+        @cluster.on_each_peer
+        async def hello(group):
+            started.add(group.peer_id())
+
+        def asserts():
+            assert len(started) >= 3, "too few"
+            assert in_order()
+
+        return asserts if style == "assert" else lambda: len(started) >= 3 and in_order()
+
+    found = next(one for seed in range(9) if not (one := storm(seed, setup=setup, peers=3, faults=["frozen leader"])))
+    assert found.smallest.peers == 3 and "freeze" in found.cell

@@ -9,7 +9,7 @@ from groupkit.cluster.as_python import written
 from groupkit.experiments.explore.model import Limits, Wanted
 from groupkit.experiments.explore.position import Board
 from groupkit.experiments.explore.search import Subject
-from groupkit.experiments.storm.script import import_lines
+from groupkit.experiments.preamble import Preamble
 
 
 def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
@@ -17,8 +17,7 @@ def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
     arguments = _arguments(board)
     return "\n".join(
         [
-            "from groupkit import Stepping",
-            *import_lines(arguments.values()),
+            *Preamble(arguments.values()).lines(["from groupkit import Stepping"]),
             "",
             "",
             "def test_steps():",

@@ -2,33 +2,39 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from inspect import isawaitable, isfunction
-from typing import TYPE_CHECKING, Any, Final
+from traceback import walk_tb
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.arguments import check_function
-from groupkit.bytecode import global_paths
-from groupkit.cluster.apps import App
-from groupkit.cluster.invariants import holds, name_of
+from groupkit.bytecode import global_paths, may_return_none, raises_or_returns_false
+from groupkit.cluster.apps import App, AppFailed, first_of
+from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
-from groupkit.experiments.explore.outside import Outside
+from groupkit.experiments.explore.outside import Outside, code_of, is_of_library
 from groupkit.experiments.storm.real_world import clock_name
 from groupkit.experiments.storm.script import CALM, Culprit
 from groupkit.plain import short_repr
+from groupkit.runtime.tasks import belongs_to_apps
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.experiments.storm.play import Storm
 
 NO_APP: Final = "setup has started no app: write @cluster.on_leader or @cluster.on_each_peer above an async function"
+CANNOT_FAIL: Final = "the check of setup returned None, and has no assert: let it return True or False"
 DIFFERS: Final = (
     "setup does not repeat: a second run of the same storm went another way. Make all state inside setup, draw from "
     "random.Random(cluster.seed), and read no real clock"
 )
 OF_CHANCE: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
+LONGEST_CHECK: Final = 600  # virtual seconds
+IDLE: Final = 1000  # iterations of the event loop, after which a check that awaits nothing of the cluster is stuck
 
 
 class CheckFailed(Exception):
@@ -39,16 +45,27 @@ class CheckFailed(Exception):
         self.culprit = culprit
 
 
+class WrongSetup(TypeError):
+    """A storm cannot judge what ``setup`` has made. This is no failure of the apps."""
+
+
 class Apps:
-    """Calls ``setup(cluster)``, if there is one. ``doubt`` says if it has started no app."""
+    """Calls ``setup(cluster)``, if there is one. ``doubt`` says if nothing can fail; ``checked`` names its check."""
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
         self._cluster, self._given = cluster, setup is not None
+        before = asyncio.all_tasks()
         made = None if setup is None else setup(cluster)
+        if not all(map(belongs_to_apps, asyncio.all_tasks() - before)):
+            raise WrongSetup(
+                "setup has started a task outside its apps, whose timers and failures a storm does not follow: put "
+                "its code into an app, or give it to the storm in invariants=[...]"
+            )
         apps = made if isinstance(made, list | tuple) and made else [made]
         self._check = None if all(isinstance(one, App | None) for one in apps) else made
         if self._check is not None:
             check_function(self._check, "setup returns nothing, or a function that checks the end: return lambda: ...")
+        self.checked = "" if self._check is None else name_of(self._check).replace("<lambda>", "the check of setup")
         self.doubt = NO_APP if self._given and not cluster.apps else ""
 
     async def finish(self) -> None:
@@ -57,26 +74,77 @@ class Apps:
             return
         await self._cluster.clock.advance(CALM)
         if self._check is not None:
-            await _check_end(self._check)
+            await self._check_end(self._check)
         if (error := run_of(self._cluster).pump.pending_error) is not None:
             raise error
         for app in self._cluster.apps.values():
             app.stop()
 
+    async def _check_end(self, check: Callable[[], Any]) -> None:
+        failed, call = f"{self.checked} does not hold at the end", "check_end()"
+        try:
+            result = check()
+            if isawaitable(result):
+                call = "await check_end()"
+                result = await self._ended(result)
+        except (WrongSetup, AppFailed, asyncio.CancelledError, KeyboardInterrupt, SystemExit):
+            raise
+        except BaseException as raised:  # pytest.fail raises no Exception
+            error = first_of(raised)
+            why = (
+                str(error).partition("\n")[0] if isinstance(error, AssertionError) else f"it raised {short_repr(error)}"
+            )
+            raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised
+        if result is None:
+            self.doubt = self.doubt or ("" if _can_fail(check) else CANNOT_FAIL)
+        elif not is_verdict(result):
+            raise WrongSetup(
+                f"{self.checked} returned {short_repr(result)}: let it return True or False, or use assert"
+            )
+        elif not result:
+            or_none = isfunction(check) and may_return_none(check.__code__)
+            raise CheckFailed(failed, Culprit("check", "", line=f"assert {call}{' is not False' * or_none}"))
 
-async def _check_end(check: Callable[[], Any]) -> None:
-    name, call = name_of(check).replace("<lambda>", "the check of setup"), "check()"
-    try:
-        result = check()
-        if isawaitable(result):
-            call = "await check()"
-            result = await result
-    except Exception as error:
-        why = str(error).partition("\n")[0] if isinstance(error, AssertionError) else f"it raised {short_repr(error)}"
-        text = f"{name} does not hold at the end{': ' if why else ''}{why}"
-        raise CheckFailed(text, Culprit("check", type(error).__name__, line=call)) from error
-    if not holds(check, result):
-        raise CheckFailed(f"{name} does not hold at the end", Culprit("check", "", line=f"assert {call}"))
+    async def _ended(self, result: Awaitable[Any]) -> Any:
+        """The result of an async check. As in the printed cell, time passes only while it awaits the cluster."""
+
+        async def awaited() -> Any:
+            return await result
+
+        check, pump, idle = asyncio.create_task(awaited()), run_of(self._cluster).pump, 0
+        pump.world.alarm(pump.world.now + LONGEST_CHECK, partial(pump.call, check.cancel))
+        while not check.done() and idle < IDLE:
+            idle = 0 if pump.awaited else idle + 1
+            await (
+                asyncio.wait([check, *pump.awaited], return_when="FIRST_COMPLETED") if not idle else asyncio.sleep(0)
+            )
+        if check.cancelled():
+            raise WrongSetup(
+                f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
+            )
+        if check.cancel():
+            raise WrongSetup(
+                f"{self.checked} waits for something other than the cluster, so virtual time stands still: await "
+                "cluster.clock.sleep(seconds), and then assert what must be true"
+            )
+        return check.result()
+
+
+def _can_fail(check: Callable[[], Any]) -> bool:
+    """Of a check that has returned None: whether it, or the user's code that it calls, asserts anything."""
+    if not isfunction(check):
+        return True
+    codes = list(code_of([check]))
+    return any(map(raises_or_returns_false, codes)) or any(
+        word in name for code in codes for name in code.co_names for word in ("assert", "fail", "raise")
+    )
+
+
+def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> Culprit:
+    """What a smaller storm has to raise to count as the same failure."""
+    frames = walk_tb(error.__traceback__)
+    own = [(frame.f_code.co_name, at) for frame, at in frames if not is_of_library(frame.f_globals.get("__name__"))]
+    return Culprit(part, type(error).__name__, line=line, where=own[-1] if own else None)
 
 
 def play_watched(plan: Any, play: Callable[[Any], Storm]) -> Storm:

@@ -22,7 +22,7 @@ from groupkit.cluster.invariants import name_of
 from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
-from groupkit.experiments.storm.apps import NO_APP
+from groupkit.experiments.storm.apps import CANNOT_FAIL, NO_APP
 from groupkit.experiments.storm.recovery import answers, checked_text
 from groupkit.experiments.storm.unchecked import StormWarning, cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
@@ -54,6 +54,7 @@ class Result(NamedTuple):
     asked: int
     note: str
     doubt: str
+    check: str
 
 
 class Checked(NamedTuple):
@@ -142,7 +143,9 @@ def _run_all(task: Task, seeds: range) -> Iterator[Result]:
 def _run_one(task: Task, seed: int) -> Result:
     begun = time.monotonic()
     found = _storm(task, seed, shrink=False)
-    return Result(seed, found.harm, time.monotonic() - begun, *answers(found.cluster), found.note, found.doubt)
+    return Result(
+        seed, found.harm, time.monotonic() - begun, *answers(found.cluster), found.note, found.doubt, found.check
+    )
 
 
 def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
@@ -228,8 +231,12 @@ def _checked(task: Task, results: Sequence[Result]) -> Checked:
         (errors if needed else warnings).append(f"no request was answered: {way_out}")
     else:
         for doubt in sorted({line for one in results for line in one.doubt.splitlines()}):
-            (errors if doubt == NO_APP or (of_nodes and "setup" not in given) else warnings).append(doubt)
-    return Checked([name_of(check) for check in checks], answered, asked, errors, warnings)
+            (errors if doubt in (NO_APP, CANNOT_FAIL) or (of_nodes and "setup" not in given) else warnings).append(
+                doubt
+            )
+    return Checked(
+        [*map(name_of, checks), *sorted({one.check for one in results} - {""})], answered, asked, errors, warnings
+    )
 
 
 def _table(task: Task, results: Sequence[Result], checked: Checked, script: str, seconds: float) -> str:
