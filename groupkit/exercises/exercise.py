@@ -11,7 +11,7 @@ import warnings
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from html import escape
-from inspect import cleandoc, isawaitable
+from inspect import cleandoc, isasyncgenfunction, isawaitable, isgeneratorfunction
 from textwrap import dedent
 from typing import Any, Final, NamedTuple
 
@@ -23,6 +23,7 @@ from groupkit.cluster.network import protocol_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.grade import Grade, Part
 from groupkit.exercises.runs import Mistake, NotReached, Trial
+from groupkit.experiments.explore.outside import Outside
 from groupkit.experiments.storm.unchecked import cannot_fail
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
@@ -101,12 +102,15 @@ class Exercise:
     def check(self, *solution: type[Node], seed: int = 1) -> Grade:
         """Run the solution, a ``Node`` class, and return a ``Grade``. ``seed`` changes what clients send."""
         self._check_arguments(solution, seed)
+        outside = Outside(solution, variables=False)
         # What nodes print is in the timeline.
         with silence(), _all_awaited():
             parts = run(self._check, solution, seed, seed=0)
         written = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
         classes = tuple([one.__name__ for one in solution])
-        return Grade(self.name, parts, taken(solution[0], written), classes, self.inherited(solution[0]))
+        return Grade(
+            self.name, parts, taken(solution[0], written), classes, self.inherited(solution[0]), outside.changed()
+        )
 
     def inherited(self, solution: type[Node]) -> tuple[str, ...]:
         """What a class inherits from ``textbook.Raft``, although the task is to write it."""
@@ -234,6 +238,8 @@ def _check_parts(trial: Any, parts: Any) -> None:
     for name, _, runs in parts:
         if not isinstance(runs, list | tuple) or not runs or not all(map(callable, runs)):
             raise TypeError(f"the runs of {name!r} must be a list of functions, not {short_repr(runs)}")
+        if any(isgeneratorfunction(one) or isasyncgenfunction(one) for one in runs):
+            raise TypeError(f"a run of {name!r} has a yield in it, so it would not run: remove that")
 
 
 def _check_names(**lists: Any) -> None:
@@ -254,7 +260,7 @@ def _template(begin: str) -> str:
 
 
 def _explained(wrong: str, steps: Steps, part: Section) -> str:
-    story = " ".join((steps.__doc__ or "").split())
+    story = " ".join((getattr(steps, "func", steps).__doc__ or "").split())
     return "\n".join(filter(None, [wrong, story and f"The run: {story}", part.source and f"Read {part.source}."]))
 
 

@@ -67,7 +67,8 @@ class Grade:
     """The result of ``check``: true if every part passed. ``score`` is the fraction of the parts that did.
 
     ``taken`` names the methods that are the same as in ``groupkit.textbook.Raft``. ``inherited`` names what the task
-    asks for and the solution inherits from there. ``classes`` names what was checked. ``print`` shows everything.
+    asks for and the solution inherits from there. ``shared`` names a variable outside the nodes that they have changed.
+    ``classes`` names what was checked. ``print`` shows everything.
     """
 
     exercise: str
@@ -75,6 +76,7 @@ class Grade:
     taken: tuple[str, ...] = ()
     classes: tuple[str, ...] = field(default=(), compare=False)
     inherited: tuple[str, ...] = field(default=(), compare=False)
+    shared: str = field(default="", compare=False)
 
     @property
     def score(self) -> float:
@@ -86,6 +88,8 @@ class Grade:
         """Why ``score`` is no mark; "" if it is one."""
         if self.inherited and self.score:
             return f"{self.classes[0]} inherits {', '.join(self.inherited)} from groupkit.textbook.Raft"
+        if self.shared and self.score:
+            return self._sharing
         failed = [part for part in self.parts if not part.passed]
         if failed and all(part.missed for part in failed):
             return failed[0].text
@@ -101,12 +105,18 @@ class Grade:
         return all(part.passed for part in self.parts)
 
     @property
+    def _sharing(self) -> str:
+        return f"all peers share {self.shared} and change it, which real servers cannot: keep it in self"
+
+    @property
     def _head(self) -> str:
         return f"{self.exercise}: {sum(part.passed for part in self.parts)} of {len(self.parts)} parts passed"
 
     @property
     def _notes(self) -> list[str]:
         notes = [f"Not reached: {one}" for part in self.parts if part.passed for one in part.missed]
+        if self.shared:
+            notes.append(f"Not graded: {self._sharing}")
         if self.taken:
             notes.append(f"The same as in groupkit.textbook.Raft: {', '.join(self.taken)}")
         return [*notes, f"Class: {', '.join(self.classes)}"] if self.classes else notes

@@ -77,6 +77,7 @@ paxos = Exercise(
                 runs.restarted_proposer,
                 runs.forgotten_promise,
                 turns.turns_of_two_lives,
+                turns.answers_of_a_former_life,
                 turns.turns_and_restarts,
             ),
         ),

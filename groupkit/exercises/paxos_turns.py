@@ -24,7 +24,7 @@ class Turn(NamedTuple):
     """Phase 1 of the peer reaches those in ``asks``, and phase 2 those in ``tells``. None: the promises are slow.
 
     Phase 1 of a ``rival`` reaches the peer before its promises do, and so do the old messages of the peer ``slow``.
-    ``restarted``: the peer restarts first."""
+    ``restarted``: the peer restarts first. ``answered``: the answers to phase 2 arrive."""
 
     peer: str
     asks: Sequence[str]
@@ -32,6 +32,7 @@ class Turn(NamedTuple):
     rival: str = ""
     slow: str = ""
     restarted: bool = False
+    answered: bool = True
 
     def __str__(self) -> str:
         first = f"phase 1 of {self.peer} reaches {' and '.join(self.asks) or 'no other peer'}"
@@ -103,19 +104,19 @@ class Proposals(Turns):
                 return
             # A first message with a value repeats an earlier phase 2. Its refusal leads to a new phase 1.
             if any(self.run.offers(one.message) for one in self.new(peer)) and attempt:
-                await self._phase_2(peer, turn.tells or [])
+                await self._phase_2(peer, turn.tells or [], turn.answered)
                 return
             if turn.rival:
                 await self._disturb(peer, turn.rival)
             await self.repeat_old(turn.slow, peer)
             await self.exchange(peer, turn.asks, answered=turn.tells is not None)
 
-    async def _phase_2(self, peer: str, tells: Sequence[str]) -> None:
+    async def _phase_2(self, peer: str, tells: Sequence[str], answered: bool) -> None:
         if self.run.seed % 2:  # where acceptors inform all peers, the proposer's acceptance would end the run early
             self.keep_first(peer)
         if self.crowded and self.chance(0.15):
             self._ask(peer)
-        await self.exchange(peer, tells)
+        await self.exchange(peer, tells, answered)
 
     async def _disturb(self, peer: str, rival: str) -> None:
         if rival not in self.asked:
@@ -133,9 +134,12 @@ class Proposals(Turns):
         self.asked.add(peer)
 
 
-async def _each(run: Peers, peers: int, plans: Iterable[Sequence[Turn]]) -> None:
-    random = Random(run.seed)
-    chosen = [await Proposals(run, peers, random, late=0.0).play(turns) for turns in plans]
+async def _each(run: Peers, peers: int, plans: Iterable[Sequence[Turn]], twice: bool = False) -> None:
+    random, chosen = Random(run.seed), []
+    for turns in plans:
+        proposals = Proposals(run, peers, random, late=0.0)
+        proposals.twice = twice
+        chosen.append(await proposals.play(turns))
     if not any(chosen):
         raise NotReached(GOAL)
 
@@ -180,6 +184,14 @@ async def turns_of_two_lives(run: Peers) -> None:
     a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
     before = [Turn(a, b + c, b), Turn(a, "", None), Turn(a, c + d + e, c + d + e, restarted=True)]
     await _each(run, 5, [[*before, Turn(peer, asks, asks)] for peer, *asks in permutations(b + c + d)])
+
+
+async def answers_of_a_former_life(run: Peers) -> None:
+    """Three peers. A proposer restarts, and gets another request. The answers to its earlier proposal arrive again."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    first = [Turn(a, b, tells, answered=False) for tells in ("", b)]
+    second = [Turn(a, c, tells, slow=b, restarted=True) for tells in ("", c)]
+    await _each(run, 3, product(first, second, [Turn(b, c, c), Turn(c, b, b)]), twice=True)
 
 
 async def _drawn(run: Peers, count: int, peers: int, restarts: float = 0.0, crowded: bool = False) -> None:

@@ -301,6 +301,7 @@ raft = Exercise(
             "sections 5.3 and 5.4.2 of the Raft paper",
             (
                 runs.not_the_leader,
+                runs.equal_commands,
                 runs.cut_off_leader,
                 runs.unknown_entries,
                 runs.longer_log,

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from groupkit.arguments import is_number
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.errors import OutcomeUnknown, Refused
+from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
 from groupkit.exercises.raft_properties import (
     names_of,
 )
@@ -654,6 +654,18 @@ async def not_the_leader(run: Servers) -> None:
     await run.wait(1.0)
     leader = await run.leader()
     await _refuses(run, run.others(leader)[0], leader)
+
+
+async def equal_commands(run: Servers) -> None:
+    """Two clients send the same command at the same time, and a third one sends the command 0."""
+    cluster = run.start()
+    leader, command = await run.settled_leader(), run.number()
+    run.only_clock(leader)
+    for one, answer in [(one, cluster[leader].request(one, timeout=PATIENCE)) for one in (command, command, 0)]:
+        try:
+            await answer
+        except CommandError:
+            raise Mistake(f"{leader} leads, and did not answer a client of the command {one} with an index") from None
 
 
 async def _refuses(run: Servers, other: str, leader: str) -> None:

@@ -33,6 +33,8 @@ class Sent(NamedTuple):
 class Turns:
     """A new cluster whose clocks are stopped. ``late`` is how probable it is that an old message arrives after all."""
 
+    twice = False  # each message that arrives leaves an old copy
+
     def __init__(self, run: Directed, peers: int, random: Random, late: float) -> None:
         self.run, self.random, self.late = run, random, late
         self.cluster = run.start(peers, seed=random.randrange(10**6))
@@ -98,9 +100,9 @@ class Turns:
         self._old = [one for one in self._old if one not in arriving]
         await self._arrive(arriving)
 
-    async def repeat_old(self, sender: str, receiver: str) -> None:
-        """A copy of each old message on this link arrives."""
-        await self._arrive([self._copy(one) for one in self._old if (one.src, one.dst) == (sender, receiver)])
+    async def repeat_old(self, senders: Sequence[str], receiver: str) -> None:
+        """A copy of each old message from these peers arrives."""
+        await self._arrive([self._copy(one) for one in self._old if one.src in senders and one.dst == receiver])
 
     async def exchange(self, peer: str, receivers: Sequence[str], answered: bool = True) -> None:
         """The new messages of the peer reach the receivers, and their answers come back. Old messages come between."""
@@ -117,7 +119,7 @@ class Turns:
     async def _arrive(self, messages: Sequence[Sent]) -> None:
         world = self._world
         for one in messages:
-            if self.chance(self.late):
+            if self.chance(self.late) or self.twice:
                 self._old.append(self._copy(one))
             world.at(world.now + STEP, deliver_now, world, one.number)
         if messages:

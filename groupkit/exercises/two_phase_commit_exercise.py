@@ -53,7 +53,7 @@ two_phase_commit = Exercise(
         Section(
             "the coordinator fails",
             READ,
-            (runs.coordinator_crashes, runs.coordinator_restarts, runs.cut_off_coordinator),
+            (runs.coordinator_crashes, runs.coordinator_restarts, runs.both_crash, runs.cut_off_coordinator),
         ),
     ),
     takes=("Coordinator", "Worker"),

@@ -189,14 +189,30 @@ async def coordinator_restarts(run: Transaction) -> None:
     for no, moment in await run.cases("", run.unlucky):
         run.begin(no)
         await run.wait(moment)
-        run.crash_and_restart(BOSS)
-        try:
-            await run.wait(1.0)
-        except NodeFailed:  # The task asks for no recovery, so to stop at such a vote is only another crash.
-            await run.wait(PATIENCE)
-            run.cluster.restart(BOSS)
-            run.check()  # whether it was a worker that stopped
+        await _restart_coordinator(run)
         await run.end()
+
+
+async def both_crash(run: Transaction) -> None:
+    """The coordinator and a worker crash at some moment. The coordinator restarts at once, the worker much later."""
+    for no, moment in await run.cases(""):
+        run.begin(no)
+        await run.wait(moment)
+        run.cluster.kill(run.unlucky)
+        await _restart_coordinator(run)
+        await run.wait(PATIENCE)
+        run.cluster.restart(run.unlucky)
+        await run.end()
+
+
+async def _restart_coordinator(run: Transaction) -> None:
+    run.crash_and_restart(BOSS)
+    try:
+        await run.wait(1.0)
+    except NodeFailed:  # The task asks for no recovery, so to stop at a late vote is only another crash.
+        await run.wait(PATIENCE)
+        run.cluster.restart(BOSS)
+        run.check()  # whether it was a worker that stopped
 
 
 async def cut_off_coordinator(run: Transaction) -> None:

@@ -749,3 +749,63 @@ class BeginsWithHalf(paxos.Paxos):
         if number == (self.round, self.id) and 2 * len(self.promises) == len(self.peers):
             _, latest = max(self.promises.values(), key=lambda promise: promise[0])
             self.send(self.peers, "accept", number=number, value=latest or self.wish)
+
+
+@fails("paxos", "crashes", "Agreement", "earlier proposal arrive again")
+class RepeatsItsNumber(paxos.Paxos):
+    def propose(self):
+        if self.chosen is None:
+            self.round += 1
+            self.promises, self.votes = {}, set()
+            self.send(self.peers, "prepare", number=(self.round, self.id))
+            self.after((0.2, 0.8), self.propose)
+
+
+@fails("raft", "log", "did not answer a client of the command 0")
+class TakesZeroForNothing(Raft):
+    def on_client_request(self, request, command):
+        if command:
+            super().on_client_request(request, command)
+
+
+@fails("raft", "log", "did not answer a client of the command")
+class IgnoresEqualCommands(Raft):
+    def on_client_request(self, request, command):
+        if (self.term, command) not in self.log:
+            super().on_client_request(request, command)
+
+
+class PlainWorker(Node):
+    durable, decision = "decision", None
+
+    def on_prepare(self, sender, no):
+        self.send(sender, "vote", yes=self.id not in no)
+
+    def on_decided(self, sender, decision):
+        self.decision = decision
+
+
+@fails("two_phase_commit", "the coordinator fails", "decided to commit", "and a worker crash", after=(PlainWorker,))
+class VotesAgainAfterARestart(Node):
+    durable, no, decision, asked, votes = "no", None, None, None, frozenset()
+
+    def on_start(self):
+        if self.no is not None:
+            self.on_client_request(None, self.no)
+
+    def on_client_request(self, request, value):
+        self.asked, self.no = request, value
+        self.broadcast("prepare", no=value)
+        self.after(1, self.decide, "abort")
+
+    def on_vote(self, sender, yes):
+        self.votes |= {sender}
+        if not yes or self.votes == self.others:
+            self.decide("commit" if yes else "abort")
+
+    def decide(self, decision):
+        if not self.decision:
+            self.decision = decision
+            self.broadcast("decided", decision=decision)
+            if self.asked:
+                self.answer(self.asked, decision)

@@ -1,6 +1,7 @@
 """Habits of lecturers and students that the examples do not have."""
 
 import asyncio
+import itertools
 
 import pytest
 
@@ -76,3 +77,42 @@ def test_no_timeout_of_a_prepared_worker_is_long_enough(timeout):
                 self.answer(self.asked, decision)
 
     assert bool(exercises.two_phase_commit.check(Coordinator, Worker)) is (timeout is None)
+
+
+TICKETS, SEEN = itertools.count(), []
+
+
+class Counts(Node):
+    last = 0
+
+    def on_client_request(self, request, value):
+        Counts.last += 1
+        self.answer(request, 1)
+
+
+class Draws(Node):
+    def on_client_request(self, request, value):
+        self.answer(request, 1 + 0 * next(TICKETS))
+
+
+class Notes(Node):
+    def on_client_request(self, request, value):
+        SEEN.append(value)
+        self.answer(request, 1)
+
+
+@pytest.mark.parametrize("node, name", [(Counts, "Counts.last"), (Draws, "TICKETS"), (Notes, "SEEN")])
+def test_peers_that_share_a_variable_get_no_mark(node, name):
+    parts = [exercises.Section("one", "the notes", [in_a_task])]
+    grade = exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(node)
+    assert f"Not graded: all peers share {name}" in str(grade)
+    with pytest.raises(exercises.NotGraded, match=name):
+        grade.points()
+
+
+def test_a_run_that_would_not_run_is_refused():
+    async def steps(run):
+        yield
+
+    with pytest.raises(TypeError, match="has a yield"):
+        exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=[exercises.Section("one", "", [steps])])

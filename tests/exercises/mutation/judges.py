@@ -97,6 +97,7 @@ def _two_phase_commit(coordinator: type, worker: type, effort: int) -> Iterator[
         task = {"peers": peers, "requests": {"boss": no}, "timers": 1}
         atomic = OneOutcome("decision", ["abort"] if no else ["abort", "commit"])
         yield search(20_000 * effort, **task, invariants=[atomic], crashes=1)
+        yield search(5_000 * effort, **{**task, "timers": 2}, invariants=[atomic], crashes=1, losses=1)
         yield search(20_000 * effort, **task, invariants=[atomic], settled=answered, losses=1)
 
 
