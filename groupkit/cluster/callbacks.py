@@ -49,11 +49,24 @@ def _callback(comm: Any) -> Iterator[None]:
     for wait in waits:
         asyncio.Future.add_done_callback(wait, partial(_ended, cell))  # no virtual time passes for this
     waits.clear()
-    for task in asyncio.all_tasks() - tasks:
-        task.add_done_callback(partial(_ended, cell))
+    started = asyncio.all_tasks() - tasks
+    for future in started.union(*map(internals.gathers_of, started)):
+        future.add_done_callback(partial(_ended, cell))
+    for task in started:
+        _print_below(cell, task)
     error = getattr(sys, "last_value", None)  # IPython sets it when it prints a traceback
     if error not in (None, earlier_error) and _modules(error)[:1] == ["ipywidgets.widgets.widget"]:  # not an Output
         _show_traceback(cell, "the callback of a widget", error)
+
+
+def _print_below(cell: cells.Cell, task: asyncio.Task[Any]) -> None:
+    """Let a task of the notebook's code answer the request of ``cell``. The page has stopped listening for answers to
+    the click, so its output would be lost, also that in ``with output:``."""
+    frame, context = getattr(task.get_coro(), "cr_frame", None), internals.next_context(task)
+    if context is not None and frame is not None and frame.f_globals.get("__name__") == "__main__":
+        for variable, value in cell.context.items():
+            if "parent" in variable.name:  # ipykernel's
+                context.run(variable.set, value)
 
 
 def _ended(cell: cells.Cell, future: asyncio.Future[Any]) -> None:

@@ -115,3 +115,27 @@ def test_the_laboratory_of_lesson_13_gets_a_new_leader_by_mouse(notebook):
         nb.drag("loss", 0)
     nb.wait_output(4, "leads now")
     nb.screenshot("laboratory", ".jp-NotebookPanel")
+
+
+TASK = """
+import asyncio, groupkit
+from ipywidgets import Button, Output, VBox
+
+async def steps():
+    print("below the cell")
+    with out:
+        await asyncio.sleep(0)
+        raise ValueError("inside the output")
+
+button, out = Button(description="Go"), Output()
+button.on_click(lambda _: asyncio.create_task(steps()))
+VBox([button, out])
+"""
+
+
+def test_the_output_of_a_task_that_a_button_starts_is_shown(notebook):
+    nb = notebook([TASK, "1"], shared=True)
+    nb.run_all()
+    nb.click("Go")
+    nb.wait_output(0, "below the cell", timeout=20)
+    nb.wait_text(".widget-output", "ValueError: inside the output", timeout=20)

@@ -99,6 +99,7 @@ def test_the_figure_of_a_cell_that_awaits_stays_in_that_cell(front):
         ("group.execute(ONE, timeout=0.0001)", "execute() on b, called by a widget, has failed"),
         ("asyncio.gather(cluster['a'].group.feed(ONE))", "feed() on a, called by a widget, has failed"),
         ("asyncio.create_task(write())", "a task that a widget started has failed"),
+        ("asyncio.gather(write(), write())", "a task that a widget started has failed"),
         ("cluster.kill('z')", "there is no peer 'z'"),
     ],
 )
