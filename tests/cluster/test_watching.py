@@ -116,3 +116,13 @@ async def test_a_status_can_be_copied_and_pickled(again):
         now = cluster.status()
         assert again(now) == now and again(now["a"]) == now["a"] and again(now)["a"].term == now["a"].term
     assert again(Cluster(1, node=textbook.Raft)["a"].node).log == []
+
+
+@pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
+@virtual
+async def test_converged_does_not_count_a_leader_that_is_gone(fault):
+    cluster = Cluster(3)
+    await cluster.when().converged()
+    getattr(cluster, fault)(old := cluster.leader())
+    await cluster.when().converged()
+    assert cluster.leader() not in (None, old)
