@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final
 
 from groupkit.nodes.node import Node
@@ -58,6 +59,15 @@ class Durable:
         disk.clear()
         disk[PICKLE] = data
 
+    def keep_shared(self, node: Node, disk: dict[str, Any]) -> None:
+        """Before a restart. If ``node`` has one list, dict or set in two places, its copies must not become two.
+
+        To look for that at each write would take too long."""
+        with suppress(Exception):  # the handler that has crashed may have left anything
+            values = {name: getattr(node, name) for name in self._names}
+            if _shares(list(values.values())) and values == disk:
+                self._save_pickle(node, disk)
+
     def load(self, node: Node, disk: dict[str, Any], copy: Callable[[Any], Any]) -> None:
         """Give ``node`` what ``disk`` holds."""
         if PICKLE in disk:
@@ -68,6 +78,18 @@ class Durable:
             object.__setattr__(node, name, value)
         if PICKLE in disk:  # a copy may have another pickle, which must not count as a write
             self._save_pickle(node, disk)
+
+
+def _shares(values: list[Any]) -> bool:
+    seen: set[int] = set()
+    for value in values:  # grows while it is read
+        if isinstance(value, list | dict | set):
+            if id(value) in seen:
+                return True
+            seen.add(id(value))
+        if isinstance(value, list | tuple | dict):
+            values += value.values() if isinstance(value, dict) else value
+    return False
 
 
 def _updated(old: Any, value: Any) -> Any:

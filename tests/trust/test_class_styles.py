@@ -9,6 +9,7 @@ import threading
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field
 from functools import cached_property, partial
+from itertools import count
 from pathlib import Path
 from random import Random
 from typing import ClassVar
@@ -388,3 +389,31 @@ def test_what_cannot_work_is_refused_when_the_cluster_is_made():
             Cluster(1, machine=type("Odd", (Machine,), methods))
     with pytest.raises(TypeError, match="total, which is durable, cannot be written"):
         Cluster(1, node=type("Odd", (Server,), {"__init__": with_generator, "durable": "total"}))
+
+
+class Worklist(Node):
+    """One plain dict stands in two durable attributes."""
+
+    durable = ("jobs", "pending")
+
+    def __init__(self):
+        self.jobs, self.pending = {}, []
+
+    def on_client_request(self, request, value):
+        if value != "work":
+            self.jobs[value] = job = {"done": False}
+            self.pending.append(job)
+        elif self.pending:
+            self.pending.pop(0)["done"] = True
+
+
+def test_an_object_in_two_durable_attributes_stays_one():
+    def none_lost(nodes):
+        return all(sum(not job["done"] for job in node.jobs.values()) == len(node.pending) for node in nodes)
+
+    requests = [("a", "one"), ("a", "two"), ("a", "work"), ("a", "work")]
+    assert explore(Worklist, peers=1, requests=requests, crashes=2, invariants=[none_lost])
+    names = count()
+    for seed in range(3):
+        given = {"requests": lambda random: random.choice(["work", next(names)]), "faults": ["restarts"], "seconds": 10}
+        assert storm(seed, node=Worklist, peers=2, invariants=[none_lost], **given)
