@@ -126,7 +126,8 @@ REASONS: Final[dict[str, str]] = {
 }
 # "machines_differ", where the rows before it show the cause
 AFTER_SAME_COMMANDS: Final = (
-    "{} has another machine at index {} than {}, after the same commands: {}.apply depends on more than its command"
+    "{} has another machine at index {} than {}, after the same commands: {}.apply depends on more than its "
+    "command, or query(), snapshot() or restore() changes or loses a part of the state"
 )
 AFTER_OTHER_COMMANDS: Final = "{} has another machine at index {} than {}: they applied different commands"
 NEVER_BONDS: Final = frozenset({"not_authorized", "other_key", "other_machine", "other_config"})

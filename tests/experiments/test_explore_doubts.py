@@ -5,7 +5,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from groupkit import Node, Stepping, explore
+from groupkit import Cluster, Node, Stepping, explore, run
 
 
 class Asks(Node):
@@ -147,3 +147,30 @@ def test_invariants_remember_the_steps_of_start():
         assert (result.verdict, len(result.steps)) == ("broken" if twice else "holds", twice), seed
     with pytest.warns(RuntimeWarning, match="within the steps of start, NeverTwice does not hold"):
         in_stages((1, 1, 2, 3), [2])
+
+
+@pytest.mark.parametrize("seconds", [0.005, 0.02, 0.05])
+def test_a_goal_holds_without_a_warning_only_if_a_live_cluster_reaches_it(seconds):
+    class Impatient(Node):
+        number, done = 0, False
+
+        def on_start(self):
+            self.number = (self.number + 1) % 50
+            self.broadcast("ask", number=self.number)
+            self.after(seconds, self.on_start)
+
+        def on_ask(self, sender, number):
+            self.send(sender, "reply", number=number)
+
+        def on_reply(self, sender, number):
+            if number == self.number:
+                self.done = True
+                self.cancel(self.on_start)
+
+    async def live():
+        cluster = Cluster(2, node=Impatient)
+        await cluster.clock.advance(2)
+        return cluster["a"].node.done
+
+    with nullcontext() if run(live) else pytest.warns(RuntimeWarning, match="faster than a timer"):
+        assert explore(Impatient, peers=2, settled=lambda nodes: nodes["a"].done, timers=1)

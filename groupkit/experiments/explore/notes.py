@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from math import inf
 from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.model import Action, Model
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import LONGEST
+from groupkit.sim.links import USUAL
 from groupkit.timeline.sentences import counted
 
 INSTANT: Final = 1e-9  # seconds that a message takes at least
@@ -66,6 +68,12 @@ def doubts(search: Search, used_random: bool) -> Iterator[str]:
         yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
     if search.goal is not None and search.goal.excused:
         yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
+    shortest = min((most for timers in search.model.seconds.values() for _, most in timers.values()), default=inf)
+    if search.goal is not None and 0 < shortest < 2 * USUAL[1]:
+        yield (
+            f"messages were taken to be faster than a timer of {shortest:g} s, and in a cluster an answer takes up to "
+            f"{2 * USUAL[1]:g} s. Use a longer timer, or try storms"
+        )
     if search.invariants.broken_before:
         yield f"within the steps of start, {search.invariants.broken_before}. Search without start"
 

@@ -245,7 +245,7 @@ export class CommitPlotPanel extends TimePanel {
       if (y > this.bottom + 6) break;
       context.font = `600 11px ${theme.font}`;
       const end = down ? " ×" : "";
-      const texts = [`${index} ${listNames(names, 5).replaceAll(", ", " ")}${end}`, `${index} ${plural(names.length, "peer")}${end}`, `${index}${end}`];
+      const texts = [`${index} ${listNames(names, 5).replaceAll(", ", " ")}${end}`, `${index}: ${plural(names.length, "peer")}${end}`, `${index}${end}`];
       const text = texts.find((one) => context.measureText(one).width <= room) ?? texts.at(-1);
       drawOutlinedText(context, theme, text, x, y, down ? theme.red : theme.ink);
     }
