@@ -5,6 +5,7 @@ import enum
 import json
 import pickle
 import queue
+import shutil
 import threading
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field
@@ -334,6 +335,24 @@ async def test_files_of_0_3_0_replay():
         again = replay(Timeline.load(folder / f"{machine.__name__}.jsonl.gz"), machine=machine)
         assert {peer.node.machine.read() for peer in again} == {sum(range(13))} and not again.violations
     assert replay(Timeline.load(folder / "Ruler.jsonl.gz"), node=Ruler)["a"].node.role == "leader"
+
+
+STORED = [machine for machine in MACHINES if machine.__name__ in ("Inherited", "Handlers", "Nested", "Container")]
+
+
+def on_disk(machine, folder):
+    path = folder / f"{machine.__name__}.db"
+    return Cluster(1, machine=machine, config=ConsensusConfig(snapshot_every=2), storage=lambda _: SqliteLog(path))
+
+
+@pytest.mark.parametrize("machine", STORED)
+@virtual
+async def test_disks_of_0_4_0_open(machine, tmp_path):
+    """They have added 1 to 7. Their snapshots name slots, items, methods, lambdas, a lock and a sentinel."""
+    shutil.copytree(Path(__file__).parents[1] / "data" / "styles-0.4.0", tmp_path, dirs_exist_ok=True)
+    async with on_disk(machine, tmp_path) as cluster:
+        await cluster["a"].group.execute(8)
+        assert (await cluster["a"].group.query(None)).result == sum(range(9))
 
 
 class Reversed(Container):

@@ -55,7 +55,7 @@ class LivePlot(SavedWidget):
         """Draw again though the cluster has not changed, as in ``slider.observe(plot.redraw, "value")``."""
         self._unseen = 0
         if self._follower is not None:
-            self._follower.wake(anew=True)
+            self._follower.wake(force=True)
 
     @property
     def _follower(self) -> Follower | None:
