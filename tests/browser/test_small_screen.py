@@ -74,6 +74,10 @@ def test_a_panel_that_is_clicked_comes_into_view_with_the_ring(notebook, peers, 
     for name in ("feed", "commits", "leadership", "spacetime", "commits"):  # at last it is open, but scrolled away
         nb.click_on(f"[data-panel={name}]")
         nb.page.wait_for_function(SEEN, arg=[".gk-switches", ".gk-ring", f".gk-{name}-panel"])
+    nb.click_on(".gk-help")
+    nb.page.wait_for_function(SEEN, arg=[".gk-legend li"])
+    nb.click_on(".gk-help")
+    nb.page.locator(".gk-commits-panel").scroll_into_view_if_needed()
     nb.click_on("[data-panel=commits]")
     nb.locator(".gk-commits").wait_for(state="hidden")
     state, ring = (nb.locator(css).bounding_box() for css in (".gk-state", ".gk-ring"))

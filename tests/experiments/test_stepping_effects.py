@@ -96,3 +96,11 @@ def test_a_cell_of_version_0_3_still_runs():
     play = Stepping(rules=SHORT, timers=1, requests={"a": "x"})
     play.take(*A_LEADS, "a client", "a -> b", "a -> b: 1 entries after index 0 (term 0), committed 0, term 1")
     assert len(play.nodes["b"].log) == 1
+
+
+def test_a_vote_without_the_rule_does_not_call_a_log_up_to_date():
+    play = Stepping(rules=SHORT.without("log_up_to_date"), timers=1)
+    play.take("the election timeout runs out at a", "a -> b")
+    assert "b sends to a: vote granted, term 1: the logs were not compared" in play.effects
+    play.take("b -> a: vote granted, term 1: its log (term 0, index 0) is up to date")  # a cell of version 0.3
+    assert play.nodes["a"].role == "leader"

@@ -342,7 +342,8 @@ STORED = [machine for machine in MACHINES if machine.__name__ in ("Inherited", "
 
 def on_disk(machine, folder):
     path = folder / f"{machine.__name__}.db"
-    return Cluster(1, machine=machine, config=ConsensusConfig(snapshot_every=2), storage=lambda _: SqliteLog(path))
+    config = ConsensusConfig(snapshot_every=2)
+    return Cluster(1, machine=machine, seed=0, config=config, storage=lambda _: SqliteLog(path))
 
 
 @pytest.mark.parametrize("machine", STORED)

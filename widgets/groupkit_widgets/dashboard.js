@@ -178,6 +178,7 @@ class View extends Picture {
     this.caption.draw();
     super.draw(time);
     this.clicked?.scrollIntoView({ block: "nearest" }); // only now it has its size
+    if (this.clicked === this.legend.element) this.legend.list.firstChild?.scrollIntoView({ block: "nearest" }); // it may be too tall
     this.clicked = null;
   }
 

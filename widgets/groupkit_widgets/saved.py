@@ -23,7 +23,7 @@ from groupkit.runtime.interrupts import jupyter_shell
 
 # While a page loads the widget, its output is a bare text. The picture appears late, so that it does not flash.
 PICTURE = """<div data-gk-still="{uid}">
-<p class="gk-run">This is a saved picture. Run this cell to continue.
+<p class="gk-run">This is a saved picture. Run this cell to start again.
 If you have just installed groupkit, reload this page first.</p>
 <p class="gk-wait" hidden>This is a saved picture. The page waits for the kernel.</p>
 <img alt="{alt}" src="data:image/svg+xml;base64,{svg}">

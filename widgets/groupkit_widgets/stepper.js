@@ -161,7 +161,7 @@ class Board {
    * @param {string} text
    */
   copy(text) {
-    const area = h("textarea", { readonly: true, rows: "7", wrap: "off", "aria-label": "Python, to paste into a cell" }, text);
+    const area = h("textarea", { readonly: true, rows: "2", wrap: "off", "aria-label": "Python, to paste into a cell" }, text);
     const label = h("div", {}, "Copy this into a cell:");
     this.says.replaceChildren(label, area);
     area.focus();

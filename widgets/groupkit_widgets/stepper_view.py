@@ -25,6 +25,8 @@ def view(board: Board, positions: Sequence[Position], place: int) -> Data:
     left = space.left(now.state)._asdict() | {"down": board.limits.down - len(space.down)}
     violation = now.violation or stuck or ""
     notes = [*overtaken(model, now.actions), *(model.assumptions() if stuck else board.warnings())] if violation else []
+    if now.error:
+        notes.append("The peers are shown as they were before this step.")
     return {
         "name": model.name,
         "off": board.subject.rules.off() if board.subject.rules else (),

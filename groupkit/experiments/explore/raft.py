@@ -208,7 +208,10 @@ class RaftModel(Model):
             if isinstance(command, Wanted):
                 return f"the voters {', '.join(command)}"
             return short_repr(opened(command))
-        return str(self._messages.values[action.what].brief())
+        message = self._messages.values[action.what]
+        if message.kind == "vote_reply" and message.granted and not self._rules.log_up_to_date:
+            return f"{message.brief().partition(':')[0]}: the logs were not compared"
+        return str(message.brief())
 
     # The same in a live cluster.
 

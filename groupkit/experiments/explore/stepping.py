@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 import warnings
 from collections import Counter
@@ -278,7 +279,8 @@ def _chosen(position: Position, step: Any) -> Action:
         raise TypeError(f"take takes sentences from choices, not {short_repr(step)}: for a list, write take(*steps)")
     if step in position.choices:
         return position.choices[step]
-    fitting = [text for text in position.choices if step and _singular(text).startswith(_singular(step))]
+    fitting = [text for text in position.choices if step and text.startswith(step)]
+    fitting = fitting or [text for text in position.choices if step and _begins_as(text, step)]
     fitting = [text for text in fitting if position.choices[text].kind not in ("lose", "repeat")] or fitting
     if len(fitting) == 1:
         return position.choices[fitting[0]]
@@ -288,8 +290,13 @@ def _chosen(position: Position, step: Any) -> Action:
     raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {what}. {way_out}")
 
 
-def _singular(step: str) -> str:
-    """Cells that version 0.3 has written say "1 entries" and "1 commands"."""
+def _begins_as(choice: str, step: str) -> bool:
+    return _any_version(choice).startswith(_any_version(step))
+
+
+def _any_version(step: str) -> str:
+    """Cells that version 0.3 has written say "1 entries", "1 commands", and "up to date" also without that rule."""
+    step = re.sub(r"its log \(.*\) is up to date$|the logs were not compared$", "", step)
     return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
 
 
