@@ -176,7 +176,7 @@ def test_the_failure_has_the_text_of_the_user(setup):
     assert "job 7 ran twice" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
 
 
-@pytest.mark.parametrize("style", ["assert", "return"])
+@pytest.mark.parametrize("style", ["assert", "return", "and"])
 def test_the_smallest_storm_has_the_same_failure(style):
     def setup(cluster):
         in_order, started = jobs.reports(cluster), set()
@@ -189,6 +189,8 @@ def test_the_smallest_storm_has_the_same_failure(style):
             assert len(started) >= 3, "too few"
             assert in_order()
 
+        if style == "and":  # with fewer peers it returns a set
+            return lambda: started - {"a", "b"} and in_order()
         return asserts if style == "assert" else lambda: len(started) >= 3 and in_order()
 
     found = next(one for seed in range(9) if not (one := storm(seed, setup=setup, peers=3, faults=["frozen leader"])))

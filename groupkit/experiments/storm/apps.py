@@ -91,9 +91,8 @@ class Apps:
             raise
         except BaseException as raised:  # pytest.fail raises no Exception
             error = first_of(raised)
-            why = (
-                str(error).partition("\n")[0] if isinstance(error, AssertionError) else f"it raised {short_repr(error)}"
-            )
+            asserted = isinstance(error, AssertionError)
+            why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
             raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised
         if result is None:
             self.doubt = self.doubt or ("" if _can_fail(check) else CANNOT_FAIL)
@@ -114,10 +113,11 @@ class Apps:
         check, pump, idle = asyncio.create_task(awaited()), run_of(self._cluster).pump, 0
         pump.world.alarm(pump.world.now + LONGEST_CHECK, partial(pump.call, check.cancel))
         while not check.done() and idle < IDLE:
-            idle = 0 if pump.awaited else idle + 1
-            await (
-                asyncio.wait([check, *pump.awaited], return_when="FIRST_COMPLETED") if not idle else asyncio.sleep(0)
-            )
+            idle += 1
+            await asyncio.sleep(0)
+            if pump.awaited:
+                await asyncio.wait([check, *pump.awaited], return_when=asyncio.FIRST_COMPLETED)
+                idle = 0
         if check.cancelled():
             raise WrongSetup(
                 f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
