@@ -53,7 +53,7 @@ DATA: Final = {  # package -> its classes of data, and the functions that rebuil
     "pandas": "BlockManager Categorical CategoricalDtype DataFrame DatetimeArray DatetimeIndex Index MultiIndex "
     "RangeIndex Series SingleBlockManager StringArray StringDtype ArrowStringArray _new_DatetimeIndex _new_Index "
     "_timedelta_unpickle _unpickle_block _unpickle_timestamp __pyx_unpickle_NDArrayBacked "
-    "NA _nat_unpickle Interval Period Day Hour Minute Second Week MonthBegin MonthEnd YearEnd "
+    "NA _nat_unpickle __nat_unpickle Interval Period Day Hour Minute Second Week MonthBegin MonthEnd YearEnd "
     "BooleanArray BooleanDtype FloatingArray Float64Dtype IntegerArray Int64Dtype",
     "pyarrow": "_restore_array py_buffer type_for_alias",
     "groupkit": "Context Cursor GroupKey IndexRange Shown Stamp",

@@ -198,6 +198,7 @@ def test_progress_is_shown_with_the_errors(capsys):
 
 def test_the_bar_of_a_long_sweep_suggests_processes(capsys, monkeypatch):
     monkeypatch.setattr("groupkit.experiments.sweep.cores", lambda: 8)
+    monkeypatch.setenv("COLUMNS", "200")  # tqdm cuts its line to the width of the terminal
     sweep(sometimes, {}, 5)
     assert "processes" not in capsys.readouterr().err
     monkeypatch.setattr("groupkit.experiments.sweep.LONG", 0.0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import math
+import math
 import warnings
 from typing import TYPE_CHECKING, Any
 
@@ -127,6 +128,8 @@ def _missing(value: Any) -> bool:
 
 
 def _equal(one: Any, other: Any) -> bool:
+    if isinstance(one, float) and isinstance(other, float) and math.isclose(one, other, rel_tol=1e-14):
+        return True  # pandas may change the last digit when it reads a CSV file
     try:
         return bool(one == other) or (_missing(one) and _missing(other))
     except ValueError:  # arrays
