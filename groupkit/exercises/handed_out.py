@@ -15,14 +15,16 @@ from groupkit.lessons import PACKAGED
 SCAFFOLDS: Final = ("Phase1", "Proposer")  # examples that a solution may inherit from
 # The classes in the lessons of earlier releases, which students have saved. Those of this release are read.
 RELEASED: Final = {
-    ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Coordinator", "50ea5b0e9c"), ("Detector", "a0095db95e"),
-    ("Detector", "fea41c6343"), ("FencedStore", "10b5978c01"), ("FirstOnly", "dbe14c4e54"), ("Forgetful", "c678c3fffb"),
-    ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"), ("MyCoordinator", "ec8548c9a1"),
-    ("MyDetector", "a3521f90e6"), ("MyDisk", "99e406a26d"), ("MyPaxos", "08828925f4"), ("MyRaft", "4f53cda18c"),
+    ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Coordinator", "272d7ef06c"), ("Coordinator", "50ea5b0e9c"),
+    ("Detector", "a0095db95e"), ("Detector", "fea41c6343"), ("FencedStore", "10b5978c01"), ("FirstOnly", "dbe14c4e54"),
+    ("Forgetful", "c678c3fffb"), ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"),
+    ("MyCoordinator", "379854f77f"), ("MyCoordinator", "ec8548c9a1"), ("MyDetector", "a3521f90e6"),
+    ("MyDisk", "99e406a26d"), ("MyPaxos", "08828925f4"), ("MyRaft", "4f53cda18c"),
     ("MyRestartedCoordinator", "0965ffe8f1"), ("MyTimeout", "4abb986783"), ("MyVote", "f8f43f0499"),
-    ("NoDisk", "99e406a26d"), ("Paxos", "625b57cbb9"), ("Phase1", "95e8d88225"), ("Phase1", "bd5f7afd54"),
-    ("Proposer", "64ba7c667b"), ("Proposer", "a0f1454d29"), ("Simple", "ae086a5726"), ("Store", "f0bc979f21"),
-    ("Unfaithful", "72efe365a7"), ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"),
+    ("NoDisk", "99e406a26d"), ("Orders", "a44698f0e0"), ("Paxos", "625b57cbb9"), ("Phase1", "08b8c26aad"),
+    ("Phase1", "95e8d88225"), ("Phase1", "bd5f7afd54"), ("Proposer", "64ba7c667b"), ("Proposer", "a0f1454d29"),
+    ("Proposer", "e3e56afab2"), ("Simple", "ae086a5726"), ("Store", "f0bc979f21"), ("Unfaithful", "72efe365a7"),
+    ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"),
 }  # fmt: skip
 
 
