@@ -139,7 +139,8 @@ def test_the_snapshot_has_all_money():
 
     task = {"node": defined("protocols.md")["Bank"], "invariants": [all_money]}
     storms(3, **task, requests=number, faults=IN_ORDER, settled=complete)
-    holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2)
+    with pytest.warns(RuntimeWarning, match=r"only samples of randint\(\)"):  # the amounts; the storms draw others
+        holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2)
 
 
 @pytest.mark.long
