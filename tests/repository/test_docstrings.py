@@ -14,6 +14,7 @@ from tests.repository.cells import check_text, run_cell
 SHOWN_AT = {
     "Bond": "Bonds",
     "ConsensusConfig": "Cluster",
+    "Context": "StateMachine",
     "CursorWatcher": "When",
     "Exploration": "explore",
     "GroupId": "Group",
