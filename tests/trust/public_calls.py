@@ -104,7 +104,7 @@ LEFT_OUT: dict[Any, str] = {
     **dict.fromkeys((groupkit.Exploration, groupkit.Node, groupkit.textbook.Raft), NOT_MADE),
     **{one: "see tests/exercises" for one in vars(exercises).values() if isinstance(one, type)},
     **dict.fromkeys((groupkit.Violation, check.LinearizabilityResult, check.Undecided), NOT_MADE),
-    **dict.fromkeys((groupkit.App, groupkit.Status, groupkit.ClusterStatus), NOT_MADE),
+    **dict.fromkeys((groupkit.App, groupkit.Status, groupkit.ClusterStatus, groupkit.Context), NOT_MADE),
     groupkit.Stepping: "it checks its arguments as explore does; see tests/experiments/test_stepping.py",
     check.Linearizable: "see tests/check",
     **dict.fromkeys((groupkit.StateMachine, groupkit.NoOp, groupkit.Counter, groupkit.Register), INSIDE),
