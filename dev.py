@@ -220,6 +220,8 @@ def lab(arguments: "list[str]") -> int:
     fixed.append(f"--LabApp.default_url=/lab/tree/{FIRST}")
     if hasattr(os, "geteuid") and os.geteuid() == 0:
         fixed.append("--allow-root")
+    if VENV.is_dir():  # or Node.js applies our package.json to JupyterLab's yarn.js, and prints a long error
+        (VENV / "package.json").write_text('{"type": "commonjs"}\n', encoding="utf-8")
     return run_python("-m", "jupyterlab", *fixed, *(word for word in arguments if word != "--edit"))
 
 
