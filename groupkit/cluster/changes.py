@@ -158,6 +158,20 @@ class ClusterChanges(Listener):
         followed = [node for node in leaders if self._is_followed(node.id, node.term)]
         return PeerId(max(followed, key=lambda node: node.term).id) if followed else None
 
+    def elected(self) -> PeerId | None:
+        """The winner of the newest term, while ``leader()`` is None only because its first messages are under way."""
+        if self.leader() is not None:
+            return None
+        hosts, joined = self.live(), self.run.world.joined
+        running = [host for host in hosts if not host.process.frozen]
+        for winner in running:
+            if winner.node.role == LEADER and all(host.node.term <= winner.node.term for host in hosts):
+                voters = self.protocol.voters_of(winner.node) or [host.id for host in hosts]
+                reached = [host for host in running if host is winner or joined(winner.id, host.id)]
+                if 2 * sum(host.id in voters for host in reached) > sum(host.id in voters for host in hosts):
+                    return PeerId(winner.id)
+        return None
+
     def _is_followed(self, leader: str, term: int) -> bool:
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""
         hosts = self.live()

@@ -1,6 +1,6 @@
-"""Why a wait cannot end while the group is as it is, such as "3 of 5 peers are down: ...".
+"""Why nothing happens while the group is as it is, such as "3 of 5 peers are down: ...". For waits, and for displays.
 
-Each function returns the reason as text, or "" if the wait may end. What is not certain is no reason.
+Each function returns the reason as text, or "" if there is none. What is not certain is no reason.
 """
 
 from __future__ import annotations
@@ -8,15 +8,70 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
+from groupkit.raft.host import RaftHost
 from groupkit.raft.protocol import LEADER
+from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
-    from groupkit.raft.host import RaftHost
+    from groupkit.cluster.network import Network
     from groupkit.sim.process import Process
 
 NO_LEADER = "no leader can be elected"
 NO_COMMIT = "no command can be committed"
 NO_ANSWER = "no strong query can be answered"
+NOT_YET_FOLLOWED = "elected, but not yet followed by a majority"
+
+
+# -- for displays
+
+
+def why_no_progress(network: Network) -> str:
+    """Why a Raft group can elect no leader, or why a leader can commit nothing, and how many writes wait for that.
+
+    It is "" while there is no such obstacle, after the end of the simulation, and for protocols of users' own."""
+    from groupkit.cluster.network import run_of  # it needs this module
+
+    groups: dict[str, list[RaftHost]] = {}
+    for process in run_of(network).world.processes.values():
+        for group, host in process.hosts.items():
+            if isinstance(host, RaftHost):
+                groups.setdefault(group, []).append(host)
+    return next(filter(None, map(_no_progress, groups.values())), "")
+
+
+def not_yet_followed(network: Network) -> str:
+    """``"d is elected, but not yet followed by a majority"`` while ``cluster.leader()`` is None for that reason."""
+    from groupkit.cluster.network import run_of  # it needs this module
+
+    changes = run_of(network).changes
+    elected = None if changes is None else changes.elected()
+    return "" if elected is None else f"{elected} is {NOT_YET_FOLLOWED}"
+
+
+def _no_progress(hosts: Sequence[RaftHost]) -> str:
+    leaders = [host for host in hosts if host.awake and host.node.role == LEADER and not _can_lead(host, hosts)]
+    if not leaders:
+        why = no_majority(hosts, NO_LEADER)
+        return why and why + _waiting_writes(hosts)
+    leader = max(leaders, key=lambda host: host.node.term)
+    if why := no_majority(hosts, NO_COMMIT):
+        return f"{leader.id} leads without a majority; {why}{_waiting_writes(hosts)}"
+    outcome = "it can commit no command"  # the others can elect a leader, or have one
+    why = _missing_voters(leader, hosts, outcome) or f"links are cut: {outcome} until some of them are healed"
+    followers = [host for host in hosts if host.node.leader == leader.id]
+    return f"{leader.id} leads without a majority; {why}{_waiting_writes(followers)}"
+
+
+def _waiting_writes(hosts: Sequence[RaftHost]) -> str:
+    """How many commands of the clients of these peers have no outcome yet, after a semicolon; "" if none."""
+    queues = [queue for host in hosts for queue in (host.requests.pending, host.requests.waiting, host.requests.astray)]
+    count = sum(len(submission.commands) for queue in queues for submission in queue)
+    if not count:
+        return ""
+    return f"; {counted(count, 'write', ',')} {'waits' if count == 1 else 'wait'}"
+
+
+# -- for waits
 
 
 def of_group(hosts: Sequence[RaftHost], outcome: str) -> str:
@@ -53,16 +108,24 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
     """Why no peer of a Raft group can get a majority."""
     if not hosts or any(_can_lead(host, hosts) for host in hosts):
         return ""
-    node = next((host for host in hosts if host.awake), hosts[0]).node
-    if node.config.bonded:
+    witness = next((host for host in hosts if host.awake), hosts[0])
+    if witness.node.config.bonded:
         return _missing([host.process for host in hosts], 1, "peers", outcome)
-    for voters in filter(None, (node.voters, node.before)):
-        those = [host.process for host in hosts if host.id in voters]
+    cut = f"no peer reaches a majority, since links are cut: {outcome} until some of them are healed"
+    return _missing_voters(witness, hosts, outcome) or cut
+
+
+def _missing_voters(witness: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
+    """Which of the voters that ``witness`` knows do not run, if the others are no majority."""
+    for voters in filter(None, (witness.node.voters, witness.node.before)):
+        members = [host.process for host in hosts if host.id in voters]
         needed = len(voters) // 2 + 1
-        who = "peers" if len(voters) == len(hosts) else "voters"
-        if text := _missing(those, needed, who, outcome):
+        if len(members) < needed:
+            absent = ", ".join(sorted(set(voters).difference(host.id for host in hosts)))
+            return f"the group lacks {len(voters) - len(members)} of its {len(voters)} voters ({absent}): {outcome}"
+        if text := _missing(members, needed, "peers" if len(voters) == len(hosts) else "voters", outcome):
             return text
-    return f"no peer reaches a majority, since links are cut: {outcome} until some of them are healed"
+    return ""
 
 
 def lost_majority(host: RaftHost) -> str:

@@ -1,0 +1,90 @@
+"""What a displayed cluster says about a lost majority, and about a leader that is not followed yet."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, GroupKey, Network, textbook
+from groupkit.cluster.obstacles import not_yet_followed, why_no_progress
+from tests.helpers import INC, led, others, virtual
+
+THREE_DOWN = "3 of 5 peers are down: {} until one of them restarts"
+
+
+@virtual
+async def test_the_sentence_lasts_as_long_as_the_majority_is_lost() -> None:
+    cluster, leader = await led(5)
+    *victims, _ = others(cluster, leader)
+    for peer in victims:
+        assert why_no_progress(cluster) == ""
+        cluster.kill(peer)
+    cluster[leader].group.execute(INC())
+    no_commit = THREE_DOWN.format("no command can be committed")
+    assert why_no_progress(cluster) == f"{leader} leads without a majority; {no_commit}; 1 write waits"
+    cluster[leader].group.execute_many([INC(), INC()])
+    await cluster.clock.advance(60)
+    assert why_no_progress(cluster) == THREE_DOWN.format("no leader can be elected") + "; 3 writes wait"
+    cluster.restart(victims[0])
+    assert why_no_progress(cluster) == ""
+    cluster.kill(victims[0])
+    cluster.close()
+    assert why_no_progress(cluster) == ""
+
+
+@virtual
+async def test_a_leader_on_the_side_of_the_minority() -> None:
+    cluster, leader = await led(5)
+    cluster.isolate(leader)
+    cluster[leader].group.execute(INC())
+    assert why_no_progress(cluster) == (
+        f"{leader} leads without a majority; links are cut: it can commit no command until some of them are healed; "
+        "1 write waits"
+    )
+    await cluster[leader].group.when().offline()
+    assert why_no_progress(cluster) == ""
+
+
+@pytest.mark.parametrize("seed", range(20))
+@virtual
+async def test_there_is_a_sentence_exactly_when_no_write_succeeds(seed: int) -> None:
+    chance = random.Random(seed)
+    cluster, _ = await led(chance.choice([3, 4, 5]), seed=seed)
+    for peer in chance.sample(others(cluster), chance.randint(1, 3)):
+        chance.choice([cluster.kill, cluster.freeze, cluster.isolate])(peer)
+    await cluster.clock.advance(30)
+    writes = [peer.group.execute(INC()) for peer in cluster]
+    sentence = why_no_progress(cluster)
+    await cluster.clock.advance(30)
+    assert bool(sentence) != any(write.done() and not write.exception() for write in writes)
+
+
+@virtual
+async def test_voters_that_have_not_joined_are_not_called_down() -> None:
+    network, config = Network(), ConsensusConfig(voters=["a", "b", "c"])
+    network.peer("a").groups().with_key(GroupKey.from_secret("s")).with_consensus_config(config).join()
+    assert why_no_progress(network) == "the group lacks 2 of its 3 voters (b, c): no leader can be elected"
+
+
+@virtual
+async def test_nothing_is_claimed_of_a_protocol_of_ones_own() -> None:
+    cluster = Cluster(3, node=textbook.Raft)
+    cluster.kill("a")
+    cluster.kill("b")
+    assert why_no_progress(cluster) == ""
+
+
+@pytest.mark.parametrize("seed", range(20))
+@virtual
+async def test_elected_but_not_yet_followed(seed: int) -> None:
+    cluster = Cluster(5, seed=seed)
+    assert not_yet_followed(cluster) == ""
+    leader = await cluster["a"].group.when().leader_elected()
+    words = f"{leader} is elected, but not yet followed by a majority"
+    assert not_yet_followed(cluster) == ("" if cluster.leader() else words)
+    await cluster.when().leader_elected()
+    cluster.isolate(leader)
+    for _ in range(100):
+        await cluster.clock.advance(0.05)
+        assert not_yet_followed(cluster) != words
