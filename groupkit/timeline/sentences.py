@@ -146,6 +146,12 @@ def some(commands: Any, most: int = 3, text: Callable[[Any], str] = short_repr) 
     return f"{shown}, … {len(commands) - most} more" if len(commands) > most else shown
 
 
+def with_majority(text: str, lost: bool, connected: int, voters: int) -> str:
+    """The sentence ``text`` of a row that has ended the majority of its group, or has brought it back."""
+    count = f"{connected} of {counted(voters, 'voter')} {'is' if connected == 1 else 'are'} running and connected"
+    return f"{text}; the majority is lost: only {count}" if lost else f"{text}; the majority is regained: {count}"
+
+
 def _indexes(first: int, count: int) -> str:
     return f"index {first}" if count == 1 else f"indexes {first}–{first + count - 1}"
 
