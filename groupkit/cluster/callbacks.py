@@ -27,6 +27,7 @@ def prepare_kernel() -> None:
     """Called by ``import groupkit``, and not later: a callback may make the first cluster."""
     shell = jupyter_shell()
     if shell is not None:
+        cells.follow_cells(shell)
         kernels.adapt(shell.kernel, cells.note_widget, _callback)
 
 
@@ -47,7 +48,7 @@ def _callback(comm: Any) -> Iterator[None]:
         running = False
         on_new_wait.reset(token)
     for wait in waits:
-        asyncio.Future.add_done_callback(wait, partial(_ended, cell))  # no virtual time passes for this
+        wait.when_done(partial(_ended, cell))
     waits.clear()
     started = asyncio.all_tasks() - tasks
     for future in started.union(*map(internals.gathers_of, started)):

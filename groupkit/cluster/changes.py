@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.invariants import Observer
+from groupkit.cluster.obstacles import NO_LEADER, NOT_YET_FOLLOWED
 from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.protocol import LEADER
@@ -70,6 +71,13 @@ class PeerChanges(Listener):
         """The group has ended: all futures raise ``error``."""
         for topic in (self.states, self.onlines, self.bonded, self.voter_sets, self.commits, self.logs):
             topic.fail(error)
+
+
+def changes_of(host: RaftHost) -> PeerChanges:
+    """What resolves the futures of this peer; made at the first wait."""
+    if not isinstance(host.listener, PeerChanges):
+        host.listener = PeerChanges(cluster=host.listener)
+    return host.listener
 
 
 class ClusterChanges(Listener):
@@ -171,6 +179,20 @@ class ClusterChanges(Listener):
                 if 2 * sum(host.id in voters for host in reached) > sum(host.id in voters for host in hosts):
                     return PeerId(winner.id)
         return None
+
+    def no_leader(self) -> str:
+        """Why ``leader()`` is None, in a few words."""
+        if (elected := self.elected()) is not None:
+            return f"{elected} is {NOT_YET_FOLLOWED}"
+        claimed = any(host.node.role == LEADER for host in self.live())
+        return "no leader that a majority follows" if claimed else "no leader"
+
+    def why_no_leader(self) -> str:
+        """For the error of ``kill(cluster.leader())``; "" if there is a leader, or if this protocol has none."""
+        if self.leader() is not None or not self.protocol.led():
+            return ""
+        way_out = self.protocol.obstacle(NO_LEADER) or "Use await cluster.when().leader_elected()"
+        return f"cluster.leader() is None now: {self.no_leader()}. {way_out}"
 
     def _is_followed(self, leader: str, term: int) -> bool:
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster import obstacles
-from groupkit.cluster.changes import PeerChanges
+from groupkit.cluster import conditions, obstacles
+from groupkit.cluster.changes import PeerChanges, changes_of
 from groupkit.cluster.errors import GroupTerminated
+from groupkit.cluster.missed import Change, Search
 from groupkit.cluster.obstacles import NO_COMMIT
 from groupkit.raft.protocol import LEADER
 from groupkit.runtime.futures import Wait
@@ -55,18 +56,18 @@ class Member:
         wait.obstacle = partial(self.obstacle, outcome)
         return wait
 
-    def future(self, what: str, timeout: float | None, outcome: str = "") -> Wait[Any]:
-        """The future of a condition, which may have a timeout."""
+    def future(
+        self, what: str, timeout: float | None, outcome: str = "", change: Change | None = None, of: str = "when()."
+    ) -> Wait[Any]:
+        """The future of the condition ``group.{of}{what}``, which may have a timeout. ``change``: what it can miss."""
         name = f"{what} on {self.host.id}"
         self.check_call(name)
-        return self.run.future(name, timeout, partial(self.obstacle, outcome), self.describe)
+        search = None if change is None else Search(self.run, self.host, f"group.{of}{what}", change)
+        return conditions.future(self.run, name, timeout, partial(self.obstacle, outcome), self.describe, search)
 
     def changes(self) -> PeerChanges:
-        """What resolves the futures of this peer; made at the first wait."""
-        host = self.host
-        if not isinstance(host.listener, PeerChanges):
-            host.listener = PeerChanges(cluster=host.listener)
-        return host.listener
+        """What resolves the futures of this peer."""
+        return changes_of(self.host)
 
     def end(self) -> None:
         """Nothing more happens at this peer: its futures raise ``GroupTerminated``."""

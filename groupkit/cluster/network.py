@@ -6,7 +6,8 @@ import inspect
 import weakref
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Self
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, Never, Self
 
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.cluster import posted, summary
@@ -37,6 +38,19 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
     from groupkit.timeline.violation import Violation
 
+# What people try in place of a call, and that call.
+OTHER_WORDS: Final = {
+    **dict.fromkeys(("crash", "fail", "remove_peer"), "cluster.kill(peer)"),
+    **dict.fromkeys(("stop", "shutdown"), "cluster.kill(peer) for one peer, or cluster.close() for all"),
+    **dict.fromkeys(("revive", "start"), "cluster.restart(peer)"),
+    **dict.fromkeys(("disconnect", "unlink"), "cluster.cut(a, b)"),
+    **dict.fromkeys(("connect", "reconnect"), "cluster.heal(a, b)"),
+    **dict.fromkeys(("write", "submit"), "cluster[peer].group.execute(command)"),
+    "links": "cluster.link(a, b)",
+    "split": "cluster.partition({a, b})",
+    "unfreeze": "cluster.thaw(peer)",
+}
+
 
 def _fraction(name: str, doc: str) -> Any:
     """An attribute of a ``Link`` that can be set."""
@@ -50,13 +64,14 @@ def _fraction(name: str, doc: str) -> Any:
     return property(read, write, doc=doc)
 
 
-class Link(Handle):
+class Link(HelpfulHandle):
     """The link from one peer to another, in that direction only. Setting an attribute takes effect at once.
 
     ``latency``: seconds, or (low, high); ``loss``, ``duplicate``, ``reorder``: fractions from 0 to 1.
     """
 
     __slots__ = ("_link", "_run")
+    cut = Misplaced()
 
     def __init__(self, run: Run, link: SimLink) -> None:
         self._run = run
@@ -89,6 +104,15 @@ class Link(Handle):
     loss = _fraction("loss", "The fraction of messages that is lost.")
     duplicate = _fraction("duplicate", "The fraction of messages that arrives twice.")
     reorder = _fraction("reorder", "The fraction of messages that is held up and may be overtaken.")
+
+    def _where(self, name: str) -> str:
+        ends = f"{self._link.src!r}, {self._link.dst!r}"
+        return {
+            "cut": f"cluster.cut({ends}) for both directions, or cluster.cut({ends}, one_way=True) for this one",
+            "heal": f"cluster.heal({ends})",
+            "delay": "link.latency",
+            "drop": "link.loss",
+        }.get(name, "")
 
     def __repr__(self) -> str:
         low, high = self.latency
@@ -217,21 +241,27 @@ class Network(HelpfulHandle):
 
     # -- faults
 
-    def kill(self, peer: Any) -> None:
-        """Crash a peer. Its memory is lost, its disk is kept."""
-        self._run.do("kill", peer)
+    def kill(self, peer: Any, *more: Any) -> None:
+        """Crash a peer, or several. Its memory is lost, its disk is kept."""
+        self._do_each("kill", peer, *more)
 
-    def restart(self, peer: Any, wipe: bool = False) -> None:
-        """Start a killed peer again. ``wipe=True``: with an empty disk; Raft does not promise safety then."""
-        self._run.do("restart", peer, wipe)
+    def restart(self, peer: Any, wipe: Any = False, *more: Any) -> None:
+        """Start a killed peer again, or several. ``wipe=True``: with an empty disk; Raft does not promise safety
+        then."""
+        self._do_each("restart", peer, *([] if wipe is False else [wipe]), *more)
 
-    def freeze(self, peer: Any) -> None:
-        """Stop a peer without losing its memory. Messages to it wait."""
-        self._run.do("freeze", peer)
+    def freeze(self, peer: Any, *more: Any) -> None:
+        """Stop a peer, or several, without losing its memory. Messages to it wait."""
+        self._do_each("freeze", peer, *more)
 
-    def thaw(self, peer: Any) -> None:
-        """Let a frozen peer continue."""
-        self._run.do("thaw", peer)
+    def thaw(self, peer: Any, *more: Any) -> None:
+        """Let a frozen peer continue, or several."""
+        self._do_each("thaw", peer, *more)
+
+    def _do_each(self, verb: str, *arguments: Any) -> None:
+        self._pump.check_caller(verb)
+        for call in faults.for_each_peer(self._world, verb, arguments):
+            self._run.do(verb, *call)
 
     def fail_disk(self, peer: Any, writes: int = 0) -> None:
         """After so many more writes the peer's disk is full: the peer stops as it writes again, see ``DiskFailed``."""
@@ -260,9 +290,9 @@ class Network(HelpfulHandle):
         partition."""
         self._run.do("partition", *sides)
 
-    def isolate(self, peer: Any) -> None:
+    def isolate(self, peer: Any, *more: Never) -> None:
         """Cut all links of ``peer``."""
-        self._run.do("isolate", peer)
+        self._do_each("isolate", peer, *more)
 
     def heal(self, a: Any = None, b: Any = None) -> None:
         """Repair all cut links, or that between ``a`` and ``b``. Other faults stay, such as the loss that ``link`` has
@@ -350,25 +380,35 @@ class Network(HelpfulHandle):
         A message must be on its way still by then, as things stand now; if it is dropped before, nothing happens.
 
         ``verb`` may also be a function: it is called with the cluster (or network) between two events, as a cell would
-        call it, and may use everything but ``await``."""
+        call it, and may use everything but ``await``. A method of groupkit gets only the arguments:
+        ``at(1, cluster.add_peer)``, ``at(2, group.execute, command)``."""
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
-        if callable(verb) and getattr(verb, "__self__", None) is self:
-            verb = verb.__name__  # such as cluster.kill
-        verb = Network.recover if verb == "recover" else verb  # its verbs are known only then
+        verb = self._verb_or_function(verb)
         if callable(verb):
             self._call_at(after, verb, arguments)
             return
-        plain = self._checked_later("at", verb, arguments, after)
+        calls = self._checked_later("at", verb, arguments, after)
         self._pump.check_caller(f"at({after:g}, {verb!r})")
-        self._run.plan(verb, plain, after)
+        for plain in calls:
+            self._run.plan(verb, plain, after)
+
+    def _verb_or_function(self, verb: Any) -> Any:
+        """The name of a fault for its method; a method of this network for any other name of one."""
+        if getattr(verb, "__self__", None) is self and verb.__name__ in VERBS:
+            return verb.__name__
+        return getattr(self, verb) if verb in ("recover", "add_peer") and hasattr(self, verb) else verb
 
     def _call_at(self, after: float, function: Callable[..., object], arguments: tuple[Any, ...]) -> None:
-        name = getattr(function, "__name__", "function")
+        name, owner = getattr(function, "__name__", "function"), getattr(function, "__self__", None)
         if inspect.iscoroutinefunction(function):
             raise TypeError(
                 f"at(seconds, {name}) calls a plain function: write def {name}({self._kind}), without async"
             )
-        check_function(function, f"at(seconds, {name}) calls {name}({self._kind}, ...)", self, *arguments)
+        if isinstance(owner, Handle):
+            check_function(function, f"at(seconds, {name}, ...) calls {name}(...)", *arguments)
+            function = getattr(type(self), name) if owner is self else partial(_without_network, function)
+        else:
+            check_function(function, f"at(seconds, {name}) calls {name}({self._kind}, ...)", self, *arguments)
         self._pump.check_caller(f"at({after:g}, {name})")
         run, ref = self._run, weakref.ref(self)  # the event queue must not keep a forgotten cluster alive
 
@@ -379,6 +419,7 @@ class Network(HelpfulHandle):
                 run.pump.call(function, network, *arguments)
 
         run.planned += 1
+        run.between_cells.fault()
         self._world.alarm(self._world.now + after, call)
         run.touched()
 
@@ -389,19 +430,26 @@ class Network(HelpfulHandle):
         It may be async. Its exception fails a script, or appears below the cell that made the network.
         """
         loop = self._pump.loop_for_threads()
-        verb = self.recover if verb == "recover" else verb
+        verb = verb if callable(verb) else self._verb_or_function(verb)
         if callable(verb):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
             loop.call_soon_threadsafe(posted.call, self._pump, verb, arguments)
         else:
-            loop.call_soon_threadsafe(self._posted, verb, self._checked_later("post", verb, arguments))
+            for plain in self._checked_later("post", verb, arguments):
+                loop.call_soon_threadsafe(self._posted, verb, plain)
 
-    def _checked_later(self, call: str, verb: str, arguments: tuple[Any, ...], after: float = 0.0) -> tuple[Any, ...]:
+    def _checked_later(
+        self, call: str, verb: str, arguments: tuple[Any, ...], after: float = 0.0
+    ) -> list[tuple[Any, ...]]:
+        """The arguments as plain data, once for each peer that the fault is for."""
         if not isinstance(verb, str):
-            raise TypeError(f"{call}(...) takes the name of a verb in quotes, or a function, not {verb!r}")
+            called = ". A call with brackets is made at once: leave them out" if verb is None else ""
+            raise TypeError(f"{call}(...) takes the name of a verb in quotes, or a function, not {verb!r}{called}")
         if verb not in VERBS:
             raise ValueError(f"{call}(...) knows no verb {verb!r}; it knows {', '.join(VERBS)}")
-        return faults.check_later(self._world, verb, VERBS[verb], arguments, self._world.now + after)
+        world = self._world
+        calls = faults.for_each_peer(world, verb, arguments)
+        return [faults.check_later(world, verb, VERBS[verb], given, world.now + after) for given in calls]
 
     def _posted(self, verb: str, plain: tuple[Any, ...]) -> None:
         if self._pump.closed:
@@ -469,12 +517,16 @@ class Network(HelpfulHandle):
         for place, kind in (("cluster[peer].group", Group), ("cluster.clock", Clock), ("cluster.timeline", Timeline)):
             if hasattr(kind, name):
                 return f"{place}.{name}"
-        return ""
+        return OTHER_WORDS.get(name, "")
 
     def __repr__(self) -> str:
         count = len(self._world.processes)
         state = f"ended at {self._world.now:.3f} s: {self._run.ended}" if self._run.ended else repr(self._run.clock)
         return f"<{type(self).__name__} of {count} peer{'s'[: count != 1]}, seed {self.seed}, {state}>"
+
+
+def _without_network(method: Callable[..., object], network: Network, *arguments: Any) -> None:
+    method(*arguments)
 
 
 def run_of(network: Network) -> Run:

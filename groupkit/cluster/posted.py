@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.errors import GroupTerminated
+from groupkit.runtime.futures import Wait
 from groupkit.runtime.loop import in_script
 
 if TYPE_CHECKING:
@@ -28,8 +29,9 @@ def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]
         return
     if inspect.iscoroutine(result):
         asyncio.ensure_future(result).add_done_callback(partial(_ended, pump, name))
-    elif isinstance(result, asyncio.Future) and not in_script():  # such as that of execute; no time passes for it
-        asyncio.Future.add_done_callback(result, partial(_ended, pump, name))
+    elif asyncio.isfuture(result) and not in_script():  # such as that of execute; no time passes for it
+        when_done = result.when_done if isinstance(result, Wait) else result.add_done_callback
+        when_done(partial(_ended, pump, name))
 
 
 def _ended(pump: Pump, name: str, future: asyncio.Future[Any]) -> None:

@@ -188,7 +188,8 @@ class RaftCluster(RaftProtocol):
     def table(self, leader: str | None) -> tuple[str, Sequence[str], list[str]]:
         """What is said above a table of the peers, its columns and its rows."""
         hosts = sorted(self.led(), key=lambda host: host.id)
-        state = f"led by <b>{escape(leader)}</b>" if leader else "no leader"
+        changes = self.run.changes  # None after the end
+        state = f"led by <b>{escape(leader)}</b>" if leader else escape(changes.no_leader() if changes else "")
         caption = f"{state} · {self.quorum.value} quorum{summary.rules_off(self._rules)}"
         return caption, summary.COLUMNS, [summary.row_of(host, bold=host.id == leader) for host in hosts]
 

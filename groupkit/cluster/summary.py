@@ -143,7 +143,8 @@ def cells(texts: Iterable[str]) -> str:
 COLUMNS = ("peer", "role", "term", "follows", "committed", "log", "bonds", "online")
 
 
-def _table(caption: str, rows: list[str], columns: Iterable[str] = COLUMNS) -> str:
+def table(caption: str, rows: list[str], columns: Iterable[str] = COLUMNS) -> str:
+    """``caption`` and ``rows`` are HTML; ``columns`` are text."""
     head = "".join(f'<th style="text-align:left">{escape(name)}</th>' for name in columns)
     style = "caption-side:top;text-align:left;white-space:nowrap"
     return f'<table><caption style="{style}">{caption}</caption><tr>{head}</tr>{"".join(rows)}</table>'
@@ -158,11 +159,11 @@ def rules_off(rules: Rules) -> str:
 def of_group(host: RaftHost, ended: str) -> str:
     """A table of the group as one peer sees it. ``ended``: why nothing more happens there."""
     caption = f"group {escape(host.group.short())} as {escape(host.id)} sees it{rules_off(host.spec.rules)}"
-    return _ended(f"{caption}, ended", ended) if ended else _table(caption, [row_of(host)])
+    return _ended(f"{caption}, ended", ended) if ended else table(caption, [row_of(host)])
 
 
-def of_cluster(run: Run, caption: str, columns: Iterable[str], rows: list[str]) -> str:
-    """A table with a row for each peer."""
+def of_cluster(run: Run, caption: str, columns: Iterable[str], rows: list[str], obstacle: str) -> str:
+    """A table with a row for each peer. ``obstacle``: why nothing happens, or ""."""
     clock, count = run.clock, len(run.world.processes)
     moment = f"{count} peer{'s'[: count != 1]} at {clock.now:.3f} s"
     if run.ended:
@@ -170,7 +171,9 @@ def of_cluster(run: Run, caption: str, columns: Iterable[str], rows: list[str]) 
     pace = escape(run.pump.failure) or ("paused" if clock.paused else f"pace {clock.pace:g}")
     broken = len(run.violations)
     more = f' · <b style="color:#d62728">{broken} safety violation{"s"[: broken != 1]}</b>' if broken else ""
-    return _table(f"{moment}, {pace}{f' · {caption}' if caption else ''}{more}", rows, columns)
+    if obstacle:
+        more += f'<div style="white-space:normal"><b>{escape(obstacle)}</b></div>'
+    return table(f"{moment}, {pace}{f' · {caption}' if caption else ''}{more}", rows, columns)
 
 
 def _ended(what: str, why: str) -> str:

@@ -3,21 +3,35 @@
 from __future__ import annotations
 
 import asyncio
+import sys
+import threading
+import traceback
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import Context, ContextVar, copy_context
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Protocol
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from groupkit.runtime.futures import outside_apps
-from groupkit.runtime.internals import awaited_by, awaited_functions, callbacks_of, combines, task_of
+from groupkit.runtime.futures import current_app, outside_apps
+from groupkit.runtime.internals import (
+    awaited_by,
+    awaited_functions,
+    callbacks_of,
+    combines,
+    is_task,
+    nested_wait,
+    parts_of,
+    task_of,
+)
 from groupkit.runtime.interrupts import jupyter_shell
-from groupkit.runtime.loop import in_script, sync_waits
+from groupkit.runtime.loop import in_script
 
 if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait
     from groupkit.runtime.pump import Pump
+
+RUNS_CELL: Final = "run_cell_async"  # the function of IPython
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +107,62 @@ def close_former(run: Closable) -> None:
     _made_by[cell.id][1].add(run)
 
 
+# -- the cell that runs now
+
+
+@dataclass(slots=True, eq=False)
+class RunningCell:
+    """A cell that has begun. ``at_end``: the functions to call when it has ended, as an ordered set."""
+
+    at_end: dict[Callable[[], None], None] = field(default_factory=dict)
+
+
+_running: RunningCell | None = None
+_begun_by: ContextVar[RunningCell | None] = ContextVar("groupkit_cell", default=None)  # tasks inherit it
+
+
+def follow_cells(shell: Any) -> None:
+    """From now on, note when the cells of this IPython shell begin and end. Twice is harmless."""
+    shell.events.register("pre_run_cell", _cell_begins)
+    shell.events.register("post_run_cell", _cell_ends)
+    if called_by_cell():
+        _cell_begins(None)
+
+
+def called_by_cell() -> bool:
+    """Whether IPython's function that runs a cell is among the callers."""
+    return any(frame.f_code.co_name == RUNS_CELL for frame, _ in traceback.walk_stack(sys._getframe()))
+
+
+def _cell_begins(_: object) -> None:
+    global _running
+    if threading.current_thread() is threading.main_thread():  # not in a subshell
+        _running = _running or RunningCell()  # %%capture runs a cell inside a cell
+        _begun_by.set(_running)
+
+
+def _cell_ends(_: object) -> None:
+    global _running
+    if threading.current_thread() is threading.main_thread() and _running is not None:
+        cell, _running = _running, None
+        for function in cell.at_end:
+            function()
+
+
+def running_cell() -> RunningCell | None:
+    """The cell that has begun and has not ended, if any. It may be awaiting something."""
+    return _running
+
+
+def calling_cell() -> RunningCell | None:
+    """The running cell, if the caller is its code or a task that it has started.
+
+    None in scripts, apps and the callbacks of widgets, and in tasks that are left from earlier cells."""
+    if _running is None or _begun_by.get() is not _running:
+        return None
+    return None if in_script() or current_app.get() is not None or _callback.get() is not None else _running
+
+
 # -- what a cell waits for
 
 
@@ -103,14 +173,25 @@ def waits_of_cell(pump: Pump) -> tuple[list[Wait[Any]], Context]:
     waits, shell = list(pump.awaited), jupyter_shell()
     if shell is None or in_script():
         return waits, copy_context()
-    function = "_wait" if pump.loop in sync_waits else "run_cell_async"  # of run_sync, or of IPython
-    for task in asyncio.all_tasks(pump.loop):
-        if function in awaited_functions(task.get_coro()) and (future := awaited_by(task)) is not None:
-            context = next((context for call, context in callbacks_of(future) if task_of(call) is task), None)
-            if context is not None:
-                cell = _request(shell, context)
-                return [wait for wait in waits if _holds_up(wait, task, shell, cell)], context.copy()
-    return [], copy_context()
+    if (nested := nested_wait()) is not None:  # of run_sync, or of asyncio.run after nest_asyncio.apply()
+        blocking = parts_of(nested)
+    else:
+        blocking = [task for task in asyncio.all_tasks(pump.loop) if RUNS_CELL in awaited_functions(task.get_coro())]
+    found: list[Wait[Any]] = []
+    below_cell = copy_context()
+    for part in blocking:
+        if (context := _context_of(part)) is not None:
+            cell, below_cell = _request(shell, context), context.copy()
+            found += [wait for wait in waits if wait is part or _holds_up(wait, part, shell, cell)]
+    return list(dict.fromkeys(found)), below_cell
+
+
+def _context_of(future: Any) -> Context | None:
+    """The context of a task that awaits something; for another future, that of the code which waits for it."""
+    if not is_task(future):
+        return next((context for _, context in callbacks_of(future)), None)
+    callbacks = [] if awaited_by(future) is None else callbacks_of(awaited_by(future))
+    return next((context for call, context in callbacks if task_of(call) is future), None)
 
 
 def _holds_up(future: Any, task: asyncio.Task[Any], shell: Any, cell: object) -> bool:

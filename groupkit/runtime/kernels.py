@@ -1,6 +1,6 @@
 """Adapts ipykernel, so that the callbacks of ipywidgets run on the event loop of the cells, also while a cell awaits.
 
-This file has all private names of ipykernel and of matplotlib's inline backend that groupkit uses. A kernel that lacks
+This file has all private names of ipykernel and of matplotlib's backends that groupkit uses. A kernel that lacks
 one of them stays as it is.
 """
 
@@ -10,11 +10,12 @@ import os
 import signal
 import sys
 import threading
-import traceback
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import copy_context
 from typing import Any, Final
+
+from groupkit.runtime.cells import called_by_cell
 
 SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # the environment variable; "0" switches all of this off
 Message = dict[str, Any]
@@ -50,8 +51,7 @@ class _Adapter:
         self.kernel, self._opened, self._around = kernel, opened, around
         self.comms, self._usual_register = kernel.comm_manager.comms, kernel.comm_manager.register_comm
         self._usual_handle, self._usual_publish = kernel.shell_handlers["comm_msg"], kernel._publish_status
-        in_cell = any(frame.f_code.co_name == "run_cell_async" for frame, _ in traceback.walk_stack(sys._getframe()))
-        self.cell: Message | None = kernel.get_parent("shell") if in_cell else None  # the request of the running cell
+        self.cell: Message | None = kernel.get_parent("shell") if called_by_cell() else None  # its request
         self.confirmed: Message | None = None  # the last message that was answered with "idle"
 
     def install(self) -> None:
@@ -63,13 +63,19 @@ class _Adapter:
     def _register(self, comm: Any) -> Any:
         if _is_widget(comm):
             self._opened(comm)
+            comm._groupkit_subshell = None if _on_main_thread() else self._subshell()
         return self._usual_register(comm)
+
+    def _subshell(self) -> str | None:
+        """The subshell whose request is being handled; None for the main shell."""
+        return (self.kernel.get_parent("shell").get("header") or {}).get("subshell_id")
 
     def handle(self, stream: Any, sender: Any, message: Message) -> Any:
         """Run the callbacks for one message."""
         if not _on_main_thread():
             return self._usual_handle(stream, sender, message)
-        with _figures_set_aside(), _stoppable(), self._around(self.comms.get(message["content"].get("comm_id"))):
+        comm = self.comms.get(message["content"].get("comm_id"))
+        with _inline_figures_set_aside(), _ipympl_figures_set_aside(), _stoppable(), self._around(comm):
             return self._usual_handle(stream, sender, message)
 
     def publish(self, status: str, channel: str, parent: Message | None = None) -> None:
@@ -100,10 +106,16 @@ class _Kernel7(_Adapter):
     def install(self) -> None:
         def route(comm: Any, *arguments: Any, **options: Any) -> Any:
             subshell = self._usual_route(comm, *arguments, **options)
-            return None if _is_widget(comm) else subshell
+            return self._home_of(comm) if _is_widget(comm) else subshell
 
         super().install()
         self._comm_class._reply_subshell_for, self.kernel.dispatch_shell = route, self._dispatch
+
+    def _home_of(self, comm: Any) -> str | None:
+        """The subshell that made this widget, while it exists. None: the main shell."""
+        subshell = getattr(comm, "_groupkit_subshell", None)
+        exists = subshell is not None and subshell in self.kernel.shell_channel_thread.manager.list_subshell()
+        return subshell if exists else None
 
     async def _dispatch(self, *arguments: Any, **options: Any) -> None:
         await self._usual_dispatch(*arguments, **options)
@@ -196,7 +208,7 @@ def _stoppable() -> Iterator[None]:
 
 
 @contextmanager
-def _figures_set_aside() -> Iterator[None]:
+def _inline_figures_set_aside() -> Iterator[None]:
     """After each message of a widget, matplotlib shows and closes all figures: also those of the cell that awaits."""
     inline: Any = sys.modules.get("matplotlib_inline.backend_inline")
     if not getattr(getattr(inline, "show", None), "_to_draw", None):
@@ -209,3 +221,17 @@ def _figures_set_aside() -> Iterator[None]:
     finally:
         inline.Gcf.figs.update(figures)
         inline.show._to_draw, inline.show._draw_called = to_draw, True
+
+
+@contextmanager
+def _ipympl_figures_set_aside() -> Iterator[None]:
+    """The same for ``%matplotlib widget``, which would show them as an answer to that message, where no page looks."""
+    backend: Any = getattr(sys.modules.get("ipympl.backend_nbagg"), "_Backend_ipympl", None)
+    if not getattr(backend, "_to_show", None):
+        yield
+        return
+    to_show, backend._to_show = backend._to_show, []
+    try:
+        yield
+    finally:
+        backend._to_show, backend._draw_called = [*to_show, *backend._to_show], True

@@ -55,7 +55,7 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
         if asyncio.iscoroutine(main):
             main.close()
             hint = " (leave out the brackets: run(main), not run(main()))"
-        elif isinstance(main, asyncio.Future):
+        elif asyncio.isfuture(main):
             hint = ": in a cell, write await in front of that; elsewhere run_sync(...) waits for it"
         raise TypeError(f"run takes a function made by 'async def', not {main!r}{hint}")
     main = partial(main, *arguments)
@@ -254,7 +254,7 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     wait = SyncWait(awaitable)
     loop = internals.running_loop()
     if loop is None:
-        futures = awaitable.get_loop() if isinstance(awaitable, asyncio.Future) else None  # IPython's, between cells
+        futures = awaitable.get_loop() if asyncio.isfuture(awaitable) else None  # IPython's, between cells
         return wait.on(own_loop() if futures is None or futures.is_closed() else futures)
     if browser.IN_BROWSER:
         raise RuntimeError("run_sync cannot wait inside a browser: use await instead")

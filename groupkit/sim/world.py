@@ -115,6 +115,7 @@ class World:
         self._trim_at = TRIM_EVERY
         self.woken = False  # a task outside was woken: it runs before the next event
         self.after_event: Callable[[], None] | None = None  # checks invariants and conditions
+        self.why_no_leader: Callable[[], str] | None = None  # for the error of a call that gets None as its peer
         self.watchers: dict[Watcher, None] = {}  # an ordered set
         self.before_end: dict[Callable[[], None], None] = {}  # displays, which read the last state
         self.busy = False  # an event is running: calls of users from inside are refused
@@ -219,7 +220,7 @@ class World:
         self.alarms.clear()
         self.rules.clear()
         self.recorders.clear()
-        self.random_faults = None
+        self.random_faults = self.why_no_leader = None
         for process in self.processes.values():
             process.hosts.clear()
             process.held.clear()

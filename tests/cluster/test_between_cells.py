@@ -1,0 +1,211 @@
+"""A notebook gives the same answer, however slowly it is run. These tests use a real kernel.
+
+No test sleeps. The cluster has pace inf, so its time stands still between cells. A person's pause is a click on a
+button that advances the clock while no cell runs."""
+
+import random
+
+import pytest
+
+from tests.front_end import front_end
+
+pytestmark = pytest.mark.slow
+
+IMPORTS = """
+import asyncio, math
+from ipywidgets import Button
+from groupkit import *
+from groupkit import textbook
+
+async def think():
+    await cluster.clock.advance(6)
+    print("thought", flush=True)
+
+async def outcome(wait):
+    try:
+        print("got", await wait)
+    except TimeoutError:
+        print("got nothing")
+
+pause, kill = Button(), Button()
+pause.on_click(lambda _: asyncio.create_task(think()))
+kill.on_click(lambda _: cluster.kill(cluster.leader()))
+"""
+SETUP = """
+cluster = Cluster(7, {}, seed={}, pace=math.inf)
+await cluster.when().leader_elected(); await cluster.clock.advance(1)
+old = cluster.leader()
+peer, other = [one.id for one in cluster if one.id != old][:2]
+"""
+FAULTS = [
+    "cluster.kill(cluster.leader())",
+    "cluster.freeze(cluster.leader())",
+    "cluster.isolate(cluster.leader())",
+    "cluster.partition({cluster.leader()})",
+    "for bond in cluster[cluster.leader()].group.bonds(): bond.cut()",
+    "cluster.at(0.5, 'kill', cluster.leader())",
+    "cluster.at(0.5, lambda cluster: cluster.kill(cluster.leader()))",
+    "cluster[old].group.transfer_leadership(other if cluster.leader() != other else old)",
+]
+HARMLESS = ["cluster.leader()", "cluster", "1 / 0", "", "cluster.timeline.digest()", "cluster.status()"]
+AWAITS = [
+    "await outcome({})",
+    "await outcome(asyncio.wait_for({}, 600))",
+    "await asyncio.gather(outcome({}))",
+    "change = {}\f await outcome(change)",
+]
+GROUP, CLUSTER = "cluster[peer].group.when().leader_changed(timeout=30)", "cluster.when().leader_changed(timeout=30)"
+
+
+class Notebook:
+    def __init__(self, front):
+        self.front, self.run = front, front.run
+        self._home = front.finish(front.start(IMPORTS))
+        self._pause, self._kill, self._pauses = front.id_of("pause"), front.id_of("kill"), 0
+
+    def begin(self, seed=1, protocol="machine=Counter"):
+        self.run(SETUP.format(protocol, seed))
+
+    def pause(self):
+        self._pauses += 1
+        self.front.click(self._pause)
+        self.front.wait_text(self._home, "\n".join(["thought"] * self._pauses))
+
+    def click_kill(self):
+        self.front.finish(self.front.click(self._kill))
+
+    def outcomes(self, cells, slowly):
+        """What the awaits of these cells give."""
+        lines = []
+        for cell in cells:
+            lines += self.front.text(self.front.finish(self.front.start(cell.strip()))).splitlines()
+            if slowly:
+                self.pause()
+        return [line for line in lines if line.startswith("got")]
+
+
+@pytest.fixture(scope="module")
+def kernel(tmp_path_factory):
+    with front_end(tmp_path_factory.mktemp("kernel")) as front:
+        yield Notebook(front)
+
+
+@pytest.fixture
+def notebook(kernel):
+    kernel.begin()
+    return kernel
+
+
+def generated(seed):
+    """A fault and the wait for its new leader, with other cells in between; then a wait that nothing ends."""
+    chance = random.Random(seed)
+    change = chance.choice([GROUP, CLUSTER])
+    fault = FAULTS[seed % len(FAULTS)]
+    between = chance.sample(HARMLESS, chance.randint(0, 2))
+    waiting = chance.choice(AWAITS).format(change).split("\f")
+    if len(waiting) == 2 and chance.random() < 0.5:  # call first
+        return [waiting[0], fault, *between, waiting[1], f"await outcome({change})"]
+    return [fault, *between, *waiting, f"await outcome({change})"]
+
+
+@pytest.mark.parametrize("seed", range(16))
+def test_pauses_change_no_answer(kernel, seed):
+    cells, leaders = generated(seed), set()
+    for slowly in (False, True):
+        kernel.begin(seed)
+        answers = kernel.outcomes(cells, slowly)
+        old, new = kernel.run("print(old, cluster.leader())").split()
+        assert answers == [f"got {new}", "got nothing"] and new != old
+        leaders.add(new)
+    assert len(leaders) == 1 or cells[0] not in FAULTS  # a pause before the fault changes the run
+
+
+def test_one_line_says_when_it_happened(notebook):
+    notebook.run("cluster.kill(old)")
+    notebook.pause()
+    said = notebook.run("new = await cluster[peer].group.when().leader_changed()")
+    expected = """
+rows = [row for row in cluster.recorder.rows if row[1:3] == ("state", peer) and row[5] == new]
+time, ago = rows[0][0], cluster.clock.now - rows[0][0]
+print(f"leader_changed() on {peer}: {new} became the leader at {time:.3f} s, {ago:.1f} s before this call")
+"""
+    assert said == notebook.run(expected)
+
+
+@pytest.mark.parametrize(
+    "cell",
+    [
+        f"change = {CLUSTER}; cluster.kill(first); new = await change",
+        f"both = asyncio.gather({CLUSTER}, {CLUSTER}); cluster.kill(first); new, _ = await both",
+        f"change = {CLUSTER}; cluster[first].group.transfer_leadership(other); new = await change",
+        f"cluster.at(1, 'kill', first); new = await {CLUSTER}",
+    ],
+)
+def test_a_cell_that_causes_a_change_gets_that_one(notebook, cell):
+    notebook.run("cluster.kill(old)")
+    notebook.pause()
+    notebook.run("first = cluster.leader(); other = peer if first == other else other")
+    assert notebook.run(f"{cell}; new == cluster.leader() != first") == "True"
+
+
+def test_a_change_while_a_cell_ran_or_before_another_fault_is_missed(notebook):
+    assert notebook.outcomes(["cluster.kill(old)", "await cluster.clock.sleep(6)"], slowly=False) == []
+    assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
+    assert notebook.outcomes(["cluster.kill(cluster.leader())", "cluster.restart(old)"], slowly=True) == []
+    assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
+
+
+def test_a_click_is_a_later_fault(notebook):
+    notebook.run("cluster.kill(old)")
+    notebook.pause()
+    notebook.click_kill()
+    assert notebook.run(f"await {CLUSTER} == cluster.leader()") == "True"
+
+
+def test_apps_and_tasks_in_the_background_neither_get_it_nor_take_it_away(notebook):
+    notebook.run("""
+seen = []
+async def watch(when):
+    while True:
+        seen.append(await when.leader_changed())
+task = asyncio.create_task(watch(cluster.when()))
+await asyncio.sleep(0)""")
+    notebook.run("cluster.kill(old)")
+    notebook.pause()
+    notebook.run("@cluster.on_each_peer\nasync def app(group): await watch(group.when())\nawait cluster.clock.sleep(1)")
+    assert notebook.run(f"new = await {CLUSTER}; task.cancel(); seen == [new]").endswith("before this call\nTrue")
+
+
+def test_each_peer_gets_it(notebook):
+    notebook.run("cluster.kill(old)")
+    notebook.pause()
+    waits = "[one.group.when().leader_changed(timeout=1) for one in cluster if one.alive]"
+    assert notebook.run(f"await asyncio.gather(*{waits}) == [cluster.leader()] * 6").endswith("True")
+
+
+def test_a_protocol_of_ones_own_and_a_run_that_is_not_recorded(kernel):
+    for protocol in ("node=textbook.Raft", "record=False"):
+        kernel.begin(protocol=protocol)
+        got = kernel.outcomes(["cluster.kill(old)", f"await outcome({CLUSTER})"], slowly=True)
+        assert got == [f"got {kernel.run('print(cluster.leader())')}"]
+
+
+def test_a_network_whose_peers_have_joined_one_by_one(kernel):
+    kernel.run("""
+cluster, key = Network(pace=math.inf), GroupKey.from_secret("s")
+groups = {name: cluster.peer(name).groups().with_key(key).join() for name in "abc"}
+await cluster.clock.advance(30)
+old = groups["a"].leader()
+group = next(group for name, group in groups.items() if name != old)""")
+    kernel.run("cluster.kill(old)")
+    kernel.pause()
+    assert kernel.run("await group.when().leader_changed(timeout=1) == group.leader() != old").endswith("True")
+
+
+def test_a_cell_that_waits_in_vain_gets_the_hint(notebook):
+    notebook.run("group = cluster[peer].group; group.execute(Counter.Increment(1))")
+    notebook.pause()
+    cell = notebook.front.start("await group.when().committed().advanced()")
+    notebook.front.wait_text(cell, "write change = group.when().committed().advanced() first")
+    notebook.front.interrupt()
+    assert "only a command or a fault" not in notebook.front.text(notebook.front.finish(cell))

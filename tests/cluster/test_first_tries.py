@@ -1,0 +1,114 @@
+"""What people try first works, or its error names the right call."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+from groupkit import Cluster, Counter, UnknownPeer, textbook
+from tests.helpers import INC, led, others, virtual
+
+SAME = {  # a first try, and the calls that it stands for
+    "c.kill('a', 'b')": "c.kill('a'); c.kill('b')",
+    "c.kill(['b', c['a']])": "c.kill('b'); c.kill('a')",
+    "c.kill({'c', 'b', 'a'})": "c.kill('a'); c.kill('b'); c.kill('c')",
+    "c.kill(peer for peer in 'ab'); c.restart(c.status().down)": "[f(x) for f in (c.kill, c.restart) for x in 'ab']",
+    "c.kill('a', 'b'); c.restart('a', 'b')": "[f(x) for f in (c.kill, c.restart) for x in 'ab']",
+    "c.kill('a', 'b'); c.restart(['a', 'b'], wipe=True)": "c.kill('a', 'b'); [c.restart(x, True) for x in 'ab']",
+    "c.freeze('a', 'b'); c.thaw('a', 'b')": "[f(x) for f in (c.freeze, c.thaw) for x in 'ab']",
+    "c.restart(c.status().down)": "pass",
+    "c.at(1, c.kill, 'a', 'b')": "c.at(1, 'kill', 'a'); c.at(1, 'kill', 'b')",
+    "c.post('kill', 'a', 'b')": "c.post('kill', 'a'); c.post('kill', 'b')",
+    "c['a'].group.bonds()['b'].cut()": "c.cut('a', 'b')",
+    "c['a'].group.bonds()[-1].cut()": "c.cut('a', 'e')",
+    "c.bond('a', 'b').cut()": "c.cut('a', 'b')",
+    "c.at(1, c.add_peer)": "c.at(1, lambda c: c.add_peer())",
+    "c.at(1, 'add_peer', 'z')": "c.at(1, lambda c: c.add_peer('z'))",
+    "c.at(1, c['a'].group.execute, INC())": "c.at(1, lambda c: c['a'].group.execute(INC()))",
+    "c.at(1, c.bond('a', 'b').cut)": "c.at(1, lambda c: c.cut('a', 'b'))",
+}
+
+
+@pytest.mark.parametrize("tried", SAME)
+@virtual
+async def test_it_does_what_the_longer_calls_do(tried: str) -> None:
+    digests = []
+    for code in (tried, SAME[tried]):
+        cluster, _ = await led(5)
+        exec(code, {"c": cluster, "INC": INC})
+        await cluster.clock.advance(3)
+        digests.append(cluster.timeline.digest())
+    assert digests[0] == digests[1]
+
+
+@pytest.mark.parametrize(
+    ("tried", "error", "named"),
+    [
+        ("c.link('a', 'b').cut()", AttributeError, "cluster.cut('a', 'b') for both directions"),
+        ("c.link('a', 'b').cut = True", AttributeError, "cluster.cut('a', 'b', one_way=True)"),
+        ("c.link('a', 'b').heal()", AttributeError, "cluster.heal('a', 'b')"),
+        ("c.crash('a')", AttributeError, "cluster.kill(peer)"),
+        ("c.isolate('a', 'b')", TypeError, "partition(['a', 'b'])"),
+        ("c.kill('a', 'zoe')", UnknownPeer, "no peer 'zoe'"),
+        ("c.at(1, 'kill', 'a', 'zoe')", UnknownPeer, "no peer 'zoe'"),
+        ("c.at(1, c.heal())", TypeError, "A call with brackets is made at once"),
+        ("c['a'].group.bonds()['a']", KeyError, "there is no bond with a"),
+        ("c['a'].group.bonds()[2]", IndexError, "no bond at position 2"),
+    ],
+)
+@virtual
+async def test_the_error_names_the_right_call_and_nothing_happens(tried: str, error: Any, named: str) -> None:
+    cluster, _ = await led()
+    with pytest.raises(error, match=re.escape(named)):
+        exec(tried, {"c": cluster})
+    await cluster.clock.advance(2)
+    assert cluster.timeline.faults().empty
+
+
+@virtual
+async def test_the_status_of_a_cluster_is_a_table() -> None:
+    cluster, _ = await led(["<a>", "b", "c"], seed=7)
+    await cluster["b"].group.execute(INC())
+    await cluster.when().converged()
+    cluster.kill("c")
+    assert repr(cluster.status()).splitlines() == [
+        "ClusterStatus: 3 peers; led by <a>; down: c",
+        "peer  role      term  leader  online  committed  log_position     bonds",
+        "<a>   leader    1     <a>     yes     1          index 1, term 1  b c",
+        "b     follower  1     <a>     yes     1          index 1, term 1  <a> c",
+        "c     down      1     –       no      0          index 1, term 1  –",
+    ]
+    html = cluster.status()._repr_html_()
+    assert html.count("<tr>") == 4 and "<a>" not in html
+    assert "role" in repr(Cluster(3, node=textbook.Raft).status()).splitlines()[1]
+
+
+@virtual
+async def test_a_leader_that_is_not_followed_yet_is_named() -> None:
+    met = 0
+    for seed in range(20):
+        cluster = Cluster(5, machine=Counter, seed=seed)
+        leader = await cluster["a"].group.when().leader_elected()
+        if cluster.leader() is None:
+            met += 1
+            words = f"{leader} is elected, but not yet followed by a majority"
+            assert words in cluster._repr_html_() and "no leader" not in cluster._repr_html_()
+            assert f"{leader} is elected, but not followed" in repr(cluster.status())
+            for call in (cluster.kill, cluster.__getitem__, lambda peer, c=cluster: c.at(1, "freeze", peer)):
+                with pytest.raises(TypeError, match=f"{words}. Use await cluster.when..\\.leader_elected"):
+                    call(cluster.leader())
+    assert met
+
+
+@virtual
+async def test_without_a_majority_the_table_and_the_error_say_why() -> None:
+    cluster, leader = await led()
+    cluster.kill(leader, others(cluster, leader)[0])
+    why = "2 of 3 peers are down: no leader can be elected until one of them restarts"
+    assert why in cluster._repr_html_()
+    with pytest.raises(TypeError, match=why):
+        cluster.kill(cluster.leader())
+    cluster.recover()
+    assert "are down" not in cluster._repr_html_()

@@ -1,0 +1,117 @@
+"""A wait that is called too late says what it has missed, and no other wait does."""
+
+from __future__ import annotations
+
+import random
+import re
+from typing import Any
+
+import pytest
+
+from groupkit import Cluster, run
+from tests.helpers import INC, led, others, virtual
+
+WAITS = [
+    *(f"group.when().{name}({{}})" for name in ("leader_changed", "offline", "is_leader", "voters_changed")),
+    *(
+        f"group.when().{position}().{step}({{}})"
+        for position in ("committed", "log")
+        for step in ("advanced", "reverted")
+    ),
+    "group.when().changed({})",
+    "group.bonds().changed({})",
+    "cluster.when().leader_changed({})",
+]
+
+
+async def cause(cluster: Cluster, leader: str, peer: str, number: int) -> None:
+    """Prepare one of several changes, and start it with the last call."""
+    group = cluster[peer].group
+    if number == 0:
+        group.execute(INC())
+    elif number == 1:
+        cluster.kill(leader)
+    elif number == 2:
+        group.transfer_leadership(others(cluster, leader, peer)[0])
+    elif number == 3:
+        group.remove_voter(others(cluster, leader, peer)[0])
+    elif number == 4:
+        await group.execute(INC())
+        cluster.kill(peer)
+        await cluster.clock.advance(1)
+        cluster.restart(peer)
+    else:
+        cluster.partition({leader, peer})
+        cluster[leader].group.feed(INC())
+        await cluster.clock.advance(10)
+        await cluster[await cluster.when().leader_elected()].group.execute(INC())
+        cluster.heal()
+
+
+async def scenario(seed: int, early: list[str]) -> tuple[dict[str, Any], dict[str, float]]:
+    """A run whose change is long over. Returns its names, and when those of the ``early`` waits ended that did."""
+    cluster, leader = await led(5, seed=seed)
+    await cluster.clock.advance(1)
+    peer = random.Random(seed).choice(others(cluster, leader))
+    names, ended = {"cluster": cluster, "group": cluster[peer].group}, {}
+    waits = {code: eval(code.format(""), names) for code in early}
+    for code, wait in waits.items():
+        wait.add_done_callback(lambda _, code=code: ended.update({code: cluster.clock.now}))
+    await cause(cluster, leader, peer, seed % 6)
+    await cluster.clock.advance(20)
+    in_time = dict(ended)
+    for wait in waits.values():
+        wait.cancel()
+    return names, in_time
+
+
+@pytest.mark.parametrize("seed", range(18))
+@virtual
+async def test_a_late_wait_has_missed_a_change_if_an_early_one_ends(seed: int) -> None:
+    _, ended = await scenario(seed, early=WAITS)
+    names, _ = await scenario(seed, early=[])
+    clock, late, called = names["cluster"].clock, {}, {}
+    for code in WAITS:
+        called[code], late[code] = clock.now, eval(code.format("timeout=1"), names)
+        await clock.advance(2)
+    for code, wait in late.items():
+        if wait.exception() is not None:
+            found = re.search(r"missed a change, ([\d.]+) virtual seconds before the call", str(wait.exception()))
+            assert bool(found) == (code in ended), (code, wait.exception())
+            if found:
+                assert (
+                    0 < float(found[1]) <= called[code] - ended[code] + 0.1
+                )  # it names the last change, not the first
+                assert f"write change = {code.format('')} first" in str(wait.exception())
+
+
+def test_the_error_of_a_script_says_it_in_place_of_the_settled_group() -> None:
+    async def main() -> None:
+        cluster, leader = await led()
+        await cluster[leader].group.execute(INC())
+        await cluster.clock.advance(6)
+        with pytest.raises(RuntimeError) as caught:
+            await cluster[leader].group.when().committed().advanced()
+        assert str(caught.value) == (
+            f"committed().advanced() on {leader} cannot end, since nothing more can happen: it has missed a change, "
+            f"6.000 virtual seconds before the call: the committed index of {leader} went from 0 to 1. To miss none, "
+            "write change = group.when().committed().advanced() first, then cause the change, then await change"
+        )
+
+    run(main)
+
+
+@virtual
+async def test_a_change_that_was_returned_or_is_older_than_a_lasting_fault_was_not_missed() -> None:
+    async def text_of(wait: Any) -> str:
+        with pytest.raises(TimeoutError) as caught:
+            await wait
+        return str(caught.value)
+
+    cluster, leader = await led(5)
+    cluster.kill(leader)
+    new = await cluster.when().leader_changed()
+    assert "missed" not in await text_of(cluster.when().leader_changed(timeout=1))
+    await cluster[new].group.execute(INC())
+    cluster.kill(others(cluster, leader, new)[:2])
+    assert "missed" not in await text_of(cluster[new].group.when().committed().advanced(timeout=1))
