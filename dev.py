@@ -3,9 +3,8 @@
 
     python3 dev.py lab      open JupyterLab on your copies of the lessons    (--edit opens the lessons themselves)
     python3 dev.py demo     run the demo in the terminal
-    python3 dev.py test     run the tests on all cores        (--quick leaves out slow and browser tests)
-                            --long runs many more storms instead
-    python3 dev.py check    check style, types and imports    (--fix corrects what it can)
+    python3 dev.py test     run the main tests on all cores   (--all runs every test, --quick fewer)
+    python3 dev.py check    check style, types and habits     (--fix corrects what it can)
     python3 dev.py bundle   bundle the JavaScript and CSS after a change    (this and check need Node.js)
     python3 dev.py bench    run the benchmarks
     python3 dev.py docs     build the documentation site and open it    (--lite adds JupyterLite, --no-open only builds)
@@ -47,6 +46,14 @@ EXTRAS = {
     "test": "dev",
     "check": "dev",
     "bench": "dev",
+}
+# The tests that `dev.py test` runs, and those of its options. pyproject.toml explains the markers.
+MAIN_TESTS = "(central or not (slow or browser)) and not (long or registry or release or habit)"
+SELECTIONS = {
+    "--all": "",
+    "--quick": f"{MAIN_TESTS} and not central",
+    "--rest": f"not ({MAIN_TESTS}) and not habit",  # with `test` and `check`, each test runs once
+    "--long": "long",
 }
 
 
@@ -228,16 +235,21 @@ def lab(arguments: "list[str]") -> int:
 def test(arguments: "list[str]") -> int:
     """Run the tests in up to four processes: each may need a JupyterLab and a browser. `-n 0` uses one process.
 
-    `--long` runs many more storms in place of the tests, and `--quick` leaves out slow and browser tests.
+    An option of ``SELECTIONS`` chooses other tests than the main ones. Tests that are named, by their path or with
+    `-k`, run unless they are long.
     """
+    chosen = [word for word in arguments if word in SELECTIONS]
+    for_pytest = [word for word in arguments if word not in SELECTIONS]
+    if len(chosen) > 1:
+        sys.exit(f"dev.py: test takes only one of {', '.join(SELECTIONS)}, not {' and '.join(chosen)}")
+    if chosen:
+        markers = SELECTIONS[chosen[0]]
+    elif any(word.startswith("-k") or "tests" in pathlib.Path(word).parts for word in for_pytest):
+        markers = "not long"
+    else:
+        markers = MAIN_TESTS
     processes = min(4, os.cpu_count() or 1)
-    which = "not long"
-    if "--long" in arguments:
-        which = "long"
-    elif "--quick" in arguments:
-        which = "not long and not slow and not browser"
-    options = [f"--numprocesses={processes}", "--maxschedchunk=1", "-m", which]
-    return run_python("-m", "pytest", *options, *(word for word in arguments if word not in ("--quick", "--long")))
+    return run_python("-m", "pytest", f"--numprocesses={processes}", "--maxschedchunk=1", "-m", markers, *for_pytest)
 
 
 def demo(arguments: "list[str]") -> int:
@@ -318,6 +330,7 @@ def check(arguments: "list[str]") -> int:
         "types": ["-m", "mypy"],
         "imports": ["-c", "from importlinter.cli import lint_imports_command as run; run()", "--no-logo"],
         "stripped notebooks": [*strip, "--verify", *notebooks],
+        "habits": ["-m", "pytest", "--quiet", "-m", "habit", "tests/repository"],
     }
     if not notebooks:
         fixes.pop()

@@ -16,7 +16,7 @@ from PIL import Image
 from playwright.sync_api import sync_playwright
 
 from groupkit import Cluster, ConsensusConfig, Counter, Timeline, run
-from tests.browser.lab import CHROMIUM_FLAGS, find_chromium
+from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
 
 BRISK = ConsensusConfig(heartbeat_interval=0.1, election_timeout=0.5, election_timeout_jitter=0.3)
 WIDTH, TOP, HEIGHT = 940, 62, 416  # of what is shown, in pixels

@@ -18,9 +18,9 @@ jobs:
       matrix:
         include:
           - { os: ubuntu-latest, python: "3.11", run: bash .ci/run }
-          - { os: ubuntu-latest, python: "3.15", run: python dev.py test --quick }
-          - { os: windows-latest, python: "3.11", run: python dev.py test --quick }
-          - { os: macos-latest, python: "3.13", run: python dev.py test --quick }
+          - { os: ubuntu-latest, python: "3.15", run: 'python dev.py test -m "not (browser or long or registry or release or habit)"' }
+          - { os: windows-latest, python: "3.11", run: 'python dev.py test -m "not (browser or long or registry or release or habit)"' }
+          - { os: macos-latest, python: "3.13", run: 'python dev.py test -m "not (browser or long or registry or release or habit)"' }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:

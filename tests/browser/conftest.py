@@ -1,6 +1,5 @@
 """Fixtures that open notebooks in a real browser: see tests/browser/lab.py and notebook.py."""
 
-import os
 import re
 import shutil
 from collections.abc import Callable, Iterator, Sequence
@@ -9,7 +8,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, Playwright, sync_playwright
 
-from tests.browser.lab import CHROMIUM_FLAGS, VIEWPORT, Lab, find_chromium
+from tests.browser.chromium import CHROMIUM_FLAGS, HOW_TO_GET_IT, find_chromium
+from tests.browser.lab import VIEWPORT, Lab
 from tests.browser.notebook import SCREENS, WAIT_SECONDS, Notebook
 
 # Errors that JupyterLab itself prints in a normal run. The second one comes when a test ends a kernel that has not yet
@@ -33,11 +33,8 @@ PASSED = pytest.StashKey[bool]()
 @pytest.fixture(scope="session")
 def playwright() -> Iterator[Playwright]:
     """Playwright, which controls the browsers. Each process can have only one."""
-    if find_chromium() is None:
-        reason = "Chromium was not found; run `apt install chromium`, or set CHROMIUM to the path of a Chromium"
-        if os.environ.get("CI"):
-            pytest.fail(reason)
-        pytest.skip(reason)
+    if find_chromium() is None:  # in CI; elsewhere tests/conftest.py has left the test out
+        pytest.fail(f"this test needs a browser: {HOW_TO_GET_IT}")
     with sync_playwright() as playwright:
         yield playwright
 

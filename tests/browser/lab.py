@@ -7,10 +7,8 @@
 
 `nb.run_all(wait=False)` starts the cells and returns, so that the test can act while a cell awaits; then call
 `nb.wait_done()`. Check text in the page, not pixels. `nb.screenshot("name")` saves a picture for people.
-The environment variable CHROMIUM selects a browser that is not on the path.
 """
 
-import os
 import re
 import shutil
 import tempfile
@@ -22,32 +20,16 @@ from typing import Literal, Self
 import nbformat
 from playwright.sync_api import ConsoleMessage, Page, Playwright
 
+from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
 from tests.browser.notebook import WAIT_SECONDS, Notebook
 from tests.browser.server import Server
 
-CHROMIUM_NAMES = ("chromium", "chromium-browser", "google-chrome", "chrome")
-CHROMIUM_FLAGS = [
-    "--no-sandbox",
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-sync",
-]
 HERE = re.compile(r"^(data:|blob:|about:|(https?|wss?)://127\.0\.0\.1[:/])")
 OPEN = """name => window.jupyterapp.commands.execute("docmanager:open", { path: name, factory: "Notebook" })
   .then(() => null)"""
 CLOSE_ALL = "() => { for (const widget of [...(window.jupyterapp?.shell.widgets('main') ?? [])]) widget.dispose(); }"
 VIEWPORT = {"width": 1280, "height": 900}
 KERNELSPEC = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
-
-
-def find_chromium() -> str | None:
-    """The path of a Chromium on this computer, or None."""
-    if named := os.environ.get("CHROMIUM"):
-        return named
-    return next((path for name in CHROMIUM_NAMES if (path := shutil.which(name))), None)
 
 
 class Lab:

@@ -153,8 +153,8 @@ class Notebook:
     def wait_output(self, index: int, pattern: str, timeout: float = WAIT_SECONDS) -> str:
         """Wait until the outputs of one cell show text that matches `pattern`, and return the text."""
         self.page.wait_for_function(
-            f"([i, p]) => new RegExp(p).test([...{PANEL}.content.widgets[i].node"
-            ".querySelectorAll('.jp-OutputArea-output')].map(o => o.innerText).join('\\n'))",
+            f"([i, p]) => new RegExp(p).test([...{PANEL}.content.widgets[i]?.node"
+            ".querySelectorAll('.jp-OutputArea-output') ?? []].map(o => o.innerText).join('\\n'))",
             arg=[index, pattern],
             timeout=timeout * 1000,
         )

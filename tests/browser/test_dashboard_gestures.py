@@ -34,7 +34,7 @@ def paused_with_messages(notebook, *cells):
 
 
 def no_error(nb):
-    nb.page.wait_for_function("() => !document.querySelector('.gk-error').textContent")
+    nb.page.wait_for_function("() => document.querySelector('.gk-error')?.textContent === ''")
 
 
 def test_a_message_is_read_dropped_delayed_and_sent_twice(notebook):
@@ -286,7 +286,7 @@ def test_groups_of_other_sizes(notebook):
         nb.page.wait_for_function("count => document.querySelectorAll('.gk-peer').length === count", arg=peers)
         nb.wait_text(LEADER, "term 1")
         nb.click("Write")
-        nb.page.wait_for_function("() => /:1/.test(document.querySelector('.gk-commits').dataset.committed)")
+        nb.page.wait_for_function("() => document.querySelector('.gk-commits')?.dataset.committed?.includes(':1')")
         first = value(nb, ".gk", "data-leader")
         nb.click_on(f"[data-peer={first}]")
         wait_attribute(nb, f"[data-peer={first}]", "data-role", "down")
@@ -306,7 +306,7 @@ def test_links_are_chosen_where_they_cross_and_a_write_that_waits_says_so(notebo
     nb.click("Write")
     nb.wait_text(".gk-answer", "^(no leader|[de] reaches only 2 of 5): the write waits$")
     nb.click_on("[data-peer=a]")
-    nb.page.wait_for_function("() => document.querySelector('.gk-answer').textContent === ''")
+    nb.page.wait_for_function("() => document.querySelector('.gk-answer')?.textContent === ''")
 
 
 CROSSING = 0.382  # of the way from one peer of five to the next but one

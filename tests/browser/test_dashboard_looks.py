@@ -25,7 +25,7 @@ ALONE = "cluster.clock.pause()\nCommitPlot(cluster)"
 # The ring is drawn in the size that its box has now.
 DRAWN = """() => {
   const ring = document.querySelector('.gk-ring');
-  return ring.querySelector('canvas').width === Math.round(ring.clientWidth * devicePixelRatio);
+  return ring && ring.querySelector('canvas')?.width === Math.round(ring.clientWidth * devicePixelRatio);
 }"""
 # What sticks out of the picture to the left or right.
 OUTSIDE = """picture => {

@@ -33,8 +33,8 @@ def test_nothing_is_sent_while_time_stands_still_or_the_page_is_hidden(notebook)
     nb.wait_done()
     nb.page.set_viewport_size({"width": 1280, "height": 900})
     nb.page.wait_for_function(  # again and again: the notebook gets its new size later than the page
-        "() => { document.querySelectorAll('.jp-Cell')[3].scrollIntoView({block: 'end'});"
-        " return document.querySelector('.gk').getBoundingClientRect().bottom < 0; }"
+        "() => { document.querySelectorAll('.jp-Cell')[3]?.scrollIntoView({block: 'end'});"
+        " return document.querySelector('.gk')?.getBoundingClientRect().bottom < 0; }"
     )
     nb.run_cell(5)  # the kernel knows that nobody looks
     assert sent_in_a_second(nb) == 0

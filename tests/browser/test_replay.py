@@ -12,9 +12,9 @@ pytestmark = pytest.mark.browser
 ROOT = ".gk-replay"
 WAIT = f"""new Promise((done, fail) => {{
   const began = performance.now();
-  const r = document.querySelector("{ROOT}").dataset;
   const look = () => {{
-    if (CONDITION) done();
+    const r = document.querySelector("{ROOT}")?.dataset;
+    if (r && (CONDITION)) done();
     else if (performance.now() - began > {WAIT_SECONDS * 1000})
       fail(new Error("not reached; the page says " + JSON.stringify(r)));
     else requestAnimationFrame(look);
@@ -100,6 +100,7 @@ def show(chromium, tmp_path):
     assert all(url.startswith("file:") for url in asked) and len(asked) == next(number)
 
 
+@pytest.mark.central
 def test_it_plays_pauses_and_ends(show):
     shown = show(a_run())
     assert (shown.fact("state"), shown.now) == ("paused", 0.0)
@@ -119,6 +120,7 @@ def test_it_plays_pauses_and_ends(show):
     shown.until("r.state === 'ended'")
 
 
+@pytest.mark.central
 def test_any_moment_is_shown_as_it_was(show):
     timeline = a_run()
     shown = show(timeline)

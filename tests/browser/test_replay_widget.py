@@ -161,7 +161,8 @@ def test_it_wears_the_theme_and_fits_its_cell(notebook, peers):
     shown = Shown(nb)
     shown.at((first[2] + first[3]) / 2)
     alike = (  # colours may come after their theme
-        "all => new Set(all.map(css => getComputedStyle(document.querySelector(css)).backgroundColor)).size === 1"
+        "all => { const parts = all.map(css => document.querySelector(css));"
+        " return parts.every(Boolean) && new Set(parts.map(e => getComputedStyle(e).backgroundColor)).size === 1; }"
     )
     for theme in ("light", "dark"):
         nb.theme(theme)
@@ -170,7 +171,8 @@ def test_it_wears_the_theme_and_fits_its_cell(notebook, peers):
         for width in (1280, 700):
             nb.page.set_viewport_size({"width": width, "height": 1700})
             nb.page.wait_for_function(
-                "css => { const e = document.querySelector(css); return e.scrollWidth <= e.clientWidth; }", arg=ROOT
+                "css => { const e = document.querySelector(css); return e && e.scrollWidth <= e.clientWidth; }",
+                arg=ROOT,
             )
         nb.page.set_viewport_size({"width": 1280, "height": 1700})
     assert len(shown.peers("role")) == peers

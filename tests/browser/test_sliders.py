@@ -64,7 +64,7 @@ def use_ipykernel(nb, version, folder):
     [
         ("", "perCommTarget"),
         pytest.param("", "disabled", marks=pytest.mark.long),
-        pytest.param("6.31.0", "perCommTarget", marks=pytest.mark.long),  # it has none
+        pytest.param("6.31.0", "perCommTarget", marks=pytest.mark.registry),  # it has none
     ],
 )
 def test_every_move_reaches_the_cluster_between_cells_and_while_one_awaits(notebook, tmp_path, older, subshells):

@@ -10,8 +10,8 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 LAPTOP = {"width": 1366, "height": 635 - 24}  # the JupyterLab of the tests has no status bar
 IN_VIEW = """css => {
   const box = document.querySelector(css)?.getBoundingClientRect();
-  const view = document.querySelector(".jp-Notebook").getBoundingClientRect();
-  return box?.height > 100 && box.top >= view.top - 1 && box.bottom <= view.bottom + 1;
+  const view = document.querySelector(".jp-Notebook")?.getBoundingClientRect();
+  return box?.height > 100 && box.top >= view?.top - 1 && box.bottom <= view.bottom + 1;
 }"""
 CELLS = [
     BUILD.replace('"feed"', '"logs"'),
@@ -46,7 +46,7 @@ def test_a_lesson_on_a_laptop(notebook):
     first, second = (cell.outputs[1].data["text/plain"] for cell in nb.saved().cells[:2])
     assert (first.count("down"), second.count("down")) == (0, 3)
     nb.run_cell(2)
-    nb.page.wait_for_function("() => document.querySelector('.gk-answer').textContent === ''")
+    nb.page.wait_for_function("() => document.querySelector('.gk-answer')?.textContent === ''")
 
     nb.page.evaluate(f"() => {{ {PANEL}.content.activeCellIndex = 3; }}")
     nb.command("notebook:run-cell-and-select-next")
@@ -57,6 +57,7 @@ def test_a_lesson_on_a_laptop(notebook):
 # Whether nothing hides the top or the bottom of these elements.
 SEEN = """selectors => selectors.every((css) => {
   const element = document.querySelector(css);
+  if (!element) return false;
   const { left, width, top, bottom } = element.getBoundingClientRect();
   return [top + 2, bottom - 2].every((y) => element.contains(document.elementFromPoint(left + width / 2, y)));
 })"""

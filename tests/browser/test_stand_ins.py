@@ -49,7 +49,7 @@ UNREADABLE = """() => {
     return Math.max(ratio, 1 / ratio) < 4.5;
   }).map((e) => `${e.closest("body > div").id}: ${e.textContent}`);
 }"""
-ALL_DRAWN = "theme => !document.querySelector(`.gk:not([data-theme=${theme}])`)"
+ALL_DRAWN = "theme => document.querySelector('.gk') && !document.querySelector(`.gk:not([data-theme=${theme}])`)"
 HEIGHTS = "() => Object.fromEntries([...document.body.children].map((e) => [e.id, e.offsetHeight]))"
 # Each canvas keeps its texts, and the colours of its bars and lines.
 KEEP_DRAWN = """() => {

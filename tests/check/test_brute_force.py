@@ -82,6 +82,7 @@ def agree(history: list[Operation], model: Any) -> LinearizabilityResult:
     return result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [RegisterModel, KeyValueModel, CounterModel])
 def test_ready_made_models_agree_with_all_orders(model: type[Any]) -> None:
     @settings(max_examples=400)

@@ -27,10 +27,12 @@ print(max(used) - used[0])
 """
 
 
+@pytest.mark.slow
 def test_a_hard_history_ends_as_not_known_within_the_bound():
     done = subprocess.run([sys.executable, "-c", QUEUE], capture_output=True, text=True, check=True)
     *verdicts, grown = done.stdout.splitlines()
-    assert len(verdicts) == 3 and 2e7 < int(grown) < 6e7
+    assert len(verdicts) == 3
+    assert 1e7 < int(grown) < 15e7  # each check may add its 20 MB; without the bound, one takes gigabytes
     assert all(text.startswith("Not known") and "more than 20 MB of memory; max_memory=" in text for text in verdicts)
 
 

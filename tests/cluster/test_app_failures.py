@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 
 from groupkit import AppFailed, Cluster, SafetyViolated, run
+from groupkit.runtime.unnoticed import UnreadViolations
 from tests.helpers import virtual
 
 
@@ -217,3 +218,32 @@ async def test_an_app_that_replaces_another_one_says_so(make):
     cluster.on_leader(name="z")(make("z"))
     cluster.on_leader(name="z")(make("other"))
     assert list(cluster.apps) == ["client", "x", "z"]
+
+
+def test_reading_the_failure_of_a_second_cluster_hides_no_first():
+    async def failed_wait():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            raise AssertionError
+
+        await asyncio.wait([wait := cluster.clock.sleep(1)])
+        return wait
+
+    async def main():
+        await failed_wait()
+        with pytest.raises(AppFailed):
+            await (await failed_wait())
+
+    with pytest.raises(AppFailed):
+        run(main)
+
+
+def test_reading_the_violations_of_one_cluster_hides_no_others():
+    unread, of_first, of_second = UnreadViolations(), ["x"], ["y"]
+    unread.begin()
+    unread.added(of_first)
+    unread.added(of_second)
+    unread.read(of_second)
+    assert unread.end() == ["x"]

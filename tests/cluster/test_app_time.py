@@ -152,3 +152,33 @@ async def test_what_cannot_be_simulated_is_named(what, monkeypatch):
     event.set()
     with pytest.raises(ValueError, match='app_time is "real" or "virtual", not True'):
         Cluster(1, app_time=True)
+
+
+@virtual
+async def test_a_drift_changes_only_the_clock_of_its_peer():
+    cluster, seen = Cluster(2, app_time="virtual"), {}
+    cluster.drift("a", 3)
+
+    @cluster.on_each_peer
+    async def app(group):
+        await cluster.clock.sleep(1)
+        seen[group.peer_id()] = asyncio.get_running_loop().time()
+
+    await cluster.clock.sleep(2)
+    assert seen == pytest.approx({"a": 3, "b": 1})
+
+
+@pytest.mark.parametrize("delay", [1e-300, 1e-18, 1e-12])
+@virtual
+async def test_a_very_short_sleep_takes_some_time(delay):
+    cluster, times = Cluster(1, app_time="virtual"), []
+
+    @cluster.on_each_peer
+    async def app(group):
+        await asyncio.sleep(1)
+        for _ in range(10):
+            await asyncio.sleep(delay)
+            times.append(cluster.clock.now)
+
+    await cluster.clock.sleep(2)
+    assert len(set(times)) == 10 and times[-1] == pytest.approx(1 + 10 * timers.SHORTEST, abs=1e-9)

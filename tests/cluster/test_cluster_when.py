@@ -102,3 +102,15 @@ async def test_peers_report_their_changes_only_while_somebody_waits_for_the_clus
     waiting = cluster.when().leader_changed()
     cluster.kill(await elected)
     assert await waiting != await elected
+
+
+@virtual
+async def test_peers_that_follow_one_leader_in_different_terms_have_not_converged() -> None:
+    cluster, leader = await led(3, seed=0)
+    late, other = others(cluster, leader)
+    cluster.link(leader, late).latency = cluster.link(other, late).latency = 0.5
+    await cluster[leader].group.transfer_leadership(other, timeout=1)
+    await cluster[other].group.transfer_leadership(leader, timeout=1)
+    assert cluster[late].group.status().term == 1 and cluster[leader].group.status().term == 3
+    await cluster.when().converged(timeout=5)
+    assert cluster[late].group.status().term == 3

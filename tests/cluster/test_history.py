@@ -112,3 +112,15 @@ async def test_no_two_moments_are_equal_and_calls_of_one_instant_keep_their_orde
     moments = [time for one in history for time in (one.call, one.ret)]
     assert len(set(moments)) == len(moments) and [one.input[1] for one in history] == list(range(5))
     assert [one.call for one in history] == sorted(one.call for one in history)
+
+
+class QuietRegister(Register):
+    def apply(self, command, ctx):
+        super().apply(command, ctx)
+
+
+@virtual
+async def test_a_compare_and_set_without_a_result_is_not_a_failed_one() -> None:
+    cluster = Cluster(1, machine=QuietRegister)
+    await cluster["a"].group.execute(Register.CompareAndSet(None, 1))
+    assert cluster.history()[0].ret is None

@@ -290,6 +290,7 @@ def test_an_interrupted_run_sync_ends() -> None:
     assert not cluster._pump.awaited
 
 
+@pytest.mark.slow
 def test_the_stop_button_pressed_twice_ends_an_apply_that_never_ends(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

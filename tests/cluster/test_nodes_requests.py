@@ -207,3 +207,24 @@ async def test_a_request_that_was_refused_and_is_tried_again_may_have_taken_effe
     assert not cluster.history(), "it was only refused"
     await cluster.clock.advance(2)
     assert [(one.client, one.ret) for one in cluster.history()] == [("client", None)]
+
+
+class ReplacesItsLog(Node):
+    durable = ("log",)
+
+    def __init__(self):
+        self.log = []
+
+    def on_client_request(self, request, value):
+        self.log = list(value)
+        self.answer(request, None)
+
+
+@virtual
+async def test_a_log_that_is_cut_and_grows_in_one_event_is_stored_so() -> None:
+    cluster = Cluster(1, node=ReplacesItsLog)
+    await cluster["a"].request([1, 2])
+    await cluster["a"].request([1, 3, 4])
+    cluster.kill("a")
+    cluster.restart("a")
+    await cluster.when().holds(lambda nodes: nodes["a"].log == [1, 3, 4], timeout=1)

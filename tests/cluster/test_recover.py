@@ -33,6 +33,7 @@ def some_fault(random, raft):
     return random.choice(faults + [("fail_disk", a)] * raft)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, PLACES, {"node": textbook.Raft}], ids=["raft", "places", "nodes"])
 @virtual
 async def test_after_any_faults_all_is_as_it_was_built_and_the_run_replays(options, tmp_path):

@@ -30,6 +30,7 @@ def without_utf8(folder: Path, *arguments: str) -> subprocess.CompletedProcess[b
     return subprocess.run([sys.executable, *arguments], cwd=folder, env=env, capture_output=True, timeout=200)
 
 
+@pytest.mark.slow
 def test_a_file_may_print_any_text(tmp_path):
     (tmp_path / "mine.py").write_text(PRINTS, encoding="utf-8")
     assert b"3 of 3 parts passed" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout

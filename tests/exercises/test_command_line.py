@@ -52,11 +52,13 @@ def test_a_file_is_graded_and_the_grade_is_written_as_json(solution, tmp_path):
     assert "Leader Completeness" in grade["parts"][2]["text"]
 
 
+@pytest.mark.slow
 def test_a_class_can_be_named(solution, capsys):
     assert command.main(["vote", f"{solution(WRONG)}:First", "--seed", "5"]) == 0
     assert "4 of 4 parts passed" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_two_phase_commit_takes_the_two_classes_by_their_names():
     assert command.main(["two_phase_commit", str(SOLUTIONS / "two_phase_commit.py")]) == 0
 
@@ -79,6 +81,7 @@ def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, cap
     assert grade["score"] is None and printed in grade["error"]
 
 
+@pytest.mark.slow
 def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
     assert command.LIMIT == 60
     monkeypatch.setattr(command, "LIMIT", 5)
@@ -110,6 +113,7 @@ def test_an_unknown_class_is_wrong_use(solution, capsys):
     assert "defines First, Last. Name what is to be graded: solution.py:Name" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_in_pytest_a_check_is_an_assertion(solution, tmp_path):
     test = "\ndef test_my_vote():\n    assert exercises.vote.check(Last)\n"
     done = subprocess.run(

@@ -15,6 +15,7 @@ from tests.exercises.mistakes import IgnoresTheLog
 PAGE = Path(__file__).parents[2] / "docs" / "exercises.md"
 
 
+@pytest.mark.slow
 def test_the_examples_run_one_after_another() -> None:
     text = PAGE.read_text(encoding="utf-8")
     names: dict[str, object] = {"__name__": "exercises"}

@@ -44,6 +44,7 @@ def test_the_asserts_of_a_run_count_wherever_they_stand(steps, number):
     assert exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine).score == number
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("timeout", [None, 120, 86_400])
 def test_no_timeout_of_a_prepared_worker_is_long_enough(timeout):
     class Worker(Node):

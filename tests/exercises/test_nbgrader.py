@@ -64,7 +64,7 @@ def cell(source, name, **more):
     return new_code_cell(source, metadata={"nbgrader": {**kind, **more}})
 
 
-@pytest.mark.slow
+@pytest.mark.registry
 def test_students_get_points(nbgrader):
     answer = f"{BEGIN}        ### BEGIN SOLUTION{ANSWER}        ### END SOLUTION"
     cells = [cell(answer, "vote", solution=True), cell(CHECK, "check", grade=True, locked=True, points=10)]

@@ -132,6 +132,7 @@ def lock(load, tmp_path, monkeypatch):
     return look_up("my.py:lock").exercise
 
 
+@pytest.mark.slow
 def test_all_commands_take_it(lock, capsys):
     assert command.main(["new", "my.py:lock"]) == 0
     assert command.main(["my.py:lock", "lock.ipynb"]) == 1

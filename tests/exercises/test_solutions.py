@@ -21,7 +21,8 @@ def correct() -> list:
         module = import_module(f"tests.exercises.solutions.{name}")
         own = [one for one in vars(module).values() if isinstance(one, type) and one.__module__ == module.__name__]
         many = module.PAIRS if name == "two_phase_commit" else [(one,) for one in own if issubclass(one, Node)]
-        found += [pytest.param(name, one, id=f"{name}: {one[0].__name__}") for one in many]
+        marks = [pytest.mark.slow] if name in ("paxos", "raft") else []
+        found += [pytest.param(name, one, id=f"{name}: {one[0].__name__}", marks=marks) for one in many]
     return found
 
 

@@ -69,6 +69,7 @@ CASES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol, style", CASES)
 def test_a_style_gets_full_marks_and_comes_into_every_situation(protocol, style):
     grade = (exercises.raft if protocol is Raft else exercises.paxos).check(made(protocol, style))

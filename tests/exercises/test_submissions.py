@@ -100,6 +100,7 @@ def test_an_unclear_layout_is_refused(names, option, tmp_path):
         found(tmp_path, names)
 
 
+@pytest.mark.slow
 def test_canvas_gets_its_table_and_every_file_is_accounted_for(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(archives, "LARGEST", 1000)
@@ -152,6 +153,7 @@ def test_two_archives_in_one_submission_do_not_overwrite_each_other(tmp_path):
     assert [Path(file).read_text(encoding="utf-8") for file in ann.files.values()] == ["final", "old"]
 
 
+@pytest.mark.slow
 def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, capfd):
     folder = tmp_path / "class"
     folder.mkdir()

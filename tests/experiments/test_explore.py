@@ -514,6 +514,7 @@ def test_a_violation_that_lies_deep_is_found_in_stages():
     assert result.cluster["c"].node.role == "leader"
 
 
+@pytest.mark.slow
 def test_the_bug_of_2015_in_changes_of_the_voters():
     """Without one more rule than diss. 4.1 has, two leaders change the voters, each without the other."""
     rules = Rules().without("own_term_before_change", "pre_vote", "check_quorum")
@@ -738,6 +739,7 @@ print(result.verdict, result.states, *result.steps, result.timeline.digest(), se
 """
 
 
+@pytest.mark.slow
 def test_the_same_steps_in_every_process():
     def printed(seed):
         env = {**os.environ, "PYTHONHASHSEED": seed, "PYTHONPATH": os.pathsep.join(sys.path)}
@@ -806,6 +808,7 @@ def test_attributes_that_cannot_be_copied():
         explore(Odd, 1, progress=False)
 
 
+@pytest.mark.slow
 def test_the_examples_of_the_documentation(capsys):
     page = (tree.ROOT / "docs" / "explore.md").read_text(encoding="utf-8")
     names = {}

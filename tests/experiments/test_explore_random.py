@@ -188,6 +188,7 @@ def compare_invariant(seed, coins):
     return number
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("coins", "seeds"), [(0, 200), (0.25, 100)])
 def test_random_protocols(coins, seeds):
     """All states are found, and a violation after as few steps as possible."""
@@ -217,6 +218,7 @@ def compare_goal(seed):
     return result.verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(100), pytest.param(range(100, 300), marks=pytest.mark.long)])
 def test_random_goals(seeds):
     verdicts = [compare_goal(seed) for seed in seeds]

@@ -78,6 +78,7 @@ def compare(seed):
     return result.verdict, live.pop() if len(live) == 1 else None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 90), marks=pytest.mark.long)])
 def test_random_protocols_beside_live_runs(seeds):
     found = {seed: compare(seed) for seed in seeds}
@@ -201,3 +202,23 @@ def test_holds_warns_if_timers_were_left_out():
 def test_steps_by_hand_know_of_a_timeout_that_is_put_off():
     assert "put off each time" in Stepping(Watches, 2, settled=course.a_leader, timers=1).violation
     assert not Stepping(type("Slow", (Watches,), {"period": 0.3}), 2, settled=course.a_leader, timers=1).violation
+
+
+class Gambler(groupkit.Node):
+    """It wins by sixteen heads in a row. That is rare, but always possible."""
+
+    def __init__(self):
+        self.heads = 0
+
+    def on_start(self):
+        self.after(0.1, self.toss)
+
+    def toss(self):
+        self.heads = self.heads + 1 if self.random.choice([True, False]) else 0
+        if self.heads < 16:
+            self.after(0.1, self.toss)
+
+
+def test_a_goal_that_needs_a_lucky_draw_is_not_out_of_reach():
+    result = explore(Gambler, peers=1, settled=lambda nodes: nodes["a"].heads == 16, timers=0, progress=False)
+    assert result.verdict != "broken", str(result)

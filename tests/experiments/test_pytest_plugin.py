@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 TESTS = """
 import pytest
 from groupkit import Cluster, Node, storm
@@ -72,6 +74,7 @@ def pytest_in(folder: Path, *arguments: str) -> str:
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True).stdout
 
 
+@pytest.mark.slow
 def test_a_test_runs_with_each_seed_up_to_the_first_that_fails(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(TESTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
@@ -87,6 +90,7 @@ def test_a_test_runs_with_each_seed_up_to_the_first_that_fails(tmp_path: Path) -
     assert "3 passed" in pytest_in(tmp_path, "--groupkit-seed", "0-1", "-k", "storm or numbers")
 
 
+@pytest.mark.slow
 def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> None:
     (tmp_path / "conftest.py").write_text(CONFTEST, encoding="utf-8")
     for name, mark, arguments in (
@@ -163,6 +167,7 @@ def test_teardown(database):
 """
 
 
+@pytest.mark.slow
 def test_no_failure_is_hidden(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(UNNOTICED, encoding="utf-8")
     printed = pytest_in(tmp_path)
@@ -184,6 +189,7 @@ def test_a_project_may_have_its_own_mark_and_fixture_of_these_names(tmp_path: Pa
     assert "1 passed" in pytest_in(tmp_path)
 
 
+@pytest.mark.slow
 def test_the_script_of_a_report_runs_from_any_folder(tmp_path: Path) -> None:
     (tmp_path / "tests").mkdir()
     (tmp_path / "project.py").touch()

@@ -42,6 +42,7 @@ def file(tmp_path: Path) -> str:
     return str(path)
 
 
+@pytest.mark.slow
 def test_many_storms_have_a_table_an_exit_status_and_files(
     file: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -134,6 +135,7 @@ def test_the_file_may_be_on_another_drive(file: str, tmp_path: Path, monkeypatch
     assert json.loads((tmp_path / "r.json").read_bytes())["file"] == file
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "line"),
     [("kv/store.py", "from . import sizes"), ("my-kv/inner/store.py", "from .. import sizes"), ("kv/token.py", "")],

@@ -44,6 +44,7 @@ def test_the_failure_detector_is_right(capsys):
         assert len(lines) == 3
 
 
+@pytest.mark.central
 @pytest.mark.slow
 def test_the_coordinator_is_right_also_after_a_restart():
     lesson = Lesson("04_two_phase_commit")

@@ -8,7 +8,7 @@ from tests.repository import tree
 from tests.repository.environments import PINNED, Environment
 
 
-@pytest.mark.long
+@pytest.mark.registry
 def test_plain_tests_and_seeds_work_from_pytest_7_4_on(tmp_path):
     environment = Environment(tmp_path / "venv")
     assert environment.install(*PINNED, tree.ROOT) == ""

@@ -100,6 +100,7 @@ def test_numbers_have_three_digits_that_matter(value, text):
     assert tables.number(value) == text
 
 
+@pytest.mark.slow
 def test_the_command_prints_its_tables_and_writes_its_file(monkeypatch, capsys, tmp_path):
     few = [case for case in SMALL if case.name in (cases.TRIAL, cases.ONE) and case.peers == 5]
     monkeypatch.setattr(command, "every_case", lambda: few)

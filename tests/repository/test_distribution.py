@@ -36,7 +36,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return out
 
 
-@pytest.mark.slow
+@pytest.mark.registry
 def test_the_wheel_holds_both_packages_whole(built):
     (wheel,) = built.glob("*.whl")
     assert wheel.name == f"groupkit-{__version__}-py3-none-any.whl"
@@ -47,7 +47,7 @@ def test_the_wheel_holds_both_packages_whole(built):
     assert any(name.endswith("licenses/LICENSE") for name in names)
 
 
-@pytest.mark.slow
+@pytest.mark.registry
 def test_the_sdist_holds_what_is_needed_to_work_on_it(built):
     (sdist,) = built.glob("*.tar.gz")
     with tarfile.open(sdist) as archive:
@@ -74,7 +74,7 @@ print(run(main))
 """
 
 
-@pytest.mark.slow
+@pytest.mark.registry
 def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tmp_path):
     environment = Environment(tmp_path / "venv")
     for kind in ("whl", "tar.gz"):

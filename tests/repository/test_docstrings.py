@@ -37,6 +37,7 @@ def is_error(name: str) -> bool:
     return inspect.isclass(thing) and issubclass(thing, Exception)
 
 
+@pytest.mark.habit
 def test_names_without_an_example_are_shown_elsewhere():
     without = {name for name in groupkit.__all__ if not examples(name) and not is_error(name)}
     assert without <= set(SHOWN_AT)
@@ -74,16 +75,19 @@ def undocumented(module) -> list[str]:
     return found
 
 
+@pytest.mark.habit
 @pytest.mark.parametrize("module", [groupkit, groupkit_widgets], ids=lambda module: module.__name__)
 def test_every_public_function_and_class_has_a_docstring(module):
     assert not undocumented(module)
 
 
+@pytest.mark.habit
 @pytest.mark.parametrize("module", [groupkit, groupkit_widgets], ids=lambda module: module.__name__)
 def test_the_packages_document_themselves(module):
     assert module.__doc__
 
 
+@pytest.mark.habit
 @pytest.mark.parametrize("name", ["check", "papers", "plot", "schedules"])
 def test_public_modules_are_imported_by_their_public_names(name):
     module = importlib.import_module(f"groupkit.{name}")

@@ -11,6 +11,8 @@ import pytest
 from groupkit.exercises.file_formats import without_magics
 from tests.repository import tree
 
+pytestmark = pytest.mark.habit
+
 # For each function: the place of its mode, the default mode, and the place of its encoding.
 FUNCTIONS = {
     **dict.fromkeys(["open", "io.open", "os.fdopen"], (1, "r", 3)),

@@ -13,6 +13,8 @@ from packaging.utils import canonicalize_name
 
 from tests.repository import tree
 
+pytestmark = pytest.mark.habit
+
 PROJECT = tomllib.loads((tree.ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 ENVIRONMENT = yaml.safe_load((tree.ROOT / "environment.yml").read_text(encoding="utf-8"))
 

@@ -2,7 +2,11 @@
 
 import re
 
+import pytest
+
 from tests.repository import tree
+
+pytestmark = pytest.mark.habit
 
 # Each is written in two parts, so that this file passes its own test.
 MACHINE_PATHS = ["/ro" + "ot", "/wo" + "rk/", "/t" + "mp/", "/ho" + "me/", "/Use" + "rs/", "C:" + r"\\"]

@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from tests.repository import tree
 
 # ruff and import-linter check this too; here it is checked when only the tests run.
@@ -30,16 +32,19 @@ def imports_of(*folders: str) -> list[tuple[str, str]]:
     return [(tree.name_of(path), name) for path in tree.sources(*folders) for _, name in tree.imports(tree.parse(path))]
 
 
+@pytest.mark.habit
 def test_simulation_and_protocol_know_no_event_loop_no_wall_time_and_no_frames():
     found = [(file, name) for file, name in imports_of(*PURE) if name.split(".")[0] in NEVER]
     assert found == [LOCKS, (DRAWS, "random.Random")], "random numbers come from the named streams of sim/world.py only"
 
 
+@pytest.mark.habit
 def test_the_simulated_world_knows_no_protocol():
     inside = {name.split(".")[1] for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")}
     assert inside <= {"sim", "plain", "arguments"}
 
 
+@pytest.mark.habit
 def test_check_stands_alone_on_the_standard_library():
     strangers = [
         (file, name)

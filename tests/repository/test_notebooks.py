@@ -9,6 +9,8 @@ import pytest
 
 from tests.repository import tree
 
+pytestmark = pytest.mark.habit
+
 LESSONS = sorted((tree.ROOT / "notebooks").glob("*.ipynb"))
 INTERNAL = re.compile(r"groupkit\.(values|sim|raft|timeline|runtime|cluster|experiments)\b|groupkit_widgets\.\w+\.")
 each_lesson = pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)

@@ -9,7 +9,7 @@ from jupyter_client.kernelspec import KernelSpecManager
 from tests.repository import tree
 from tests.repository.environments import Environment
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.registry
 
 # Some lines of https://github.com/googlecolab/backend-info/blob/main/pip-freeze.txt, October 2026.
 COLAB = [

@@ -2,7 +2,11 @@
 
 import re
 
+import pytest
+
 from tests.repository import tree
+
+pytestmark = pytest.mark.habit
 
 LIST, PLANS, *_ = (tree.ROOT / "notebooks" / "README.md").read_text(encoding="utf-8").split("\n## ")
 LESSON = re.compile(r"\b[01]\d\b")

@@ -7,8 +7,12 @@ import sys
 from functools import cache
 from pkgutil import resolve_name
 
+import pytest
+
 import groupkit
 from tests.repository import tree
+
+pytestmark = pytest.mark.habit
 
 SPECIAL = ("__getitem__", "__iter__", "__aiter__", "__anext__", "__await__", "__aenter__", "__enter__", "__call__")
 

@@ -3,8 +3,12 @@
 import hashlib
 import re
 
+import pytest
+
 import groupkit
 from tests.repository import tree
+
+pytestmark = pytest.mark.release
 
 RELEASES = tree.ROOT / "tests" / "data" / "releases.txt"  # version and digest of its source, a line each
 

@@ -284,6 +284,7 @@ def test_leaving_the_with_block_closes() -> None:
     go()
 
 
+@pytest.mark.slow
 def test_a_thousand_clusters_one_after_another_need_flat_memory() -> None:
     async def one(seed: int) -> None:
         cluster = Cluster(3, machine=Counter, seed=seed)
@@ -353,6 +354,7 @@ def _python(executable: str, code: str, **environment: str) -> str:
     return done.stdout
 
 
+@pytest.mark.slow
 def test_one_script_has_one_trace_under_every_hash_seed() -> None:
     digests = {_python(sys.executable, SCRIPT, PYTHONHASHSEED=seed) for seed in ("0", "1", "4242")}
     assert len(digests) == 1

@@ -37,6 +37,7 @@ async def test_programs_of_several_clusters_at_once():
     assert all(await asyncio.gather(*[programs.is_on_time(n, place) for n in range(5) for place in programs.PLACES]))
 
 
+@pytest.mark.central
 @pytest.mark.slow
 def test_programs_in_a_kernel_and_under_nest_asyncio():
     from nbclient import NotebookClient
@@ -66,7 +67,7 @@ process.exit();
 """
 
 
-@pytest.mark.slow
+@pytest.mark.registry
 def test_programs_in_pyodide():
     import browser  # docs/site/browser.py
 
@@ -146,3 +147,42 @@ async def test_a_busy_cluster_does_not_stop_another():
     await tick(other, 50)
     task.cancel()
     assert 40 < busy.clock.now < 60
+
+
+async def spin(times=math.inf):
+    while times > 0:
+        times -= 1
+        await asyncio.sleep(0)
+
+
+@virtual
+async def test_after_a_spinning_task_long_chains_take_no_time_again():
+    cluster = Cluster(1)
+    task = asyncio.create_task(spin())
+    await cluster.clock.sleep(1)
+    task.cancel()
+    for _ in range(20):
+        await cluster.clock.sleep(1)
+    cluster.clock.advance(100)
+    await cluster.clock.sleep(1)
+    began = cluster.clock.now
+    await spin(1000)
+    assert cluster.clock.now == began
+
+
+@virtual
+async def test_time_waits_again_for_a_task_that_once_spun():
+    cluster = Cluster(1)
+
+    async def spin_and_wait():
+        while cluster.clock.now < 1:
+            await asyncio.sleep(0)
+        await cluster.clock.sleep(20)
+        began = cluster.clock.now
+        await spin(50)
+        return cluster.clock.now - began
+
+    task = asyncio.create_task(spin_and_wait())
+    while not task.done():
+        await cluster.clock.sleep(0.7)
+    assert await task == 0

@@ -77,7 +77,8 @@ def test_named_streams_are_repeatable_and_independent(seed: int, name: str, coun
 
 
 def test_streams_are_the_same_in_every_process_and_python() -> None:
-    assert [round(Seeds(7).stream("latency").random(), 12)] == [round(Seeds(7).stream("latency").random(), 12)]
+    assert Seeds(7).stream("latency").random() == 0.6697436417553324
+    assert Seeds(7).of_peer("a", 1).random() == 0.6085881969183912
     assert Seeds(7).stream("a").random() != Seeds(7).stream("b").random() != Seeds(8).stream("b").random()
 
 

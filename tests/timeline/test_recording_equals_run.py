@@ -73,6 +73,7 @@ def comparison(compare: Any) -> tuple[Any, dict[str, PeerState]]:
     return recorded, peers
 
 
+@pytest.mark.slow
 @SEEDS
 @pytest.mark.parametrize("kind", STORMS)
 def test_in_storms(kind: str, seeds: range) -> None:

@@ -83,6 +83,7 @@ def test_frames_of_the_rest_agree_with_those_of_the_whole(run: Make, share: floa
         pd.testing.assert_frame_equal(now[now["start"] > rest.start].reset_index(drop=True), later)
 
 
+@pytest.mark.slow
 def test_pictures_begin_where_the_record_begins_and_say_so(run: Make) -> None:
     from matplotlib import pyplot as plt
 

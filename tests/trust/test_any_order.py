@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -136,6 +137,7 @@ class AnyOrder(RuleBasedStateMachine):
         run_sync(cluster.close())
 
 
+@pytest.mark.slow
 def test_whatever_is_done_in_any_order_nothing_falls_and_the_healed_group_is_one() -> None:
     run_state_machine_as_test(  # type: ignore[no-untyped-call]
         AnyOrder,

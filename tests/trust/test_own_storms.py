@@ -72,6 +72,7 @@ def raft_storm(seed: int, node: Any, **options: Any) -> Any:
     )  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in range(10, 60, 10))])
 def test_the_raft_of_the_textbook_holds(first: int) -> None:
     answered = 0
@@ -95,6 +96,7 @@ def in_a_cell(found: Any, **names: Any) -> Any:
     return run(names["cell"])
 
 
+@pytest.mark.slow
 def test_a_vote_that_is_not_on_the_disk_is_found_and_shrunk() -> None:
     class Forgetful(Raft):
         durable = ("term", "log")
@@ -162,6 +164,7 @@ def word(random: Random) -> str:
     return random.choice(["x", "y", "z"])
 
 
+@pytest.mark.slow
 def test_paxos_of_the_documentation_agrees(documented: dict[str, Any]) -> None:
     Paxos, agreement = documented["Paxos"], documented["agreement"]
     chosen = 0
@@ -177,6 +180,7 @@ def atomic(nodes: Any) -> bool:
     return not {"commit", "abort"} <= {node.state for node in nodes if hasattr(node, "state")}
 
 
+@pytest.mark.slow
 def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documented: dict[str, Any]) -> None:
     peers = {"boss": documented["Coordinator"], "a": documented["Worker"], "b": documented["Worker"]}
     for seed in range(40):
@@ -196,6 +200,7 @@ def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documente
         in_a_cell(small, **documented, decided=decided)
 
 
+@pytest.mark.slow
 def test_the_examples_of_the_documentation_run() -> None:
     for block in re.findall(r"```python\n(.*?)```", (DOCS / "storms.md").read_text(encoding="utf-8"), re.DOTALL):
         exec(block, {"__name__": "__main__"})

@@ -11,6 +11,7 @@ import pytest
 import tenacity
 
 from groupkit import AppFailed, Counter, KeyValue, StateMachine, run, storm, textbook
+from groupkit.experiments.storm.apps import culprit_of
 from groupkit.experiments.storm.command import main
 from tests.repository.cells import run_cell
 from tests.trust import jobs
@@ -24,6 +25,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 15), marks=pytest.mark.long)], ids=str)
 def test_the_mistake_is_found_and_its_cell_and_script_repeat_it(case, seeds):
@@ -124,6 +126,7 @@ def test_a_wrong_setup_is_refused(setup):
         storm(0, setup=setup)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "status"),
     [("from tests.trust.jobs import Counter, retries as setup", 1), ("def setup(cluster): pass", 2)],
@@ -195,3 +198,48 @@ def test_the_smallest_storm_has_the_same_failure(style):
 
     found = next(one for seed in range(9) if not (one := storm(seed, setup=setup, peers=3, faults=["frozen leader"])))
     assert found.smallest.peers == 3 and "freeze" in found.cell
+
+
+def test_apps_get_calm_time_before_the_check():
+    def setup(cluster):
+        @cluster.on_each_peer
+        async def app(group):
+            pass
+
+        return lambda: cluster.clock.now > 15
+
+    assert storm(0, setup=setup, peers=1, seconds=1, shrink=False)
+
+
+def test_an_app_that_fails_while_the_check_runs_fails_the_storm():
+    def setup(cluster):
+        checking = asyncio.Event()
+
+        @cluster.on_each_peer
+        async def app(group):
+            await checking.wait()
+            raise AssertionError("at the very end")
+
+        async def check():
+            checking.set()
+            for _ in range(5):
+                await asyncio.sleep(0)
+            return True
+
+        return check
+
+    failed = storm(0, setup=setup, peers=1, seconds=1, shrink=False)
+    assert not failed and failed.culprit.part == "app" and "at the very end" in str(failed)
+
+
+def test_two_asserts_of_one_function_are_two_failures():
+    def check(number):
+        assert number != 0
+        assert number != 1
+
+    def culprit(number):
+        with pytest.raises(AssertionError) as caught:
+            check(number)
+        return culprit_of("check", caught.value)
+
+    assert culprit(0) == culprit(0) != culprit(1)

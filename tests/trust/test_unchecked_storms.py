@@ -71,6 +71,7 @@ def test_a_storm_that_checks_too_little_warns(given: dict[str, Any], text: str) 
     assert caught[0].filename == __file__
 
 
+@pytest.mark.slow
 def test_a_sound_protocol_may_answer_nothing_in_some_storms() -> None:
     found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in range(30)]
     assert all(found) and any("answered: 0 of" in str(one) for one in found)

@@ -97,6 +97,7 @@ print(groupkit.storm(1, node=Setter, requests=ask, invariants=checks, faults=["c
 """
 
 
+@pytest.mark.slow
 def test_a_script_defines_what_the_users_script_defined(tmp_path: Path) -> None:
     """It runs alone, and the storm is not in it."""
     (tmp_path / "own.py").write_text(SCRIPT, encoding="utf-8")

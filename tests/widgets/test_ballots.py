@@ -52,6 +52,7 @@ def test_every_candidate_of_the_past_has_heard_what_it_had_heard_then(quorum, se
     run(main, seed=seed)
 
 
+@pytest.mark.slow
 def test_replays_and_the_past_of_a_live_picture_get_the_same_rows():
     async def main():
         cluster, truly = await stormy("members", 1)

@@ -9,7 +9,7 @@ import pytest
 from groupkit.runtime import kernels
 from tests.front_end import front_end, other_ipykernel
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.central]
 
 IMPORTS = """
 import asyncio, time
@@ -34,7 +34,7 @@ CONNECT = {  # ways to call act(value)
 }
 
 
-@pytest.fixture(scope="module", params=["installed", pytest.param("6.29.5", marks=pytest.mark.long)])
+@pytest.fixture(scope="module", params=["installed", pytest.param("6.29.5", marks=pytest.mark.registry)])
 def kernel(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("kernel")
     variables = {} if request.param == "installed" else other_ipykernel(request.param, folder)

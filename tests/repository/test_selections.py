@@ -1,0 +1,44 @@
+"""Which tests the options of `dev.py test` run."""
+
+import os
+import runpy
+import subprocess
+import sys
+from itertools import product
+
+import pytest
+
+from tests.repository import tree
+
+DEV = runpy.run_path(str(tree.ROOT / "dev.py"))
+MARKERS = ("slow", "browser", "long", "registry", "release", "habit", "central")
+
+
+def test_ci_runs_each_test_once():
+    for values in product([False, True], repeat=len(MARKERS)):
+        marks = dict(zip(MARKERS, values))
+        runs = [eval(markers, {}, marks) for markers in ("habit", DEV["MAIN_TESTS"], DEV["SELECTIONS"]["--rest"])]
+        assert sum(runs) == 1, marks
+
+
+@pytest.mark.parametrize(
+    "arguments, markers",
+    [([], DEV["MAIN_TESTS"]), (["-x", "--all"], ""), (["./tests/browser"], "not long"), (["-k", "menu"], "not long")],
+)
+def test_options_and_names_choose_the_tests(monkeypatch, arguments, markers):
+    monkeypatch.setitem(DEV["test"].__globals__, "run_python", lambda *words: words[2:])
+    words = DEV["test"](arguments)
+    assert words[words.index("-m") + 1] == markers and "--all" not in words
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="Python needs the path there")
+def test_without_chromium_one_sentence_says_what_was_left_out():
+    env = {**os.environ, "PATH": "", "CI": "", "CHROMIUM": ""}
+    command = [sys.executable, "-m", "pytest", "-q", "tests/browser/test_replay.py", "tests/sim/test_links.py"]
+    done = subprocess.run([*command, "-p", "no:cacheprovider"], cwd=tree.ROOT, env=env, capture_output=True, text=True)
+    assert done.returncode == 0 and "skipped" not in done.stdout
+    assert [line for line in done.stdout.splitlines() if "Chromium" in line] == [
+        "The tests in a browser were left out; to run them, install Chromium (`apt install chromium`), "
+        "or set CHROMIUM to its path."
+    ]
