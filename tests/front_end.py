@@ -11,9 +11,14 @@ from tests.repository.environments import uv
 
 def other_ipykernel(version, folder):
     """Install this version into ``folder``. Returns the environment variables of a kernel that uses it."""
-    done = uv("pip", "install", "--no-deps", "--target", folder, f"ipykernel=={version}")
+    return with_packages(folder, f"ipykernel=={version}")
+
+
+def with_packages(folder, *packages):
+    """Install these packages into ``folder``. Returns the environment variables of a kernel that uses them."""
+    done = uv("pip", "install", "--no-deps", "--target", folder, *packages)
     if done.returncode:
-        pytest.skip(f"ipykernel {version} cannot be installed here: {done.stderr}")
+        pytest.skip(f"{', '.join(packages)} cannot be installed here: {done.stderr}")
     return {"PYTHONPATH": str(folder)}
 
 
@@ -33,9 +38,17 @@ class FrontEnd:
 
     def __init__(self, manager, client):
         self.interrupt, self._client, self._heard = manager.interrupt_kernel, client, []
+        self.subshell = None  # the one that gets the requests; None: the main shell
+
+    def control(self, kind, **content):
+        """The content of the reply to a request on the control channel."""
+        self._client.control_channel.send(self._client.session.msg(kind, content))
+        return self._client.get_control_msg(timeout=60)["content"]
 
     def _send(self, kind, content, metadata):
         message = self._client.session.msg(kind, content, metadata=metadata)
+        if self.subshell is not None:
+            message["header"]["subshell_id"] = self.subshell
         self._client.shell_channel.send(message)
         return message["msg_id"]
 

@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, Final
 
-from groupkit.runtime import cells, internals, kernels
+from groupkit.runtime import cells, internals, kernels, nesting
 from groupkit.runtime.futures import Wait, on_new_wait
 from groupkit.runtime.interrupts import jupyter_shell
 from groupkit.runtime.loop import in_script
@@ -33,6 +33,7 @@ def prepare_kernel() -> None:
 
 @contextmanager
 def _callback(comm: Any) -> Iterator[None]:
+    nesting.show_tasks()
     tasks, earlier_error, own_task = asyncio.all_tasks(), getattr(sys, "last_value", None), asyncio.current_task()
     waits: list[Wait[Any]] = []
 

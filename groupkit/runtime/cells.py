@@ -20,12 +20,12 @@ from groupkit.runtime.internals import (
     callbacks_of,
     combines,
     is_task,
-    nested_wait,
     parts_of,
     task_of,
 )
 from groupkit.runtime.interrupts import jupyter_shell
 from groupkit.runtime.loop import in_script
+from groupkit.runtime.nesting import nested_wait
 
 if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait

@@ -13,7 +13,7 @@ from contextvars import Context, ContextVar, copy_context
 from functools import partial
 from typing import Any, Final, Generic, TypeVar
 
-from groupkit.runtime import browser, internals, interrupts
+from groupkit.runtime import browser, internals, interrupts, nesting
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
 from groupkit.runtime.oversights import oversights
 from groupkit.runtime.unnoticed import main_tasks, pending_errors, raise_first
@@ -59,6 +59,7 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
             hint = ": in a cell, write await in front of that; elsewhere run_sync(...) waits for it"
         raise TypeError(f"run takes a function made by 'async def', not {main!r}{hint}")
     main = partial(main, *arguments)
+    nesting.show_tasks()
     with _less_garbage_collection(), pending_errors() as errors:
         context = copy_context()
         context.run(inside_run.set, (inside_run.get() or 0) if seed is None else seed)
@@ -134,6 +135,7 @@ class BackgroundThread:
     """Calls ``work(self)`` on a thread of its own after ``start()``. ``failure`` is the exception that it raised."""
 
     def __init__(self, work: Callable[[BackgroundThread], object], name: str) -> None:
+        nesting.show_tasks()
         self.failure: BaseException | None = None
         self.stopped = False  # the work checks this before it begins something new
         self._over = threading.Event()  # after an interrupted join(), Python 3.11 takes a running thread for ended
@@ -260,7 +262,7 @@ def run_sync(awaitable: Awaitable[T]) -> T:
         raise RuntimeError("run_sync cannot wait inside a browser: use await instead")
     if type(loop).__module__.split(".")[0] == "uvloop":
         raise RuntimeError("run_sync cannot nest in uvloop: use await, or run the notebook on asyncio's own loop")
-    _nest_asyncio().apply(loop)
+    nesting.apply(loop)
     due = internals.due_count(loop) or 0
     try:
         with catch_interrupts(0):  # the handler of a cell with an await would cancel that cell, which cannot end yet
@@ -270,11 +272,3 @@ def run_sync(awaitable: Awaitable[T]) -> T:
         # ``due`` handles out of its queue, but the nested wait has taken them already.
         for _ in range(due - (internals.due_count(loop) or 0)):
             loop.call_soon(lambda: None)
-
-
-def _nest_asyncio() -> Any:
-    try:
-        import nest_asyncio2 as nest
-    except ImportError:
-        import nest_asyncio as nest
-    return nest

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit.runtime import kernels
-from tests.front_end import front_end, other_ipykernel
+from tests.front_end import front_end, other_ipykernel, with_packages
 
 pytestmark = [pytest.mark.slow, pytest.mark.central]
 
@@ -174,6 +174,20 @@ label.observe(shown.put_nowait, "value")
     front.run("quick.stop()")
 
 
+def test_a_widget_gets_its_clicks_in_the_shell_that_made_it(front):
+    if front.run("import ipykernel, threading; ipykernel.version_info[0]") == "6":
+        pytest.skip("ipykernel 6 has no subshells")
+    where = "print(threading.current_thread().name)"
+    (_, of_main), main = button(front, where), front.run(where)
+    subshell = front.subshell = front.control("create_subshell_request")["subshell_id"]
+    (_, of_subshell), other = button(front, where), front.run(where)
+    for front.subshell in (subshell, None):
+        threads = [front.text(front.finish(front.click(id))) for id in (of_main, of_subshell)]
+        assert threads == [main, other] and main != other
+    front.control("delete_subshell_request", subshell_id=subshell)
+    assert front.text(front.finish(front.click(of_subshell))) == main
+
+
 def test_a_cell_may_end_while_a_callback_is_in_run_sync(front):  # the last: nest-asyncio stays
     _, id = button(front, "print(go.set(), run_sync(cluster.clock.sleep(4)), run_sync(group.execute(ONE)).result)")
     cell = waiting(front, f"{WAIT}; 42")
@@ -201,6 +215,19 @@ def test_the_switch_leaves_the_kernel_alone_and_one_that_confirms_by_itself_does
         click = front.click(end)
         front.finish(cell)
         assert (front.states(click), front.states(cell)) == (["idle"], ["busy", "idle"])
+
+
+@pytest.mark.registry
+@pytest.mark.parametrize("older", [[], ["ipykernel==6.29.5"]], ids=["installed", "6.29.5"])
+def test_the_figure_of_ipympl_stays_in_a_cell_that_awaits(tmp_path, older):
+    with front_end(tmp_path, **with_packages(tmp_path / "packages", "ipympl==0.10.0", *older)) as front:
+        front.run(f"%matplotlib widget\nimport matplotlib.pyplot as plt{IMPORTS}{SETUP}")
+        front.end = front.id_of("end")
+        _, id = button(front, "plt.figure(figsize=(2, 1), dpi=10)")
+        cell = waiting(front, f"plt.figure(figsize=(1, 1), dpi=10); {WAIT}")
+        click = front.finish(front.click(id))
+        release(front, cell)
+        assert [len(front.answers(request, "display_data")) for request in (click, cell)] == [1, 1]
 
 
 @pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])

@@ -1,0 +1,77 @@
+"""Works beside nest-asyncio, which lets an event loop run inside one of its own callbacks.
+
+Users apply it at any time, before or after they import groupkit. It comes as two packages: ``nest_asyncio``, which is
+no longer maintained, and its successor ``nest_asyncio2``. This file has the private names of both that groupkit uses.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import traceback
+from types import FrameType
+from typing import Any
+
+
+def apply(loop: asyncio.AbstractEventLoop) -> None:
+    """Allow nested runs of ``loop``, unless the user has done so."""
+    if not can_nest(loop):
+        try:
+            import nest_asyncio2 as nest
+        except ImportError:
+            import nest_asyncio as nest
+        nest.apply(loop)
+    show_tasks()
+
+
+def can_nest(loop: asyncio.AbstractEventLoop) -> bool:
+    """Whether nest-asyncio is applied to ``loop``."""
+    return hasattr(loop, "_nest_patched")
+
+
+# -- what a nested run waits for
+
+
+def nested_wait() -> Any:
+    """The future for which nest-asyncio runs the event loop around this call, the innermost one; or None."""
+    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+    return next((frame.f_locals.get("f") for frame in frames if _is_nested_run(frame)), None)
+
+
+def called_by_nested_run() -> bool:
+    """Whether nest-asyncio's ``run_until_complete`` has called the caller, with only asyncio in between."""
+    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe(2)))
+    outside = next((frame for frame in frames if not str(frame.f_globals.get("__name__")).startswith("asyncio")), None)
+    return outside is not None and _is_nested_run(outside) and "f" not in outside.f_locals  # it is not running yet
+
+
+def _is_nested_run(frame: FrameType) -> bool:
+    module = str(frame.f_globals.get("__name__"))
+    return frame.f_code.co_name == "run_until_complete" and module.startswith("nest_asyncio")
+
+
+# -- nest_asyncio on Python 3.14
+
+_may_hide_tasks = sys.version_info >= (3, 14)
+
+
+def show_tasks() -> None:
+    """If ``nest_asyncio`` has hidden the tasks, let ``asyncio.current_task`` and ``all_tasks`` find them again.
+
+    It replaces asyncio's tasks in C by those in Python. From Python 3.14 on, these two functions know only the former,
+    so apps, ``run`` and ``asyncio.timeout`` would find no task at all."""
+    global _may_hide_tasks
+    tasks: Any = asyncio.tasks
+    if not _may_hide_tasks or tasks.Task is not tasks._PyTask:
+        return
+    _may_hide_tasks = False
+    current_in_c, all_in_c = tasks.current_task, tasks.all_tasks
+
+    def current_task(loop: asyncio.AbstractEventLoop | None = None) -> Any:
+        return tasks._py_current_task(loop) or current_in_c(loop)
+
+    def all_tasks(loop: asyncio.AbstractEventLoop | None = None) -> Any:
+        return tasks._py_all_tasks(loop) | all_in_c(loop)
+
+    for module in (asyncio, tasks):
+        vars(module).update(current_task=current_task, all_tasks=all_tasks)
