@@ -145,7 +145,10 @@ class Search:
     def after(self, describe: Callable[[], str]) -> str:
         """For a ``TimeoutError``: the state that ``describe`` returns, and then what the wait has missed."""
         missed = self.explain()
-        return f"{describe()}. But {missed}" if missed else describe()
+        if missed:
+            return f"{describe()}. But {missed}"
+        self.returned()  # or a loop of timeouts would read the same rows again and again
+        return describe()
 
     def _group(self) -> list[RaftHost]:
         hosts = [host for process in self.run.world.processes.values() for host in process.hosts.values()]

@@ -40,13 +40,14 @@ if TYPE_CHECKING:
 
 # What people try in place of a call, and that call.
 OTHER_WORDS: Final = {
-    **dict.fromkeys(("crash", "fail", "remove_peer"), "cluster.kill(peer)"),
+    **dict.fromkeys(("crash", "fail"), "cluster.kill(peer)"),
     **dict.fromkeys(("stop", "shutdown"), "cluster.kill(peer) for one peer, or cluster.close() for all"),
     **dict.fromkeys(("revive", "start"), "cluster.restart(peer)"),
     **dict.fromkeys(("disconnect", "unlink"), "cluster.cut(a, b)"),
     **dict.fromkeys(("connect", "reconnect"), "cluster.heal(a, b)"),
     **dict.fromkeys(("write", "submit"), "cluster[peer].group.execute(command)"),
     "links": "cluster.link(a, b)",
+    "remove_peer": "group.remove_voter(peer), and then cluster[peer].group.leave()",
     "split": "cluster.partition({a, b})",
     "unfreeze": "cluster.thaw(peer)",
 }
