@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.invariants import Observer
-from groupkit.cluster.obstacles import NO_LEADER, NOT_YET_FOLLOWED
+from groupkit.cluster.obstacles import NO_LEADER, NOT_YET_FOLLOWED, split
 from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.protocol import LEADER
@@ -155,6 +155,11 @@ class ClusterChanges(Listener):
     def obstacle(self, outcome: str) -> str:
         """Why what a future waits for cannot happen. See ``obstacles.of_group``."""
         return "" if self.run.changes_later() else str(self.protocol.obstacle(outcome))
+
+    def obstacle_to_converge(self) -> str:
+        """The same for ``converged()``, which also needs the sides of a partition to meet."""
+        hosts = [host for host in self.protocol.led() if isinstance(host, RaftHost)]
+        return self.obstacle(NO_LEADER) or ("" if self.run.changes_later() else split(hosts))
 
     def live(self) -> list[Any]:
         """The hosts of the peers that are not down."""

@@ -57,7 +57,7 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
     if why := no_majority(hosts, NO_COMMIT):
         return f"{leader.id} leads without a majority; {why}{_waiting_writes(hosts)}"
     outcome = "it can commit no command"  # the others can elect a leader, or have one
-    why = _missing_voters(leader, hosts, outcome) or f"links are cut: {outcome} until some of them are healed"
+    why = _missing_voters(leader, hosts, outcome) or _cut(hosts, outcome)
     followers = [host for host in hosts if host.node.leader == leader.id]
     return f"{leader.id} leads without a majority; {why}{_waiting_writes(followers)}"
 
@@ -111,8 +111,32 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
     witness = next((host for host in hosts if host.awake), hosts[0])
     if witness.node.config.bonded:
         return _missing([host.process for host in hosts], 1, "peers", outcome)
-    cut = f"no peer reaches a majority, since links are cut: {outcome} until some of them are healed"
-    return _missing_voters(witness, hosts, outcome) or cut
+    return _missing_voters(witness, hosts, outcome) or f"no peer reaches a majority, since {_cut(hosts, outcome)}"
+
+
+def _cut(hosts: Sequence[RaftHost], outcome: str) -> str:
+    """Cut links prevent a majority. Peers that do not run may be a part of the reason."""
+    stopped = sum(not host.awake for host in hosts)
+    if not stopped:
+        return f"links are cut: {outcome} until some of them are healed"
+    who = f"{stopped} of {len(hosts)} peers {'does' if stopped == 1 else 'do'} not run"
+    return f"links are cut and {who}: {outcome} until links are healed or peers return"
+
+
+def split(hosts: Sequence[RaftHost]) -> str:
+    """Why the peers cannot converge: there are several sides of two or more, and no message passes between them."""
+    sides: list[list[RaftHost]] = []
+    for host in [host for host in hosts if host.awake]:
+        near = [side for side in sides if any(_passes(host, other) or _passes(other, host) for other in side)]
+        sides = [*(side for side in sides if side not in near), [host, *(other for side in near for other in side)]]
+    names = sorted(" ".join(sorted(host.id for host in side)) for side in sides if len(side) > 1)
+    if len(names) < 2:
+        return ""
+    return f"the network is split ({' | '.join(names)}): its sides cannot agree until the links are healed"
+
+
+def _passes(source: RaftHost, destination: RaftHost) -> bool:
+    return source.world.link(source.id, destination.id).cut is None
 
 
 def _missing_voters(witness: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, GroupKey, Network, textbook
+from groupkit import Cluster, ConsensusConfig, GroupKey, Network, run, textbook
 from groupkit.cluster.obstacles import not_yet_followed, why_no_progress
 from tests.helpers import INC, led, others, virtual
 
@@ -88,3 +88,27 @@ async def test_elected_but_not_yet_followed(seed: int) -> None:
     for _ in range(100):
         await cluster.clock.advance(0.05)
         assert not_yet_followed(cluster) != words
+
+
+@virtual
+async def test_peers_that_are_down_are_named_beside_cut_links() -> None:
+    cluster = Cluster(5)
+    cluster.kill("a", "b")
+    cluster.isolate("c")
+    assert why_no_progress(cluster) == (
+        "no peer reaches a majority, since links are cut and 2 of 5 peers do not run: no leader can be elected until "
+        "links are healed or peers return"
+    )
+
+
+def test_the_sides_of_a_partition_cannot_converge() -> None:
+    async def main() -> None:
+        cluster, _ = await led(5)
+        cluster.partition({"a", "d"})
+        await cluster.clock.advance(10)
+        with pytest.raises(RuntimeError, match=r"the network is split \(a d \| b c e\)"):
+            await cluster.when().converged()
+        cluster.partition({"a"})
+        await cluster.when().converged()
+
+    run(main)
