@@ -12,8 +12,9 @@ from groupkit.arguments import require
 
 require("matplotlib", "pandas")
 
-from groupkit.plot.charts import committed, elections, leadership, logs, roles  # noqa: E402
+from groupkit.plot.charts import elections, logs  # noqa: E402
 from groupkit.plot.distributions import cdf, heatmap  # noqa: E402
+from groupkit.plot.over_time import committed, leadership, roles  # noqa: E402
 from groupkit.plot.spacetime_diagram import spacetime  # noqa: E402
 
 __all__ = ["committed", "leadership", "roles", "elections", "logs", "spacetime", "cdf", "heatmap"]

@@ -1,15 +1,12 @@
-"""Shared by all plots: argument checks, the axes of a run, background bands, labels and step lines."""
+"""Shared by all plots: argument checks, the axes of a run, background bands and labels."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import matplotlib.pyplot as plt
-import numpy as np
-import numpy.typing as npt
 from matplotlib.axes import Axes
 from matplotlib.colors import to_rgb
 from matplotlib.lines import Line2D
@@ -21,11 +18,12 @@ from groupkit.arguments import is_number
 from groupkit.sim.places import Latencies
 from groupkit.timeline.colours import Theme, theme
 from groupkit.timeline.faults import Fault, faults
-from groupkit.timeline.periods import DOWN, Band, Leadership, history_of
+from groupkit.timeline.figure.bars import short_names
+from groupkit.timeline.periods import Band, history_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note
 from groupkit.timeline.spans import RoleSpan, role_spans
-from groupkit.timeline.state import Steps, shown_role
+from groupkit.timeline.state import shown_role
 from groupkit.timeline.timeline import Timeline
 from groupkit.timeline.timers import election_timeouts
 from groupkit.timeline.verbs import CUTTING
@@ -37,7 +35,7 @@ Look = dict[str, Any]  # keyword arguments of matplotlib
 Entry = Line2D | Patch  # of a legend
 WIDTH = 9.0  # inches, of a figure made here
 GAP = 4.0  # points around a title
-HATCH_DOWN, HATCH_FAILED = "xx", ".."
+HATCH_FAILED = ".."
 FAULT_DASHES = ("-", ":", "--", "-.", (0, (1, 3)))
 
 
@@ -113,16 +111,9 @@ class Scene(NamedTuple):
         return float(self.ax.figure.dpi)
 
     @property
-    def led(self) -> list[Leadership]:
-        """Every leadership of the run."""
-        return history_of(self.timeline.recorder).leaderships(self.timeline.end)
-
-    @property
     def roles(self) -> list[RoleSpan]:
-        """Every stretch of one role in one term, with the roles that pictures show."""
-        states = (row for row in self.rows if row[1] == "state")
-        shown = ((t, kind, peer, shown_role(peer, role, leader), term) for t, kind, peer, role, term, leader in states)
-        return role_spans(shown, self.timeline.end)
+        """See ``roles_of``."""
+        return roles_of(self.timeline)
 
     def bands(self, kind: str) -> list[Band]:
         """What ``periods.py`` has found of one kind, as far as it is visible. The bands are not clipped."""
@@ -150,8 +141,15 @@ class Scene(NamedTuple):
         return max(start, self.start), min(end, self.end)
 
 
-def scene(timeline: Timeline, ax: Axes | None, start: float | None, end: float | None, *, height: float = 3.6) -> Scene:
-    """Axes for a plot from ``start`` to ``end`` (virtual seconds; default: the whole run)."""
+def roles_of(timeline: Timeline) -> list[RoleSpan]:
+    """Every stretch of one role in one term, with the roles that pictures show."""
+    states = (row for row in timeline.recorder.rows if row[1] == "state")
+    shown = ((t, kind, peer, shown_role(peer, role, leader), term) for t, kind, peer, role, term, leader in states)
+    return role_spans(shown, timeline.end)
+
+
+def limits(timeline: Timeline, start: float | None, end: float | None) -> tuple[float, float]:
+    """The first and the last time of a plot (virtual seconds; default: the whole run)."""
     first = timeline.start if start is None else float(start)
     last = timeline.end if end is None else float(end)
     if not (math.isfinite(first) and math.isfinite(last)):
@@ -163,6 +161,12 @@ def scene(timeline: Timeline, ax: Axes | None, start: float | None, end: float |
         )
     if last == first:
         last = first + 1.0  # a run that has not begun
+    return first, last
+
+
+def scene(timeline: Timeline, ax: Axes | None, start: float | None, end: float | None, *, height: float = 3.6) -> Scene:
+    """Axes for a plot from ``start`` to ``end`` (virtual seconds; default: the whole run)."""
+    first, last = limits(timeline, start, end)
     if ax is None:
         ax = plt.figure(figsize=(WIDTH, height), layout="constrained").subplots()
     ax.set_xlim(first, last)
@@ -176,6 +180,12 @@ def peers_by_place(timeline: Timeline) -> Sequence[str]:
     places = Latencies.of_run(timeline.meta).places
     order = list(dict.fromkeys(places.values()))
     return sorted(timeline.peers, key=lambda peer: order.index(places[peer]) if peer in places else len(order))
+
+
+def lane_names(timeline: Timeline) -> dict[str, str]:
+    """What stands at the lane of each peer, in the order of the lanes: its place and its name."""
+    places = Latencies.of_run(timeline.meta).places
+    return {peer: f"{places[peer]} · {peer}" if peer in places else str(peer) for peer in peers_by_place(timeline)}
 
 
 def literal(text: str) -> str:
@@ -272,18 +282,6 @@ def cut_text(verb: str, peer: str | None, args: Sequence[Any]) -> str:
     return f"cut: {peer} {'→' if args[1:] else '–'} {args[0]}"
 
 
-def down_sets(at: Scene) -> list[Band]:
-    """The stretches in which the same peers were down; the label names them."""
-    bands = at.bands(DOWN)
-    edges = sorted({time for band in bands for time in (band.start, band.end)})
-    found = []
-    for start, end in pairwise(edges):
-        names = [band.label for band in bands if band.start <= start and band.end >= end]
-        if names:
-            found.append(Band(short_names(names) if len(names) < 5 else str(len(names)), start, end))
-    return found
-
-
 def fitting_text(at: Scene, start: float, end: float, choices: Sequence[str], y: float, colour: str) -> None:
     """Write the first of ``choices`` that fits into a stretch of time, at ``y`` (a share of the axes' height)."""
     left, right = at.clip(start, end)
@@ -308,8 +306,7 @@ def lanes(at: Scene, names: Sequence[str]) -> dict[str, int]:
     points = float(at.ax.get_window_extent().height) / at.dpi * 72 / max(1, count)
     size = min(10.0, max(5.5, points * 0.8))
     step = max(1, math.ceil(size * 0.9 / max(points, 0.1)))
-    places = Latencies.of_run(at.timeline.meta).places
-    texts = [f"{places[name]} · {name}" if name in places else str(name) for name in names[::step]]
+    texts = [lane_names(at.timeline)[name] for name in names[::step]]
     at.ax.set_yticks(range(0, count, step), list(map(literal, texts)), fontsize=size)
     at.ax.tick_params(axis="y", length=0)
     for side in ("left", "right", "top"):
@@ -355,49 +352,3 @@ def add_legend(at: Scene, entries: Sequence[Entry], points: float = 38) -> None:
             handles=list(entries), loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=at.ax.transAxes + below,
             ncols=7, frameon=False, fontsize=8, borderaxespad=0, columnspacing=1.4, handletextpad=0.6,
         )  # fmt: skip
-
-
-def short_names(names: Sequence[str], most: int = 6) -> str:
-    """Names in short: ``a b d``, or ``a–f`` for letters in sequence. Past ``most`` parts it ends with the count."""
-    parts: list[list[str]] = []
-    for name in names:
-        last = parts[-1][-1] if parts else ""
-        if len(name) == len(last) == 1 and ord(name) == ord(last) + 1:
-            parts[-1].append(name)
-        else:
-            parts.append([name])
-    texts = [f"{part[0]}–{part[-1]}" if len(part) > 2 else " ".join(part) for part in parts]
-    return " ".join(texts) if len(texts) <= most else f"{' '.join(texts[: most - 1])} … ({len(names)})"
-
-
-Points = tuple[npt.NDArray[np.float64], npt.NDArray[np.float64]]
-
-
-def as_points(line: Steps) -> Points:
-    """The times and values of a step line as arrays."""
-    return np.asarray(line.times, dtype=np.float64), np.asarray(line.values, dtype=np.float64)
-
-
-def stairs(steps: Points, start: float, end: float) -> Points:
-    """The corners of a step line between ``start`` and ``end``."""
-    times, values = steps
-    first, last = np.searchsorted(times, start, side="right"), np.searchsorted(times, end, side="right")
-    before = values[first - 1] if first else 0.0
-    inside = times[first:last]
-    x = np.concatenate([[start], np.repeat(inside, 2), [end]])
-    y = np.repeat(np.concatenate([[before], values[first:last]]), 2)
-    return x, y
-
-
-def thin(points: Points, start: float, end: float, columns: int = 1600) -> Points:
-    """Only the visible points: of each of ``columns`` the first, last, lowest and highest, and every step down."""
-    x, y = points
-    if len(x) <= 4 * columns or end <= start:
-        return points
-    column = np.minimum(((x - start) * (columns / (end - start))).astype(np.int64), columns - 1)
-    edges = np.flatnonzero(np.diff(column)) + 1
-    first, last = np.concatenate([[0], edges]), np.concatenate([edges, [len(x)]]) - 1
-    by_value = np.lexsort((y, column))
-    falls = np.flatnonzero(np.diff(y) < 0)
-    kept = np.unique(np.concatenate([first, last, by_value[first], by_value[last], falls, falls + 1]))
-    return x[kept], y[kept]

@@ -1,176 +1,43 @@
-"""Plots of one run: committed index, leadership, roles, logs and elections."""
+"""Plots of the logs at one moment, and of the elections of a run."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-import numpy as np
 from matplotlib.axes import Axes
-from matplotlib.collections import LineCollection, PolyCollection
+from matplotlib.collections import PolyCollection
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import MaxNLocator
 
 from groupkit.plain import cut
 from groupkit.plot.axes import (
-    BAR,
-    HATCH_DOWN,
     HATCH_FAILED,
     Entry,
     Look,
-    Points,
     Scene,
     add_legend,
     add_title,
-    as_points,
-    axis_bars,
-    bars,
     check_run,
-    down_sets,
-    draw_cuts,
-    draw_peer_faults,
-    fitting_text,
     height_of,
     lanes,
     literal,
-    marks,
-    peers_by_place,
     scene,
-    short_names,
-    stairs,
-    thin,
     window,
 )
-from groupkit.timeline import spans
-from groupkit.timeline.colours import ink_on_term, term_colour
-from groupkit.timeline.periods import DOWN, FAILED, NOBODY, Election, Leadership, history_of
-from groupkit.timeline.sentences import command_text, counted
-from groupkit.timeline.state import Steps, committed_steps, entries_at
+from groupkit.timeline.colours import term_colour
+from groupkit.timeline.periods import DOWN, Election, history_of
+from groupkit.timeline.sentences import command_text
+from groupkit.timeline.state import committed_steps, entries_at
 
 if TYPE_CHECKING:
-    from groupkit.timeline.spans import RoleSpan
     from groupkit.timeline.timeline import Timeline
 
-MOST_WIN_LINES = 20  # of more wins there are only ticks, no lines from top to bottom
-DASHES = ("solid", (0, (6, 2)), (0, (2, 1.5)), (0, (7, 2, 1.5, 2)), (0, (1, 1)), (0, (10, 3)))
-ROLE_HIGH = {"follower": 0.3, "candidate": 0.5, "observer": 0.18}  # in lanes; a leader has 0.7
 Slot = tuple[Any, ...] | None  # an entry as it is recorded: its term, its command
 UNCOMMITTED, MISSING = (0, (3, 2)), (0, (1, 2))  # dashes of the border of a log entry
 MOST_COLUMNS = 36
 MOST_HORIZONTAL = 12  # columns; the labels of more are vertical
-
-
-def committed(
-    timeline: Timeline,
-    *,
-    ax: Axes | None = None,
-    start: float | None = None,
-    end: float | None = None,
-    around: float | None = None,
-) -> Axes:
-    """Committed index of each peer over virtual time, from ``start`` to ``end`` (s; default: the whole run), or
-    ``around`` a moment, such as that of a crash, with the time that an election takes.
-
-    Each peer has a step line with its name at the end. While it leads, the line is thick and has the colour of the
-    term. In the background: a band for each term with a gold tick for the won election. Bars along the time axis: red
-    while a peer is down, grey while links are cut, amber for elections without a winner. A step down is red and
-    labelled; it happens only with a bonded quorum.
-    """
-    check_run(timeline, ax, "committed", start=start, end=end, around=around)
-    start, end = window(timeline, start, end, around)
-    at = scene(timeline, ax, start, end, height=4.2)
-    lines = committed_steps(at.rows, at.peers, timeline.start)
-    drawn = {peer: as_points(line) for peer, line in lines.items()}
-    led = at.led
-    highest = max((stairs(steps, at.start, at.end)[1].max() for steps in drawn.values()), default=0.0)
-    at.ax.set_ylim(0, max(1.0, highest) * 1.12)
-    at.ax.set_ylabel("committed index")
-    at.ax.yaxis.set_major_locator(MaxNLocator(integer=True))
-    legend = _background(at, led)
-    legend += _leaders(at, drawn, led)
-    _peers(at, drawn)
-    legend += _reverted(at)
-    _names(at, lines)
-    for side in ("right", "top"):
-        at.ax.spines[side].set_visible(False)
-    add_title(at, "Committed index", above=12)  # behind the names of the leaders
-    add_legend(at, legend)
-    return at.ax
-
-
-def leadership(
-    timeline: Timeline,
-    *,
-    ax: Axes | None = None,
-    start: float | None = None,
-    end: float | None = None,
-    around: float | None = None,
-) -> Axes:
-    """Who led when: a lane for each peer that ever led, with a bar in the colour of the term, from ``start`` to ``end``
-    (virtual seconds; default: the whole run), or ``around`` a moment.
-
-    The lowest lane shows when nobody led, with failed elections in amber. Gold ticks are won elections. Red: the peer
-    was down. A grey bar along the time axis: links were cut.
-    """
-    check_run(timeline, ax, "leader", start=start, end=end, around=around)
-    start, end = window(timeline, start, end, around)
-    led = history_of(timeline.recorder).leaderships(timeline.end)
-    names = [peer for peer in peers_by_place(timeline) if any(span.leader == peer for span in led)]
-    at = scene(timeline, ax, start, end, height=height_of(len(names) + 1))
-    place = lanes(at, [*names, NOBODY])
-    for span in led:
-        _draw_leadership(at, span, place[span.leader])
-    legend = _downs(at, place)
-    legend += _lane_wins(at, led, place)
-    gaps = [at.clip(gap.start, gap.end) for gap in at.bands(NOBODY)]
-    y = (place[NOBODY] - 0.2, 0.4)
-    bars(at, gaps, y, facecolor=at.theme.none, edgecolor=at.theme.faint, linewidth=0.8)
-    failed = _failed_elections(at)
-    if failed:
-        look: Look = {"facecolor": at.theme.amber, "hatch": HATCH_FAILED, "edgecolor": at.theme.ink, "linewidth": 0}
-        wide = [(start, max(end, start + at.seconds(2))) for start, end in failed]
-        bars(at, wide, y, zorder=2, **look)
-        legend.append(Patch(label="election without a winner", **look))
-    legend += draw_cuts(at, label=False) + draw_peer_faults(at, place)
-    total = sum(b - a for a, b in gaps)
-    add_title(at, f"Leadership: nobody led for {total:.3g} of {at.end - at.start:.3g} s")
-    add_legend(at, legend)
-    return at.ax
-
-
-def roles(
-    timeline: Timeline,
-    *,
-    ax: Axes | None = None,
-    start: float | None = None,
-    end: float | None = None,
-    around: float | None = None,
-) -> Axes:
-    """The role of each peer, in the colour of its term, from ``start`` to ``end`` (virtual seconds; default: the whole
-    run), or ``around`` a moment.
-
-    Leaders have high bars with a gold edge, candidates a dashed edge, observers are low and hatched.
-    """
-    check_run(timeline, ax, "role", start=start, end=end, around=around)
-    start, end = window(timeline, start, end, around)
-    at = scene(timeline, ax, start, end, height=height_of(len(timeline.peers)))
-    place = lanes(at, at.peers)
-    found = at.roles
-    for spell in found:
-        if spell.role not in ("leader", "down"):
-            _spell(at, spell, place[spell.peer])
-    led = at.led
-    for span in led:
-        _draw_leadership(at, span, place[span.leader])
-    leader = Patch(facecolor=at.theme.none, edgecolor=at.theme.gold, linewidth=1.5, label="leader")
-    legend: list[Entry] = [leader] if led or "election" in at.has else []
-    shown = {spell.role for spell in found if at.inside(spell.start, spell.end)}
-    legend += [Patch(facecolor=at.theme.none, label=role, **_look(at, role)) for role in ROLE_HIGH if role in shown]
-    legend += _downs(at, place) + _lane_wins(at, led, place) + draw_cuts(at, label=False) + draw_peer_faults(at, place)
-    add_title(at, "Roles, in the colour of the term" if "term" in at.has else "Roles")
-    add_legend(at, legend)
-    return at.ax
 
 
 def logs(
@@ -273,213 +140,6 @@ class Ballot(NamedTuple):
     election: Election
     rounds: int
     answers: dict[str, bool]
-
-
-def _background(at: Scene, led: list[Leadership]) -> list[Entry]:
-    """Terms, won and failed elections, cut links and peers that are down. Returns entries for the legend."""
-    legend: list[Entry] = []
-    for span in spans.terms_on_top(led) if "term" in at.has else ():
-        colour = term_colour(span.term, at.theme.dark)
-        bars(at, [(span.start, span.end)], full=True, facecolor=colour, alpha=0.12, linewidth=0, zorder=0)
-    for start, end, choices in spans.captions(led) if "term" in at.has else _leaders_by_name(led):
-        fitting_text(at, start, end, choices, y=1.01, colour=at.theme.ink)
-    wins = [span.start for span in led if at.start <= span.start <= at.end]
-    if wins:
-        legend.append(_win_ticks(at, wins))
-    failed = _failed_elections(at)
-    if failed:
-        legend.append(axis_bars(at, failed, 1, at.theme.amber, "election without a winner"))
-    legend += draw_cuts(at, y=BAR * 4.5) + draw_peer_faults(at)
-    sets = [band for band in down_sets(at) if at.inside(band.start, band.end)]
-    if sets:
-        legend.append(axis_bars(at, [(band.start, band.end) for band in sets], 2, at.theme.red, "peer down"))
-        for band in sets:
-            who = f"{band.label} peers" if band.label.isdigit() else band.label
-            fitting_text(at, band.start, band.end, [f"{who} down", band.label], y=BAR * 7.5, colour=at.theme.red)
-    return legend
-
-
-def _failed_elections(at: Scene) -> list[tuple[float, float]]:
-    """The visible times of elections without a winner."""
-    return [at.clip(band.start, band.end) for band in spans.union(at.bands(FAILED))]
-
-
-def _leaders_by_name(led: list[Leadership]) -> list[tuple[float, float, list[str]]]:
-    """As ``spans.captions``, for protocols without terms."""
-    stretches = [(start, end, sorted(r.leader for r in by)) for start, end, by in spans.leaders_over_time(led)]
-    return [(start, end, [f"{' and '.join(by)} {'lead' if by[1:] else 'leads'}"]) for start, end, by in stretches]
-
-
-def _win_ticks(at: Scene, times: Sequence[float]) -> Line2D:
-    """A gold tick at the top for each election won. Returns its entry for the legend."""
-    look: Look = {"color": at.theme.gold, "marker": "v", "linestyle": "none"}
-    look |= {"markeredgecolor": at.theme.ink, "markeredgewidth": 0.6}
-    along = at.ax.get_xaxis_transform()
-    at.ax.plot(times, np.full(len(times), 0.985), transform=along, clip_on=False, zorder=6, markersize=7, **look)
-    if len(times) <= MOST_WIN_LINES:
-        line: Look = {"color": at.theme.gold, "linewidth": 0.9, "alpha": 0.5, "zorder": 0.8}
-        at.ax.vlines(times, 0, 1, transform=along, **line)
-    return Line2D([], [], label="wins an election" if "election" in at.has else "begins to lead", **look)
-
-
-def _leaders(at: Scene, lines: dict[str, Points], led: list[Leadership]) -> list[Entry]:
-    shown = [span for span in led if at.inside(span.start, span.end)]
-    for span in shown:
-        start, end = at.clip(span.start, span.end)
-        x, y = thin(stairs(lines[span.leader], start, end), at.start, at.end)
-        at.ax.plot(x, y, color=term_colour(span.term, at.theme.dark), linewidth=5.5, zorder=2, solid_capstyle="butt")
-    if not shown:
-        return []
-    return [
-        Line2D(
-            [],
-            [],
-            color=term_colour(shown[-1].term, at.theme.dark),
-            linewidth=5.5,
-            label="leads (colour of the term)" if "term" in at.has else "leads",
-        )
-    ]
-
-
-def _peers(at: Scene, lines: dict[str, Points]) -> None:
-    """A line for each peer, dotted and thin while it is down."""
-    few = len(lines) <= len(DASHES)
-    away = at.bands(DOWN)
-    for place, (peer, line) in enumerate(lines.items()):
-        up, down = [], []
-        edge = at.start
-        for band in [b for b in away if b.label == peer]:
-            begin, stop = at.clip(band.start, band.end)
-            up.append((edge, begin))
-            down.append((begin, np.nextafter(stop, begin)))  # it falls to 0 only at the restart
-            edge = stop
-        up.append((edge, at.end))
-        look: Look = {"colors": at.theme.ink, "zorder": 3}
-        for pieces, linewidth, style in (
-            (up, 1.3 if few else 0.9, DASHES[place] if few else "solid"),
-            (down, 0.7, "dotted"),
-        ):
-            corners = [np.column_stack(thin(stairs(line, a, b), at.start, at.end)) for a, b in pieces if a < b]
-            at.ax.add_collection(
-                LineCollection(corners, linewidths=linewidth, linestyles=style, alpha=1.0 if few else 0.6, **look),
-                autolim=False,
-            )
-
-
-def _reverted(at: Scene) -> list[Entry]:
-    """Steps down in red, with one label for those close together."""
-    found = [fall for fall in history_of(at.timeline.recorder).reverted if at.start <= fall[0] <= at.end]
-    if not found:
-        return []
-    at.ax.vlines(
-        [f[0] for f in found], [f[2] for f in found], [f[1] for f in found], colors=at.theme.red, linewidth=3, zorder=5
-    )
-    groups: list[list[tuple[float, int, int, str]]] = []
-    for fall in found:
-        if groups and at.pixels(fall[0] - groups[-1][0][0]) < 60:
-            groups[-1].append(fall)
-        else:
-            groups.append([fall])
-    for group in groups:
-        deepest = max(group, key=lambda fall: fall[1] - fall[2])
-        names = literal(short_names(sorted({fall[3] for fall in group})))
-        at.ax.annotate(
-            f"{names} went back\n{deepest[1]} → {deepest[2]}", (deepest[0], deepest[2]), (5, 2), color=at.theme.red,
-            fontsize=8, textcoords="offset points", va="bottom", zorder=7, fontweight="bold",
-        )  # fmt: skip
-    return [Line2D([], [], color=at.theme.red, linewidth=3, label="went back")]
-
-
-def _names(at: Scene, lines: dict[str, Steps]) -> None:
-    """Names at the right end (one label for peers at the same height), and where a peer is far behind."""
-    at_end = sorted((line.at(at.end), place, peer) for place, (peer, line) in enumerate(lines.items()))
-    low, high = at.ax.get_ylim()
-    pixel = (high - low) / max(1.0, float(at.ax.get_window_extent().height))
-    groups: list[tuple[float, list[tuple[int, str]]]] = []
-    for value, place, peer in at_end:
-        if groups and value - groups[-1][0] < 13 * pixel:
-            groups[-1][1].append((place, peer))
-        else:
-            groups.append((float(value), [(place, peer)]))
-    for height, members in groups:
-        text = literal(short_names([peer for _, peer in sorted(members)]))
-        at.ax.annotate(
-            text, (at.end, height), (5, 0), textcoords="offset points", va="center", fontsize=9, color=at.theme.ink,
-            annotation_clip=False,
-        )  # fmt: skip
-    _laggards(at, lines, 13 * pixel)
-
-
-def _laggards(at: Scene, lines: dict[str, Steps], apart: float) -> None:
-    """Write the name of a running peer where it is furthest behind the others, if that lasts."""
-    moments = np.linspace(at.start, at.end, 240)
-    heights = {peer: np.array([line.at(t) for t in moments], float) for peer, line in lines.items()}
-    if not heights:
-        return
-    top = np.max(list(heights.values()), axis=0)
-    for band in at.bands(DOWN):
-        heights[band.label][(moments >= band.start) & (moments < band.end)] = np.inf
-    places: dict[tuple[int, float], list[str]] = {}
-    for peer, height in heights.items():
-        lag = np.where((height > 0) & np.isfinite(height), top - height, 0)  # after a restart it begins at 0
-        furthest = int(np.argmax(lag))
-        if np.count_nonzero(lag > 2 * apart) > 7 and moments[furthest] < at.end - at.seconds(60):
-            places.setdefault((furthest, float(height[furthest])), []).append(peer)
-    for (column, low), names in places.items():
-        at.ax.annotate(
-            literal(short_names(names)), (float(moments[column]), low), (-3, 2), textcoords="offset points", ha="right",
-            va="bottom", fontsize=8, color=at.theme.ink, zorder=6,
-        )  # fmt: skip
-
-
-def _look(at: Scene, role: str) -> Look:
-    if role == "candidate":
-        return {"edgecolor": at.theme.ink, "linestyle": (0, (2, 1.5)), "linewidth": 1.0}
-    return {"edgecolor": at.theme.faint, "linewidth": 0.0, "hatch": "||" if role == "observer" else ""}
-
-
-def _spell(at: Scene, spell: RoleSpan, lane: int) -> None:
-    high = ROLE_HIGH.get(spell.role, 0.3)
-    colour = term_colour(spell.term, at.theme.dark)
-    bars(at, [(spell.start, spell.end)], (lane - high / 2, high), facecolor=colour, zorder=1.5, **_look(at, spell.role))
-    if len(at.peers) < 16:
-        texts = [f"term {spell.term}", str(spell.term)] if "term" in at.has else []
-        if spell.role not in ROLE_HIGH:
-            texts = [", ".join([spell.role, *texts[:1]]), spell.role]
-        _write(at, spell.start, spell.end, lane, spell.term, texts, 7)
-
-
-def _draw_leadership(at: Scene, span: Leadership, lane: int) -> None:
-    colour = term_colour(span.term, at.theme.dark)
-    look: Look = {"facecolor": colour, "edgecolor": at.theme.gold, "linewidth": 1.5}
-    bars(at, [(span.start, span.end)], (lane - 0.35, 0.7), zorder=2, **look)
-    followers = counted(span.followers_max, "follower")
-    texts = [f"leads term {span.term} with {followers}", f"term {span.term}", str(span.term)]
-    _write(at, span.start, span.end, lane, span.term, texts if "term" in at.has else [], 8)
-
-
-def _write(at: Scene, start: float, end: float, lane: int, term: int, choices: Sequence[str], size: float) -> None:
-    """Write the first of ``choices`` that fits into the middle of a bar."""
-    start, end = at.clip(start, end)
-    if text := at.fitting(choices, size, at.pixels(end - start) - 14):
-        ink = ink_on_term(term, at.theme.dark)
-        look: Look = {"ha": "center", "va": "center", "fontsize": size, "color": ink, "zorder": 4, "clip_on": True}
-        at.ax.text((start + end) / 2, lane, literal(text), **look)
-
-
-def _downs(at: Scene, place: dict[str, int]) -> list[Entry]:
-    """A red-crossed bar in its lane while a peer is down."""
-    bands = [b for b in at.bands(DOWN) if b.label in place]
-    look: Look = {"facecolor": at.theme.none, "edgecolor": at.theme.red, "hatch": HATCH_DOWN, "linewidth": 0.8}
-    for band in bands:
-        bars(at, [(band.start, band.end)], (place[band.label] - 0.25, 0.5), zorder=1.6, alpha=0.8, **look)
-    return [Patch(label="down", **look)] if bands else []
-
-
-def _lane_wins(at: Scene, led: Sequence[Leadership], place: dict[str, int]) -> list[Entry]:
-    wins = [(span.start, place[span.leader] - 0.42) for span in led]
-    label = "wins" if "election" in at.has else "begins to lead"
-    return marks(at, wins, label, clip=False, color=at.theme.gold, marker="v")
 
 
 def _columns(

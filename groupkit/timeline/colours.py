@@ -15,12 +15,17 @@ class Theme(NamedTuple):
     terms: tuple[str, ...]
     none: str  # of term 0, or without a term
     ink: str
+    quiet: str  # text that is less important
     faint: str  # axes and notes
+    grid: str
     paper: str
     gold: str  # leads
     red: str  # down, lost, reverted
     amber: str  # an election without a winner
+    fault: str = "#606060"  # the bar of a fault
+    on_fault: str = "#ffffff"  # text on it
     accent: str = "#4fb6d8"  # what is selected
+    on_term: str = "#111111"  # text on the colour of a term
 
 
 LIGHT = Theme(
@@ -28,7 +33,9 @@ LIGHT = Theme(
     terms=("#66c2a5", "#fc8d62", "#8da0cb", "#e78ac3", "#a6d854", "#ffd92f"),
     none="#d4d4d4",
     ink="#222222",
+    quiet="#636363",
     faint="#8a8a8a",
+    grid="#e4e4e4",
     paper="#ffffff",
     gold="#c99700",
     red="#c8102e",
@@ -39,7 +46,9 @@ DARK = Theme(
     terms=("#c77dff", "#ff7a45", "#ffc24b", "#7be0ad", "#ff8fa3", "#9da8ff"),
     none="#555555",
     ink="#eeeeee",
+    quiet="#b0b0b0",
     faint="#9a9a9a",
+    grid="#333333",
     paper="#111111",
     gold="#ffd700",
     red="#ff4d5e",
@@ -50,11 +59,6 @@ DARK = Theme(
 def theme(dark: bool) -> Theme:
     """The theme for a dark or a light background."""
     return DARK if dark else LIGHT
-
-
-def ink_on_term(term: int, dark: bool = False) -> str:
-    """The colour of text on a term's colour: dark, but light on the dark grey of term 0."""
-    return DARK.ink if dark and term <= 0 else "#111111"
 
 
 def term_colour(term: int, dark: bool = False) -> str:

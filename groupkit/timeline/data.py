@@ -7,6 +7,7 @@ get frames with what is new. Times are virtual seconds.
 |---|---|
 | ``meta`` | facts about the run, see ``run_facts`` |
 | ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
+| ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
 | ``found`` | who led, who was down, and more: see ``Finding`` in ``periods.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
@@ -152,8 +153,9 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
         name: _peer_as_json(peer, has, shown_role(name, peer.role or protocol.first_role, peer.leader), bonded - {name})
         for name, peer in state.peers.items()
     }
+    committed = {"group": state.group.index, "peers": {name: peer.committed for name, peer in state.peers.items()}}
     lasting = [one.as_json(number) for number, one in found.items()]
-    return {"base": peers, "wires": state.links.as_lists(), "found": lasting}
+    return {"base": peers, "wires": state.links.as_lists(), "committed": committed, "found": lasting}
 
 
 def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
@@ -185,10 +187,12 @@ def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
 
 
 class RowWriter:
-    """Writes the rows that follow ``state``, and adds rows with the links and the faults of a peer as they change."""
+    """Writes the rows that follow ``state``, and adds rows with the links, the faults of a peer and the committed index
+    of the group as they change."""
 
     def __init__(self, state: RunState) -> None:
         self._links = state.links.copy()
+        self._group = state.group.copy()
         self._faults = {name: peer.faults for name, peer in state.peers.items()}
 
     def as_json(self, rows: Iterable[Row]) -> Iterator[list[Any]]:
@@ -196,7 +200,11 @@ class RowWriter:
         for row in rows:
             if row[1] in SENT or row[1] in ("timer", "ballot"):
                 yield row_as_json(row)
-            if self._links.take(row):
+            index = self._group.index
+            self._group.take(row)
+            if self._group.index != index:
+                yield [round(row[0], 6), "group", None, self._group.index]
+            elif self._links.take(row):
                 yield [round(row[0], 6), "wires", None, self._links.as_lists()]
             elif row[1] == "fault" and row[2] in self._faults:
                 faults = self._faults[row[2]] = faults_after(self._faults[row[2]], row[3], row[4])

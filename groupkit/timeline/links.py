@@ -30,9 +30,13 @@ class Links:
         self.cut: dict[Pair, str] = {}
         self.tuned: dict[Pair, dict[str, Any]] = {}
 
-    def _plain(self, pair: Pair) -> dict[str, Any]:
+    def plain(self, pair: Pair) -> dict[str, Any]:
         """The settings with which one direction was built."""
         return {"latency": list(self.built.between(*pair)), "loss": 0.0, "duplicate": 0.0, "reorder": 0.0}
+
+    def carries(self, pair: Pair) -> bool:
+        """Whether a message can get through in one direction."""
+        return pair not in self.cut and (pair not in self.tuned or self.tuned[pair]["loss"] < 1)
 
     def copy(self) -> Links:
         """The same links, to go on from here."""
@@ -65,7 +69,7 @@ class Links:
         return True
 
     def _tune(self, pair: Pair, name: str, value: Any) -> None:
-        plain = self._plain(pair)
+        plain = self.plain(pair)
         tuned = self.tuned.setdefault(pair, dict(plain))
         tuned[name] = list(value) if name == "latency" else value
         if tuned == plain:
@@ -92,7 +96,7 @@ class Links:
             before.take((0.0, "fault", None, "set_latency", self._latency))
             yield None, "set_latency", self._latency
         for src, dst in sorted({*before.tuned, *self.tuned}):
-            was, tuned = (links.tuned.get((src, dst)) or self._plain((src, dst)) for links in (before, self))
+            was, tuned = (links.tuned.get((src, dst)) or self.plain((src, dst)) for links in (before, self))
             for name in SETTINGS:
                 if tuned[name] != was[name]:
                     yield src, "link", (dst, name, tuple(tuned[name]) if name == "latency" else tuned[name])

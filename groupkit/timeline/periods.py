@@ -6,10 +6,11 @@ Frames, plots, pages and live widgets all show what ``History`` finds.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
+from groupkit.timeline.figure.bars import Sign, Signs
 from groupkit.timeline.links import UNKNOWN, Links
 from groupkit.timeline.reading import Reading
 from groupkit.timeline.recording import Recording
@@ -27,6 +28,7 @@ FAULTY: Final = "faulty"  # a peer was frozen, or had a faulty disk or clock
 FAILED: Final = "failed"  # an election had no winner
 CUT: Final = "cut"  # at least one link was cut
 REVERTED: Final = "reverted"  # a committed index went back, which only a bonded quorum allows
+BAR: Final = "bar"  # of the figure; in place of a peer it has its subject
 
 ABSTAINS: Final = ("catching_up",)  # the reason of a vote that counts neither way (bonded quorum)
 ELECTION_OUTCOMES: Final = ("won", "lost", "timed out", "open")
@@ -73,7 +75,8 @@ class Election(NamedTuple):
 
 class Finding:
     """Something that lasted from ``start`` to ``end`` (None: it still lasts). ``details``: of a leader its term; of a
-    committed index that went back, from where to where; of a faulty peer, the labels of its faults by their verbs."""
+    committed index that went back, from where to where; of a faulty peer, the labels of its faults by their verbs; of
+    a bar, its ``Sign``."""
 
     __slots__ = ("details", "end", "kind", "peer", "start")
 
@@ -120,7 +123,9 @@ class History:
     won. A pre-vote counts only while there is no leader: a peer that is cut off from a healthy leader repeats it.
     """
 
-    def __init__(self, peers: Iterable[str] = (), start: float = 0.0, built: Latencies = UNKNOWN) -> None:
+    def __init__(
+        self, peers: Sequence[str] = (), start: float = 0.0, built: Latencies = UNKNOWN, voters: Sequence[str] = ()
+    ) -> None:
         self.found: list[Finding] = []
         self.changes: list[int] = []
         self.candidacies: list[Candidacy] = []
@@ -138,14 +143,28 @@ class History:
         self._won: dict[int, float] = {}  # term -> when it was won
         self._committed: dict[str, int] = {}
         self._faults: dict[str, PeerFaults] = {}
+        self._signs = Signs(peers, built, voters)
         self._begin(NOBODY, None, start)
+        self._change_bars({}, start)
 
     def take(self, row: Row) -> None:
         """Apply the next row."""
         take = _TAKE.get(row[1])
         if take is not None:
             take(self, *row)
+        if row[1] in Signs.KINDS:
+            before = self._signs.now
+            self._signs.take(row)
+            self._change_bars(before, row[0])
+        if len(self.changes) > len(self._changed_at):
             self._changed_at += [row[0]] * (len(self.changes) - len(self._changed_at))
+
+    def _change_bars(self, before: dict[str, Sign], time: float) -> None:
+        for subject, sign in before.items():
+            if self._signs.now.get(subject) != sign:
+                self._end(BAR, subject, time)
+        for subject, sign in self._signs.now.items():
+            self._begin(BAR, subject, time, *sign)
 
     # -- leaders, and peers that are down
 
@@ -340,7 +359,8 @@ class History:
 
 def _new_history(recorder: Recorder) -> History:
     peers = [str(peer) for peer in recorder.meta.get("peers", ())]
-    return History(peers, Recording(recorder).start, Latencies.of_run(recorder.meta))
+    voters = [str(peer) for peer in recorder.meta.get("voters") or ()]
+    return History(peers, Recording(recorder).start, Latencies.of_run(recorder.meta), voters)
 
 
 def history_of(recorder: Recorder) -> History:

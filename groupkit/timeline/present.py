@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from copy import copy
 
 from groupkit.sim.recorder import Recorder, Row
@@ -12,18 +11,21 @@ from groupkit.timeline.state import PeerState, RunState, Steps, shown_role
 
 
 class Present:
-    """``state``: what holds after the rows so far."""
+    """``state``: what holds after the rows so far. ``committed``: the index of each peer over time; ``group``: that of
+    the group."""
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
         self.state = RunState(run.peers)
-        self._committed = {peer: Steps([run.start], [0]) for peer in run.peers}
+        self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
+        self.group = Steps([run.start], [0])
 
     def take(self, row: Row) -> None:
         """Apply the next row."""
         self.state.take(row)
-        if row[1] in ("committed", "state") and row[2] in self._committed:
-            self._committed[row[2]].put(row[0], int(self.state.peers[row[2]].committed))
+        if row[1] in ("committed", "state") and row[2] in self.committed:
+            self.committed[row[2]].put(row[0], int(self.state.peers[row[2]].committed))
+            self.group.put(row[0], int(self.state.group.index))
 
     def peers(self) -> dict[str, PeerState]:
         """The peers, with the roles that pictures show."""
@@ -31,14 +33,6 @@ class Present:
         for name, peer in peers.items():
             peer.role = shown_role(name, peer.role, peer.leader)
         return peers
-
-    def committed(self, start: float) -> dict[str, Steps]:
-        """Each peer's committed index from ``start`` (virtual seconds) on."""
-        lines = {}
-        for peer, line in self._committed.items():
-            later = bisect_right(line.times, start)
-            lines[peer] = Steps([start, *line.times[later:]], [line.at(start), *line.values[later:]])
-        return lines
 
 
 present_of = Reading(Present).of

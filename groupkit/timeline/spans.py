@@ -1,4 +1,4 @@
-"""Stretches of time in a run: roles, voters, bonds, submitted commands; and texts about who led.
+"""Stretches of time in a run: roles, voters, bonds, submitted commands.
 
 The functions take the recorder's rows and ``end``, the time at which these end (virtual seconds). A stretch that had
 not ended by then has ``open`` set, and ``end`` as its end.
@@ -8,10 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.timeline.periods import Band, Leadership
+from groupkit.timeline.periods import Band
 from groupkit.timeline.sentences import some
 
 if TYPE_CHECKING:
@@ -101,67 +100,6 @@ def union(bands: Iterable[Band]) -> list[Band]:
         else:
             found.append(band)
     return found
-
-
-def leaders_over_time(led: Sequence[Leadership]) -> list[tuple[float, float, list[Leadership]]]:
-    """The times at which anybody led, as stretches ``(start, end, leaderships)``, the highest term first. Two at once
-    are an old leader that has not heard of the new one, or both sides of a split under bonded quorum."""
-    changes = sorted({time for one in led for time in (one.start, one.end)})
-    begins: dict[float, list[Leadership]] = {}
-    for one in led:
-        begins.setdefault(one.start, []).append(one)
-    stretches: list[tuple[float, float, list[Leadership]]] = []
-    now: list[Leadership] = []
-    for start, end in pairwise(changes):
-        now = [one for one in [*now, *begins.get(start, ())] if one.end > start]
-        leaders = sorted(now, key=lambda one: (-one.term, one.start))
-        if stretches and stretches[-1][1:] == (start, leaders):  # only a leadership without a length came between
-            stretches[-1] = (stretches[-1][0], end, leaders)
-        elif leaders:
-            stretches.append((start, end, leaders))
-    return stretches
-
-
-def leader_texts(led: Iterable[Leadership]) -> list[str]:
-    """Who leads, from the longest text to the shortest: ``term 2: a and b lead``, ``term 2: a b``, ``2``."""
-    terms: dict[int, list[str]] = {}
-    for one in led:
-        terms.setdefault(one.term, []).append(one.leader)
-    prefix = {term: f"term {term}: " if term else "" for term in terms}
-    long = [f"{prefix[term]}{' and '.join(who)} {'lead' if who[1:] else 'leads'}" for term, who in terms.items()]
-    short = [f"{prefix[term]}{' '.join(who)}" for term, who in terms.items()]
-    count = sum(map(len, terms.values()))
-    few = [f"{count} leaders"] if count > 1 else []
-    return [", ".join(long), ", ".join(short), *few, ", ".join(str(term or "") for term in terms)]
-
-
-def captions(led: Sequence[Leadership]) -> list[tuple[float, float, list[str]]]:
-    """What to write over each stretch of ``leaders_over_time(led)``: ``(start, end, texts)``, the longest first. The
-    bare term is left out where a stretch beside it has the same term and more room."""
-    stretches = leaders_over_time(led)
-    found = []
-    for place, (start, end, leaders) in enumerate(stretches):
-        near = [s for s in stretches[max(0, place - 1) : place + 2] if s[1] == start or s[0] == end]
-        same = any(s[2][0].term == leaders[0].term for s in near)
-        found.append((start, end, leader_texts(leaders)[: -1 if same else None]))
-    return found
-
-
-def terms_on_top(led: Iterable[Leadership]) -> list[Leadership]:
-    """The leaderships cut so that they do not overlap: the highest term is kept."""
-    kept: list[Leadership] = []
-    for one in sorted(led, key=lambda one: one.term, reverse=True):
-        pieces = [(one.start, one.end)]
-        for higher in kept:
-            pieces = [part for piece in pieces for part in _outside(piece, higher.start, higher.end)]
-        kept += [one._replace(start=start, end=end) for start, end in pieces]
-    return sorted(kept, key=lambda one: one.start)
-
-
-def _outside(piece: tuple[float, float], start: float, end: float) -> list[tuple[float, float]]:
-    if end <= piece[0] or start >= piece[1]:
-        return [piece]
-    return [part for part in ((piece[0], start), (end, piece[1])) if part[0] < part[1]]
 
 
 def bond_spans(rows: Iterable[Row], end: float) -> list[BondSpan]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.entries import first_of
 from groupkit.sim.places import Latencies
-from groupkit.timeline.faults import Faults
+from groupkit.timeline.faults import Fault, Faults
 from groupkit.timeline.links import UNKNOWN
 from groupkit.timeline.verbs import DESCRIPTIONS, PeerFaults, faults_after
 
@@ -21,16 +21,17 @@ if TYPE_CHECKING:
 class RunState:
     """What holds at one time of a run. ``take`` its rows in order; ``rows`` gives the same state as a few rows.
 
-    ``peers``: name -> ``PeerState``; ``links``. Rows of kinds that are not known here, and of peers that were not
-    named, change nothing.
+    ``peers``: name -> ``PeerState``; ``links``; ``group``: its committed index. Rows of kinds that are not known here,
+    and of peers that were not named, change nothing.
     """
 
-    __slots__ = ("_faults", "links", "peers")
+    __slots__ = ("_faults", "group", "links", "peers")
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self.peers = {name: PeerState() for name in peers}
         self._faults = Faults(self.peers, built)
         self.links = self._faults.links
+        self.group = GroupIndex()
 
     @classmethod
     def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
@@ -45,8 +46,14 @@ class RunState:
         peer = self.peers.get(row[2])
         if peer is not None:
             peer.take(row)
+            self.group.take(row)
         if row[1] == "fault":
             self._faults.take(*row)
+
+    @property
+    def lasting_faults(self) -> list[Fault]:
+        """The faults that are not undone."""
+        return self._faults.lasting
 
     def rows(self, time: float) -> list[Row]:
         """The state as rows of the moment ``time`` (virtual seconds). Of a log only its end is in them."""
@@ -73,6 +80,37 @@ def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Ro
 def shown_role(peer: str, role: str, leader: str | None) -> str:
     """The role of a peer in pictures. In a protocol without roles, a peer leads that is its own ``leader``."""
     return "leader" if role == "peer" and leader == peer else role
+
+
+class GroupIndex:
+    """``index``: the committed index of the group, the highest that a peer has reached. A restart does not lower it:
+    the peer forgets what is committed, but the entries stay. If a running peer takes its index back, which only a
+    bonded quorum allows, it is the highest that a running peer has then."""
+
+    __slots__ = ("_down", "_running", "index")
+
+    def __init__(self) -> None:
+        self.index = 0
+        self._running: dict[str, int] = {}  # peer -> its committed index
+        self._down: set[str] = set()
+
+    def copy(self) -> GroupIndex:
+        """The same, to go on from here."""
+        other = GroupIndex()
+        other.index, other._running, other._down = self.index, dict(self._running), set(self._down)
+        return other
+
+    def take(self, row: Row) -> None:
+        """Apply the next row."""
+        kind, peer = row[1], row[2]
+        if kind == "committed" and peer not in self._down:
+            before, self._running[peer] = self._running.get(peer, 0), row[3]
+            self.index = max(self._running.values()) if row[3] < before else max(self.index, row[3])
+        elif kind == "state" and row[3] == "down":
+            self._down.add(peer)
+            self._running.pop(peer, None)
+        elif kind == "state":
+            self._down.discard(peer)
 
 
 class PeerState:
@@ -183,6 +221,16 @@ class Steps(NamedTuple):
         """The value at ``time``; 0 before the first."""
         place = bisect_right(self.times, time)
         return self.values[place - 1] if place else 0
+
+    def at_each(self, times: Iterable[float]) -> list[int]:
+        """The value at each of ``times``, none of which is before the first."""
+        return [self.values[bisect_right(self.times, time) - 1] for time in times]
+
+    def between(self, start: float, end: float) -> Steps:
+        """A copy of the line from ``start`` to ``end``."""
+        start = max(start, self.times[0])
+        first, last = bisect_right(self.times, start), bisect_right(self.times, end)
+        return Steps([start, *self.times[first:last]], [self.at(start), *self.values[first:last]])
 
     def put(self, time: float, value: int) -> None:
         """Go to ``value`` at ``time``. Of several changes at one instant only the last is kept, but a step down is kept

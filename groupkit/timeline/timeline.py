@@ -17,6 +17,8 @@ from groupkit.timeline.violation import Violation, violations
 
 if TYPE_CHECKING:
     import pandas as pd
+    from matplotlib.axes import Axes
+    from matplotlib.figure import FigureBase
 
 
 class RowsLetGo(UserWarning):
@@ -68,6 +70,45 @@ class Timeline(Recording):
     def until(self, time: float) -> Timeline:
         """The run up to and at ``time`` (virtual seconds), as a new timeline that does not grow."""
         return Timeline(until(self.recorder, seconds(time, "until(seconds)", zero=True)))
+
+    def plot(
+        self,
+        *,
+        start: float | None = None,
+        end: float | None = None,
+        around: float | None = None,
+        figsize: tuple[float, float] | None = None,
+        ax: Axes | FigureBase | None = None,
+    ) -> Axes:
+        """Draw the figure of the run with matplotlib: three lanes on one time axis.
+
+        Above: who led in which term, and how long there was no leader. A leader without a majority is pale. In the
+        middle: the committed index of the group. A peer has a thin line while it is behind, and a ring where it
+        restarts; an index that falls is a red arrow. Below: the faults that last. Labels that do not fit are shortened
+        or left out.
+
+        Of a protocol without a committed index it draws ``plot.leadership``, or else ``plot.roles``.
+
+        Parameters
+        ----------
+        start, end
+            The first and the last time, in virtual seconds. By default it shows the whole run.
+        around
+            A moment, such as that of a crash, in place of ``start`` and ``end``. It is shown with the time that an
+            election takes.
+        figsize
+            Width and height of a new figure, in inches.
+        ax
+            Axes, a figure or a subfigure to draw into, in place of a new figure.
+
+        Returns
+        -------
+        Axes
+            The middle lane. Its x is the time and its y the index, so you can add a title or lines of your own.
+        """
+        from groupkit.plot.over_time import figure_of
+
+        return figure_of(self, start=start, end=end, around=around, figsize=figsize, ax=ax)
 
     def events(self) -> pd.DataFrame:
         """Everything that happened, in order: ``time`` (s), ``kind``, ``peer`` (missing: the whole network) and

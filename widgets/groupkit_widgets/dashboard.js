@@ -1,10 +1,9 @@
 // @ts-nocheck
 // Puts the panels of a live widget on the page, and draws them at most 20 times a second.
 
-import { CommitPlotPanel } from "../../groupkit/timeline/js/commits.js";
 import { formatDuration, formatTime, h, remember, remembered, setAttribute, setData, setText } from "../../groupkit/timeline/js/drawing.js";
 import { FeedPanel } from "../../groupkit/timeline/js/feed.js";
-import { LeadershipPanel } from "../../groupkit/timeline/js/leadership.js";
+import { FigurePanel, LeadershipPanel } from "../../groupkit/timeline/js/figure.js";
 import { LogsPanel } from "../../groupkit/timeline/js/logs.js";
 import { FRAME, Picture } from "../../groupkit/timeline/js/picture.js";
 import { RingPanel } from "../../groupkit/timeline/js/ring.js";
@@ -19,12 +18,12 @@ import { Tour } from "./tour.js";
 const GONE = 30000; // milliseconds without a message: the kernel may be gone
 
 const PANELS = {
-  commits: CommitPlotPanel,
   controls: ControlsPanel,
   feed: FeedPanel,
   leadership: LeadershipPanel,
   logs: LogsPanel,
   spacetime: SpaceTimePanel,
+  timeline: FigurePanel,
   topology: RingPanel,
 };
 
@@ -108,7 +107,7 @@ function withChannel(model, name) {
 }
 
 // The panels that a click opens and closes.
-const SWITCHES = { logs: "Logs", commits: "Commits", leadership: "Leadership", spacetime: "Messages", feed: "What happened" };
+const SWITCHES = { logs: "Logs", timeline: "Timeline", spacetime: "Messages", feed: "What happened" };
 
 class View extends Picture {
   // `show`: the names of the panels that are open at first, or null for those that were open last time.
@@ -116,8 +115,7 @@ class View extends Picture {
     const keys = { "data-lm-suppress-shortcuts": "true", "data-jp-suppress-context-menu": "true" };
     super(store, h("div", { class: "gk", "data-state": "empty", ...keys }));
     const { requestDraw } = this;
-    const axis = new TimeAxis(store); // of all plots but the messages, which need a shorter time
-    const panelOf = (name) => new PANELS[name](store, requestDraw, name === "spacetime" ? new TimeAxis(store) : axis);
+    const panelOf = (name) => new PANELS[name](store, requestDraw, new TimeAxis(store));
     this.panels = Object.fromEntries(names.map((name) => [name, panelOf(name)]));
     this.error = h("div", { class: "gk-error", role: "alert" });
     this.rules = h("div", { class: "gk-rules", hidden: true }, h("strong", { class: "gk-off" }));

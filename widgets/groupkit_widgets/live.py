@@ -293,13 +293,14 @@ class Topology(Live):
 
 
 class CommitPlot(Live):
-    """The committed index of each peer over time."""
+    """The figure of ``timeline.plot()``, live: leaders, the committed index and faults. A click shows the cluster as it
+    was at that time."""
 
-    parts: ClassVar[tuple[str, ...]] = ("commits",)
+    parts: ClassVar[tuple[str, ...]] = ("timeline",)
 
 
 class Leadership(Live):
-    """Who led when. A click shows the cluster as it was at that time."""
+    """Who led when, and the faults. A click shows the cluster as it was at that time."""
 
     parts: ClassVar[tuple[str, ...]] = ("leadership",)
 
@@ -323,8 +324,8 @@ class Controls(Live):
 
 
 PANELS = {  # name -> part
-    "ring": "topology", "logs": "logs", "commits": "commits", "leadership": "leadership", "messages": "spacetime",
-    "feed": "feed",
+    "ring": "topology", "logs": "logs", "timeline": "timeline", "messages": "spacetime", "feed": "feed",
+    "commits": "timeline", "leadership": "timeline",
 }  # fmt: skip
 
 
@@ -332,13 +333,14 @@ class Dashboard(Live):
     """Watch a cluster and act on it: the ring of peers, and panels that a click opens.
 
     ``show`` names the panels that are open at first, besides the ring: ``Dashboard(cluster, show=("ring", "logs"))``.
-    There are ``"logs"``, ``"commits"``, ``"leadership"``, ``"messages"`` and ``"feed"``; a protocol of your own has
-    those for which its class has attributes. Without ``show``, the browser opens those that were open last time.
+    There are ``"logs"``, ``"timeline"`` (leaders, commits and faults; ``"commits"`` and ``"leadership"`` open it too),
+    ``"messages"`` and ``"feed"``; a protocol of your own has those for which its class has attributes. Without
+    ``show``, the browser opens those that were open last time.
 
     It updates by itself, also while a cell awaits. Each click calls the method of the cluster that does the same.
     """
 
-    parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "commits", "leadership", "spacetime", "feed")
+    parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "timeline", "spacetime", "feed")
 
     def __init__(self, cluster: Network, *, show: str | Iterable[str] | None = None) -> None:
         names = None if show is None else [show] if isinstance(show, str) else list(show)

@@ -1,7 +1,7 @@
 // @ts-nocheck
 // The legend behind the "?" of a picture: each sign with a sentence. The samples are drawn by the code of the pictures.
 
-import { drawArrow, drawCrown, h, label, setAttribute, strokeLines, termColour } from "./drawing.js";
+import { drawArrow, drawCircle, h, label, setAttribute, strokeLines, termColour } from "./drawing.js";
 import { drawMessage, drawPeer, drawPlaces, tickAt } from "./ring_drawing.js";
 
 const SAMPLE_WIDTH = 56;
@@ -99,20 +99,18 @@ function samplePlace(context, theme) {
   for (const [name, { x, y }] of spots) label(context, name, x, y, `600 12px ${theme.font}`, theme.ink);
 }
 
-function sampleLines(context, theme) {
-  for (const [colour, width, shift] of [[termColour(theme, 2), 6, 0], [theme.ink, 1.1, 0], [theme.ink, 1.1, 4]]) {
-    const [x, low, high] = [24 + shift, 28 + shift / 2, 14 + shift / 2];
-    strokeLines(context, colour, width, [[4, low], [x, low], [x, high], [52, high]]);
-  }
+function samplePale(context, theme) {
+  context.fillStyle = termColour(theme, 2);
+  context.fillRect(4, 9, 26, 18);
+  context.globalAlpha = 0.3;
+  context.fillRect(31, 9, 21, 18);
+  context.globalAlpha = 1;
 }
 
-function sampleLeadership(context, theme) {
-  context.fillStyle = termColour(theme, 2);
-  context.fillRect(14, 14, 40, 18);
-  context.fillStyle = theme.gold;
-  context.fillRect(13, 14, 1.5, 18);
-  drawCrown(context, theme, 14, 14, 5);
-  label(context, "a", 32, 23, `600 12px ${theme.font}`, theme.onTerm);
+function sampleLag(context, theme) {
+  strokeLines(context, theme.faint, 1.1, [[14, 26], [42, 26], [42, 11]]);
+  strokeLines(context, theme.ink, 2.2, [[4, 31], [52, 6]]);
+  drawCircle(context, 42, 26, 3.5, theme.paper, theme.red, 1.5);
 }
 
 function sampleArrows(context, theme) {
@@ -145,11 +143,9 @@ const SIGNS = [
   ["logs", sampleEntry([1.5, 3], 0), "An entry that only other peers have."],
   ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
-  ["commits", sampleLines, "The committed index of each peer. The thick line is the leader's."],
-  ["commits leadership", sampleBar("red"), "A peer was down."],
-  ["commits leadership spacetime", sampleBar("accent"), "A peer was frozen, or had a faulty disk or clock."],
-  ["commits leadership spacetime", sampleBar("faint"), "Links were cut."],
-  ["commits leadership", sampleBar("amber"), "An election had no winner.", records("election")],
-  ["leadership", sampleLeadership, "A peer led from here on."],
+  ["timeline leadership", samplePale, "A leader without a majority is pale.", (store) => store.cluster().hasLeaders()],
+  ["timeline", sampleLag, "The committed index of the group. A thin line is a peer that is behind; at a ring it restarts.", (store) => store.history.steps.size],
+  ["spacetime", sampleBar("accent"), "A peer was frozen, or had a faulty disk or clock."],
+  ["spacetime", sampleBar("faint"), "Links were cut."],
   ["spacetime", sampleArrows, "A message between two peers. Time goes from left to right."],
 ];

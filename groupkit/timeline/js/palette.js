@@ -11,12 +11,17 @@ export const LIGHT = {
   ],
   "none": "#d4d4d4",
   "ink": "#222222",
+  "quiet": "#636363",
   "faint": "#8a8a8a",
+  "grid": "#e4e4e4",
   "paper": "#ffffff",
   "gold": "#c99700",
   "red": "#c8102e",
   "amber": "#e08a00",
-  "accent": "#4fb6d8"
+  "fault": "#606060",
+  "on_fault": "#ffffff",
+  "accent": "#4fb6d8",
+  "on_term": "#111111"
 };
 export const DARK = {
   "dark": true,
@@ -30,10 +35,15 @@ export const DARK = {
   ],
   "none": "#555555",
   "ink": "#eeeeee",
+  "quiet": "#b0b0b0",
   "faint": "#9a9a9a",
+  "grid": "#333333",
   "paper": "#111111",
   "gold": "#ffd700",
   "red": "#ff4d5e",
   "amber": "#ffb000",
-  "accent": "#4fb6d8"
+  "fault": "#606060",
+  "on_fault": "#ffffff",
+  "accent": "#4fb6d8",
+  "on_term": "#111111"
 };

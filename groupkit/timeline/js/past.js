@@ -10,20 +10,23 @@ export class History {
     this.found = found; // number -> {kind, peer, start, end, details}; `end` is Infinity while it lasts
     this.lists = new Map(); // kind -> those of this kind, until there are new ones
     this.steps = new Map(); // peer -> [[time, committed index]]
+    this.group = [[0, 0]]; // the same of the group
     this.stalls = []; // {time, wall}
     this.violations = []; // {time, property}
     this.changes = []; // {peer, time, text}: new values of the attributes that a user's node shows
   }
 
-  // `cluster` is the state before the first row.
-  begin(time, cluster) {
+  // `cluster` is the state before the first row, and `committed` has its indexes.
+  begin(time, cluster, committed = { group: 0, peers: {} }) {
     this.start = time;
-    for (const peer of cluster.peers.values()) if (hasValue(peer.committed)) this.steps.set(peer.name, [[time, peer.committed]]);
+    this.group = [[time, committed.group]];
+    for (const peer of cluster.peers.values()) if (hasValue(peer.committed)) this.steps.set(peer.name, [[time, committed.peers[peer.name] ?? 0]]);
   }
 
   // `cluster` is the state just before the row.
   add([time, kind, name, ...details], cluster) {
     if (kind === "committed") this.addCommitted(time, name, details[0]);
+    else if (kind === "group") addStep(this.group, time, details[0]);
     else if (kind === "stall") this.stalls.push({ time, wall: details[0] });
     else if (kind === "violation") this.violations.push({ time, property: details[0] });
     else if (kind === "values") this.addChanges(time, cluster.peers.get(name), details[0]);
@@ -35,16 +38,28 @@ export class History {
     this.lists.clear();
   }
 
-  listOf(kind) {
+  // `named` gives the details of a finding their names.
+  listOf(kind, named = () => ({})) {
     if (!this.lists.has(kind)) {
-      const list = [...this.found.values()].filter((one) => one.kind === kind && one.end >= this.start);
-      this.lists.set(kind, list.map(({ details: [first, second], ...one }) => ({ ...one, term: first, labels: first, from: first, to: second, time: one.start })));
+      const list = [...this.found].sort(([a], [b]) => a - b).map(([, one]) => one).filter((one) => one.kind === kind && one.end >= this.start);
+      this.lists.set(kind, list.map(({ details, ...one }) => ({ ...one, ...named(one, ...details) })));
     }
     return this.lists.get(kind);
   }
 
   get leaderships() {
-    return this.listOf("leader");
+    return this.listOf("leader", (_, term) => ({ term }));
+  }
+
+  // Those of the figure. One without a length is shown only for a peer that restarted at once.
+  get bars() {
+    const bars = this.listOf("bar", ({ peer }, look, term, labels) => ({ subject: peer, look, term, labels }));
+    return bars.filter(({ start, end, look }) => start < end || look === "down");
+  }
+
+  get restarts() {
+    const ended = this.downtimes.filter(({ end }) => end < Infinity);
+    return ended.map(({ peer, end }) => ({ peer, time: end })).sort((a, b) => a.time - b.time);
   }
 
   get downtimes() {
@@ -53,7 +68,7 @@ export class History {
 
   // A peer is frozen, or has a faulty disk or clock.
   get faulty() {
-    return this.listOf("faulty").filter(({ start, end }) => start < end);
+    return this.listOf("faulty", (_, labels) => ({ labels })).filter(({ start, end }) => start < end);
   }
 
   // At least one link is cut.
@@ -61,22 +76,14 @@ export class History {
     return this.listOf("cut");
   }
 
-  // Elections without a winner.
-  get failedElections() {
-    return this.listOf("failed").filter(({ start, end }) => start < end);
-  }
-
   // Committed indexes that went back.
-  get reverted() {
-    return this.listOf("reverted");
+  get falls() {
+    return this.listOf("reverted", ({ start }, before, after) => ({ time: start, before, after }));
   }
 
   addCommitted(time, name, index) {
     if (!this.steps.has(name)) this.steps.set(name, [[this.start, 0]]);
-    const steps = this.steps.get(name);
-    if (steps.at(-1)[1] === index) return;
-    if (steps.at(-1)[0] === time && steps.length > 1) steps[steps.length - 1] = [time, index];
-    else steps.push([time, index]);
+    addStep(this.steps.get(name), time, index);
   }
 
   addChanges(time, { name, values }, now) {
@@ -91,16 +98,14 @@ export class History {
     for (const [number, { end }] of this.found) if (end < time) this.found.delete(number);
     this.lists.clear();
     for (const name of ["stalls", "violations", "changes"]) this[name] = this[name].filter((one) => one.time >= time);
-    for (const [name, steps] of this.steps) {
-      const place = firstAfter(steps, time) - 1;
-      if (place > 0) this.steps.set(name, steps.slice(place));
-    }
+    for (const steps of [this.group, ...this.steps.values()]) steps.splice(0, firstAfter(steps, time) - 1);
   }
+}
 
-  committedAt(name, time) {
-    const steps = this.steps.get(name) ?? [];
-    return steps[firstAfter(steps, time) - 1]?.[1] ?? 0;
-  }
+function addStep(steps, time, index) {
+  if (steps.at(-1)[1] === index) return;
+  if (steps.at(-1)[0] === time && steps.length > 1) steps[steps.length - 1] = [time, index];
+  else steps.push([time, index]);
 }
 
 // Data from before what the page holds. It is loaded from the kernel when somebody looks there.

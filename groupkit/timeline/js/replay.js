@@ -1,10 +1,9 @@
 // @ts-nocheck
 // Plays a recorded run: the pictures of the live widgets, with a clock of their own and controls to move in time.
 
-import { CommitPlotPanel } from "./commits.js";
 import { clamp, drawCircle, firstAfter, formatPace, formatTime, h, setAttribute, setData, setText } from "./drawing.js";
 import { FeedPanel } from "./feed.js";
-import { LeadershipPanel } from "./leadership.js";
+import { FigurePanel, LeadershipPanel } from "./figure.js";
 import { LogsPanel } from "./logs.js";
 import { findInFlight } from "./messages.js";
 import { FRAME, Picture } from "./picture.js";
@@ -13,7 +12,7 @@ import { linkText, peerText } from "./ring_texts.js";
 import { MOST_NAMED, SpaceTimePanel } from "./spacetime.js";
 import { cutDirections } from "./state.js";
 import { Store } from "./store.js";
-import { LEFT, TimeAxis } from "./time_axis.js";
+import { TimeAxis } from "./time_axis.js";
 
 // `data` is what `whole_run` in groupkit/timeline/data.py returns. Returns a function that removes the replay.
 export function startReplay(element, data) {
@@ -27,7 +26,7 @@ export class Replay extends Picture {
     const { store, requestDraw, legend } = this;
     const panels = {
       topology: new ReplayRing(store, requestDraw),
-      commits: new ReplayPlot(store, requestDraw, new ReplayAxis(store)),
+      timeline: new ReplayFigure(store, requestDraw, new ReplayAxis(store)),
       spacetime: new ReplaySpaceTime(store, requestDraw, new ReplayAxis(store)),
       feed: new FeedPanel(store, requestDraw),
       logs: new LogsPanel(store, requestDraw),
@@ -43,7 +42,7 @@ export class Replay extends Picture {
         data.note ? h("em", {}, data.note) : null),
       legend.element,
       h("div", { class: "gk-body" }, box("gk-left", panels.topology),
-        h("div", { class: "gk-right" }, panels.commits.element, panels.spacetime.element),
+        h("div", { class: "gk-right" }, panels.timeline.element, panels.spacetime.element),
         h("div", { class: "gk-low" }, box("gk-cell", panels.feed), box("gk-cell", panels.logs))),
       panels.player.element, this.status);
     this.panels = panels;
@@ -100,6 +99,7 @@ const WHOLE_RUN = 40; // seconds of wall time that the whole run takes at first
 export class ReplayStore extends Store {
   constructor(run) {
     super({ on() {}, send() {} });
+    this.isLive = false;
     this.receive(run);
     this.longest = this.messages.reduce((longest, { sent, arrival }) => Math.max(longest, arrival - sent), 0);
     this.allSentences = this.sentences;
@@ -181,16 +181,13 @@ class ReplayAxis extends TimeAxis {
     this.chosen = true;
   }
 
-  fit(width) {
+  chooseTimes() {
     const { store } = this;
     this.span = Math.min(this.span, this.whole);
     const first = store.history.start;
     this.start = clamp(store.playhead - this.span / 2, first, first + this.whole - this.span);
     this.end = this.start + this.span;
     this.now = store.time;
-    this.left = LEFT;
-    this.right = Math.max(LEFT + 40, width - (width < 480 ? 84 : 94));
-    this.scale = (this.right - this.left) / this.span;
   }
 }
 
@@ -230,10 +227,15 @@ class ReplayRing extends RingPanel {
   }
 }
 
-class ReplayPlot extends CommitPlotPanel {
-  draw(theme) {
-    super.draw(theme);
-    paleFuture(this, theme, this.top, this.bottom);
+class ReplayFigure extends FigurePanel {
+  hasData() {
+    return this.store.history.steps.size > 0;
+  }
+
+  key() {} // Replay handles the same keys for all panels
+
+  drawPresent(context, theme, height) {
+    drawPlayhead(this, theme, height);
   }
 }
 
@@ -260,7 +262,7 @@ function paleFuture({ canvas, axis }, theme, top, bottom) {
   const context = canvas.getContext("2d");
   const x = clamp(axis.x(axis.store.playhead) + 1, axis.left, axis.right);
   context.fillStyle = theme.paper;
-  context.globalAlpha = 0.5;
+  context.globalAlpha = 0.4;
   context.fillRect(x, top, axis.right - x + 2, bottom - top);
   context.globalAlpha = 1;
 }
@@ -304,7 +306,7 @@ class PlayerPanel {
   }
 }
 
-// The leaderships and faults of the whole run, and the playhead.
+// The leaders of the whole run, and the playhead. It has the faults, too, if there is no figure above it.
 class Scrubber extends LeadershipPanel {
   constructor(store, requestDraw, axis) {
     super(store, requestDraw, axis);
@@ -313,14 +315,24 @@ class Scrubber extends LeadershipPanel {
 
   key() {} // Replay handles the same keys for all panels
 
-  draw(theme) {
-    super.draw(theme);
-    const { axis, height, store } = this;
-    const context = this.canvas.getContext("2d");
-    paleFuture(this, theme, 0, height);
-    const x = clamp(axis.x(store.playhead), axis.left, axis.right);
-    context.fillStyle = theme.accent;
-    context.fillRect(x - 1.5, 4, 3, height - 4);
-    drawCircle(context, x, 7, 6, theme.accent, theme.paper, 2);
+  content() {
+    const content = super.content();
+    return this.store.history.steps.size ? { ...content, faults: [] } : content;
   }
+
+  drawPresent(context, theme, height) {
+    const x = drawPlayhead(this, theme, height);
+    drawCircle(context, x, height, 6, theme.accent, theme.paper, 2);
+  }
+}
+
+// Returns its x.
+function drawPlayhead(panel, theme, height) {
+  const { axis, canvas } = panel;
+  const context = canvas.getContext("2d");
+  const x = clamp(axis.x(axis.store.playhead), axis.left, axis.right);
+  paleFuture(panel, theme, 0, height - 1);
+  context.fillStyle = theme.accent;
+  context.fillRect(x - 1, 0, 2, height);
+  return x;
 }

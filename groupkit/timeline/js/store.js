@@ -44,6 +44,8 @@ export class Store {
     this.broken = false; // whether any fault lasts
     this.writing = false; // whether a write that was clicked has no outcome yet
     this.error = null; // {text, time}
+    this.original = null; // [[time, committed index]] of another run, for a faint line in the figure
+    this.isLive = true; // the run may go on
     this.number = 0;
     this.acknowledged = 0;
     this.reset();
@@ -85,7 +87,7 @@ export class Store {
     this.reset();
     this.meta = message.meta;
     this.script = [...(message.script ?? [])]; // a recorded run has none
-    this.begin(message.base, message.since, message.wires);
+    this.begin(message);
     this.shownTime = 0;
     this.sequence = message.n;
     this.older.oldest = message.oldest ?? message.since;
@@ -94,15 +96,15 @@ export class Store {
   }
 
   // The state before the first row.
-  begin(base, since, links) {
+  begin({ base, since, wires, committed }) {
     this.latest = new ClusterState(this.meta.peers, this.meta);
     for (const [name, facts] of Object.entries(base)) {
       if (!this.latest.peers.has(name)) continue; // that peer has left the group
       Object.assign(this.latest.peers.get(name), facts, { lost: new Set(facts.lost) });
     }
-    this.latest.apply([since, "wires", null, links]);
+    this.latest.apply([since, "wires", null, wires]);
     this.base = this.latest.clone();
-    this.history.begin(since, this.latest);
+    this.history.begin(since, this.latest, committed);
   }
 
   receiveNews(message) {
@@ -158,13 +160,13 @@ export class Store {
   }
 
   // Adds older rows, up to and at the time `until`. The newest state stays as it is.
-  prepend({ base, wires, since, until, found = [] }, rows) {
+  prepend({ until, found = [], ...beginning }, rows) {
     const { latest } = this;
     const all = [...rows, ...this.rows.filter((row) => row[0] > until)];
     this.rows = [];
     this.keyframes = [];
     this.history = new History(this.history.found);
-    this.begin(base, since, wires);
+    this.begin(beginning);
     for (const finding of found) this.history.addFinding(finding);
     for (const row of all) this.addRow(row);
     this.latest = latest;

@@ -3,11 +3,11 @@
 
 import { CanvasPanel, clamp, h, label, pointIn, prefersReducedMotion, shorten, strokeLines } from "./drawing.js";
 
-export const LEFT = 38;
+const LEFT = 38;
 const RIGHT = 78;
 export const FAULT_ROW = 16; // pixels for the bar of a faulty peer and its text
 
-// The plots of a widget share one axis, so that the same time has the same place in all of them.
+// The time that one plot shows. Each plot has its own, with its own ticks.
 export class TimeAxis {
   constructor(store) {
     this.store = store;
@@ -35,8 +35,15 @@ export class TimeAxis {
     }
   }
 
-  // Fits the axis into a plot of this width.
-  fit(width) {
+  // Fits the axis into a plot of this width, with so many pixels left and right of it.
+  fit(width, left = LEFT, right = RIGHT) {
+    this.chooseTimes();
+    this.left = left;
+    this.right = Math.max(left + 40, width - right);
+    this.scale = (this.right - this.left) / this.span;
+  }
+
+  chooseTimes() {
     const { store } = this;
     if (!this.chosen) this.followPace();
     const now = store.now();
@@ -47,9 +54,6 @@ export class TimeAxis {
     this.end = end;
     this.start = end - this.span;
     this.now = now;
-    this.left = LEFT;
-    this.right = Math.max(LEFT + 40, width - RIGHT);
-    this.scale = (this.right - this.left) / this.span;
   }
 
   x(time) {

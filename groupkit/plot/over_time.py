@@ -1,0 +1,258 @@
+"""Plots of one run in lanes on a time axis: the committed index, leadership and roles, each above the faults."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+import matplotlib.pyplot as plt
+from matplotlib.axes import Axes
+from matplotlib.figure import FigureBase
+
+from groupkit.arguments import is_number
+from groupkit.plot.axes import check_run, lane_names, limits, peers_by_place, roles_of, window
+from groupkit.plot.lanes import CAPTION, Lanes, Middle, pixel_size
+from groupkit.timeline import spans
+from groupkit.timeline.figure.bars import DOWN, GAP, short_name
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import Bar, Commits, Content, content_of
+from groupkit.timeline.figure.layout import INDEX_NAMES, TICKS, Layout, Look, bar_shapes
+from groupkit.timeline.figure.shapes import (
+    FONT,
+    Line,
+    Measure,
+    Scale,
+    Shape,
+    duration_text,
+    index_ticks,
+    rectangle,
+)
+from groupkit.timeline.periods import FAILED, history_of
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.recording import rules_note, rules_off
+from groupkit.timeline.sentences import counted
+
+if TYPE_CHECKING:
+    from groupkit.timeline.timeline import Timeline
+
+Size = tuple[float, float]
+
+# Pixels, of a figure that is made here
+WIDTH = 768
+COMMITS = 230  # the height of the middle lane
+ROW = 30  # of a peer
+ALL_ROWS = 760  # at most
+
+CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # more looks of bars
+LOOKS = {
+    CANDIDATE: Look(None, 0.3, "ink"),
+    FOLLOWER: Look(None, 1.0, "on_term"),
+    NO_WINNER: Look("amber", 1, "on_term"),
+}
+LOW = 0.55  # the height of a bar beside that of a leader
+
+
+def committed(
+    timeline: Timeline,
+    *,
+    ax: Axes | FigureBase | None = None,
+    start: float | None = None,
+    end: float | None = None,
+    around: float | None = None,
+    figsize: Size | None = None,
+) -> Axes:
+    """The figure of a run: who led, the committed index and the faults. ``Timeline.plot`` describes it."""
+    start, end = _checked(timeline, "committed", ax, start, end, around, figsize)
+    content = content_of(timeline, start, end)
+    assert content.commits is not None
+    return _draw(timeline, content, CommittedIndex(content.commits, start, end), COMMITS, ax, figsize, start, end)
+
+
+def leadership(
+    timeline: Timeline,
+    *,
+    ax: Axes | FigureBase | None = None,
+    start: float | None = None,
+    end: float | None = None,
+    around: float | None = None,
+    figsize: Size | None = None,
+) -> Axes:
+    """Who led when: a row for each peer that led, with a bar in the colour of the term. The bar is pale while the
+    leader has no majority. Further rows show when there was no leader, elections without a winner, and the faults.
+
+    The arguments are those of ``Timeline.plot``.
+    """
+    start, end = _checked(timeline, "leader", ax, start, end, around, figsize)
+    content = content_of(timeline, start, end)
+    led = _bars_by_leader(content)
+    rows = [(name, led[peer]) for peer, name in lane_names(timeline).items() if peer in led]
+    gaps = [bar for bar in content.leaders or () if bar.look == GAP]
+    rows.append(("nobody", gaps))
+    if failed := spans.union(history_of(timeline.recorder).bands(FAILED, content.now, start)):
+        labels = ("election without a winner", "no winner")
+        rows.append(("no winner", [Bar("", band.start, band.end, NO_WINNER, None, labels) for band in failed]))
+    first = max(start, timeline.start)
+    without = sum(min(gap.end, end) - max(gap.start, start) for gap in gaps)
+    title = f"no leader for {duration_text(without)} of {duration_text(max(0.0, content.now - first))}"
+    return _draw(timeline, content._replace(leaders=None), Rows(rows), _height(rows), ax, figsize, start, end, title)
+
+
+def roles(
+    timeline: Timeline,
+    *,
+    ax: Axes | FigureBase | None = None,
+    start: float | None = None,
+    end: float | None = None,
+    around: float | None = None,
+    figsize: Size | None = None,
+) -> Axes:
+    """The role of each peer, in the colour of its term, above the faults. A leader has a high bar, which is pale while
+    it has no majority. A candidate has a dashed edge, and a peer that is down a red bar.
+
+    The arguments are those of ``Timeline.plot``.
+    """
+    start, end = _checked(timeline, "role", ax, start, end, around, figsize)
+    content = content_of(timeline, start, end)
+    bars: dict[str, list[Bar]] = {peer: [] for peer in peers_by_place(timeline)}
+    for span in roles_of(timeline):
+        if span.role != "leader":
+            bars[span.peer].append(_role_bar(span))
+    led = _bars_by_leader(content)
+    rows = [(name, bars[peer] + led.get(peer, [])) for peer, name in lane_names(timeline).items()]
+    content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.look != DOWN])
+    return _draw(timeline, content, Rows(rows), _height(rows), ax, figsize, start, end)
+
+
+def figure_of(timeline: Timeline, **options: Any) -> Axes:
+    """What ``Timeline.plot`` draws: without a committed index who led, and without leaders the roles."""
+    has = attributes_of(timeline.recorder)
+    plots = {"committed": committed, "leader": leadership, "role": roles}
+    return next((draw for needs, draw in plots.items() if needs in has), committed)(timeline, **options)
+
+
+class CommittedIndex:
+    """The middle lane of the figure of a run; see ``Middle``."""
+
+    names = INDEX_NAMES
+
+    def __init__(self, commits: Commits, start: float, end: float) -> None:
+        self.limits = index_range(commits, start, end)
+        self.beside = str(max(commits.group.values))
+
+    def ticks(self, y: Scale) -> Sequence[float]:
+        return index_ticks(y)
+
+    def tick_text(self, value: float) -> str:
+        return f"{value:.0f}"
+
+    def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterator[Shape]:
+        return layout.commits(y, measure)
+
+
+class Rows:
+    """A middle lane of named rows of bars, the first one at y = 0; see ``Middle``."""
+
+    beside = ""
+    names = ()
+
+    def __init__(self, rows: Sequence[tuple[str, Sequence[Bar]]]) -> None:
+        self._rows = rows
+        self.limits = max(1, len(rows)) - 0.5, -0.5
+
+    def ticks(self, y: Scale) -> Sequence[float]:
+        return range(0, len(self._rows), int(abs(y.unit) * (FONT + 1)) + 1)
+
+    def tick_text(self, value: float) -> str:
+        return self._rows[round(value)][0] if 0 <= round(value) < len(self._rows) else ""
+
+    def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterator[Shape]:
+        time, half = layout.time, min(0.45 / abs(y.unit), ROW * 0.6)
+        for number, (_, bars) in enumerate(self._rows):
+            middle = y.pixel(number)
+            if not layout.top < middle < layout.bottom:
+                continue
+            if all(bar.look != GAP for bar in bars):
+                yield Line([(time.first, middle), (time.last, middle)], "grid", 1.0)
+            for bar in (bar for bar in bars if bar.start <= time.high and bar.end >= time.low):
+                reach = half * LOW if bar.look in (*LOOKS, DOWN) else half
+                yield from _bar(bar, time, middle - reach, middle + reach, measure)
+
+
+def _bar(bar: Bar, time: Scale, top: float, bottom: float, measure: Measure) -> Iterator[Shape]:
+    blank = Look("paper", 1.0, "ink")  # hides the line of the row, which would show through a pale bar
+    yield from bar_shapes(bar._replace(labels=()), time, top, bottom, measure, blank)
+    look = Look("grid", 1.0, "ink") if bar.look == GAP else LOOKS.get(bar.look)
+    yield from bar_shapes(bar, time, top, bottom, measure, look)
+    if bar.look == CANDIDATE:
+        corners = rectangle(time.clipped(bar.start), top, time.clipped(bar.end), bottom)
+        yield Line([*corners, corners[0]], "ink", 1.0, dashed=True)
+
+
+def _role_bar(span: spans.RoleSpan) -> Bar:
+    role, term = span.role, span.term
+    if role == "down":
+        return Bar(span.peer, span.start, span.end, DOWN, None, ("down",))
+    brief = [f"term {term}", str(term)] if role == FOLLOWER else [role]
+    labels = [f"{role}, term {term}", *brief] if term else [role]
+    return Bar(span.peer, span.start, span.end, CANDIDATE if role == CANDIDATE else FOLLOWER, term, labels)
+
+
+def _bars_by_leader(content: Content) -> Mapping[str, list[Bar]]:
+    bars: dict[str, list[Bar]] = {}
+    for bar in content.leaders or ():
+        if bar.look != GAP:
+            _, _, leader = bar.subject.split(" ", 2)
+            own_row = [label for label in bar.labels if label != short_name(leader)]  # the row has its name
+            bars.setdefault(leader, []).append(bar._replace(labels=[*own_row, *[str(bar.term)] * bool(bar.term)]))
+    return bars
+
+
+def _height(rows: Sequence[object]) -> float:
+    return min(ALL_ROWS, ROW * max(2, len(rows)))
+
+
+def _checked(
+    timeline: Timeline, needs: str, ax: Any, start: float | None, end: float | None, around: float | None, figsize: Any
+) -> tuple[float, float]:
+    """Refuse wrong arguments. Returns the first and the last time of the plot."""
+    check_run(timeline, None if isinstance(ax, FigureBase) else ax, needs, start=start, end=end, around=around)
+    if figsize is not None:
+        if not isinstance(figsize, tuple | list) or len(figsize) != 2 or not all(map(is_number, figsize)):
+            raise TypeError(f"figsize is (width, height) in inches, such as (8, 3.5), not {figsize!r}")
+        if not all(0 < length < math.inf for length in figsize):
+            raise ValueError(f"figsize is (width, height) in inches, both above 0, not {figsize!r}")
+        if ax is not None:
+            raise ValueError(f"give figsize={figsize!r} for a new figure, or ax, not both")
+    return limits(timeline, *window(timeline, start, end, around))
+
+
+def _draw(
+    timeline: Timeline,
+    content: Content,
+    middle: Middle,
+    height: float,
+    ax: Axes | FigureBase | None,
+    figsize: Size | None,
+    start: float,
+    end: float,
+    title: str = "",
+) -> Axes:
+    """Put the lanes into ``ax``, or into a new figure whose middle lane is ``height`` pixels high."""
+    captions = _captions(timeline, title)
+    if ax is None:
+        bars = Layout(content, Scale(start, end, 0, WIDTH), math.inf).wanted
+        height = max(height, bars * 0.75) + bars + TICKS + 8 + CAPTION * bool(captions)
+        ax = plt.figure(figsize=figsize or (WIDTH * pixel_size(), height * pixel_size()), layout="constrained")
+    axes = ax if isinstance(ax, Axes) else ax.add_subplot()
+    Lanes(axes, content, middle, start, end, captions)
+    return axes
+
+
+def _captions(timeline: Timeline, title: str) -> list[str]:
+    """What a reader must know, from the longest text to the shortest: rules that are off, records that are missing."""
+    off = rules_off(timeline.meta)
+    rules, few = rules_note(timeline.meta), f"{counted(len(off), 'rule')} off" if off else ""
+    choices = [(title, rules, timeline.note), (title, rules), (rules,), (few,)]
+    texts = ["; ".join(filter(None, parts)) for parts in choices]
+    return [text for text in texts if text]

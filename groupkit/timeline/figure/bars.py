@@ -1,0 +1,199 @@
+"""The bars of the figure at one moment: who leads, and which faults last. All their labels are written here."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.timeline.faults import Fault
+from groupkit.timeline.links import SETTINGS, Links, Pair
+from groupkit.timeline.sentences import counted
+from groupkit.timeline.state import RunState, shown_role
+from groupkit.timeline.verbs import labels_of
+
+if TYPE_CHECKING:
+    from groupkit.sim.places import Latencies
+    from groupkit.sim.recorder import Row
+
+# The looks of bars.
+LEADS: Final = "leads"
+MINORITY: Final = "minority"  # it leads, but has no majority
+GAP: Final = "gap"  # nobody leads
+DOWN: Final = "down"
+FAULT: Final = "fault"  # any other one
+
+DURATION: Final = "{duration}"  # in a label of a gap
+LISTED: Final = 5  # names or links in a label, at most
+NAME: Final = 12  # characters of a peer's name that was shortened
+
+
+class Sign(NamedTuple):
+    """What a bar shows. ``labels``: from the longest to the shortest; the first one that fits is written."""
+
+    look: str
+    term: int | None
+    labels: tuple[str, ...]
+
+
+NO_LEADER: Final = Sign(GAP, None, (f"no leader for {DURATION}", f"no leader\n{DURATION}", f"none\n{DURATION}", "none"))
+
+
+class Signs:
+    """Follows the rows of a run. ``now`` has the sign of each bar that holds, by its subject: one leadership, or one
+    kind of fault. So all peers that are down share a bar, and a new one begins when they change.
+
+    ``voters``: those that the configuration names. Without them a majority is one of all peers.
+    """
+
+    KINDS: Final = frozenset({"state", "fault", "voters"})  # of the rows that can change a sign
+
+    def __init__(self, peers: Iterable[str], built: Latencies, voters: Sequence[str]) -> None:
+        self._state = RunState(peers, built)
+        self._voters = voters
+        self._faults: dict[str, Sign] = {}
+        self.now: dict[str, Sign] = {GAP: NO_LEADER}
+
+    def take(self, row: Row) -> None:
+        """Apply the next row of one of ``KINDS``."""
+        self._state.take(row)
+        if row[1] == "fault":
+            self._faults = dict(_faults(self._state))
+        self.now = dict(self._leaders()) or {GAP: NO_LEADER}
+        if down := [name for name, peer in self._state.peers.items() if peer.role == "down"]:
+            self.now[DOWN] = Sign(DOWN, None, _about(down, DOWN))
+        self.now |= self._faults
+
+    def _leaders(self) -> Iterator[tuple[str, Sign]]:
+        for name, peer in self._state.peers.items():
+            if shown_role(name, peer.role, peer.leader) == "leader":
+                yield f"{LEADS} {peer.term} {name}", _leader(name, peer.term, self._has_majority(name))
+
+    def _has_majority(self, leader: str) -> bool:
+        """Whether the leader can exchange messages with a majority of its voters that are in no later term."""
+        peers, links = self._state.peers, self._state.links
+        term = peers[leader].term or 0
+        reached = {
+            name
+            for name, peer in peers.items()
+            if peer.role not in ("", "down")
+            and "freeze" not in peer.faults
+            and (peer.term or 0) <= term
+            and links.carries((leader, name))
+            and links.carries((name, leader))
+        }
+        everybody = [name for name, peer in peers.items() if peer.role not in ("", "observer")]
+        electorates = filter(None, peers[leader].voters or [self._voters or everybody])  # two during a joint change
+        return leader in reached and all(2 * len(reached.intersection(voters)) > len(voters) for voters in electorates)
+
+
+def _leader(name: str, term: int | None, majority: bool) -> Sign:
+    leads, short = f"{name} leads term {term}" if term else f"{name} leads", short_name(name)
+    brief = (f"{short}, term {term}", f"{short} · {term}", short, f"term {term}") if term else (short,)
+    if majority:
+        return Sign(LEADS, term, (leads, *brief))
+    why = f"{leads} without a majority", f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
+    return Sign(MINORITY, term, (*why, *brief))
+
+
+# Faults
+
+
+def _faults(state: RunState) -> Iterator[tuple[str, Sign]]:
+    """A sign for each kind of fault that lasts, except that peers are down."""
+    for kind, labels in (*_peer_faults(state), *_network_faults(state.lasting_faults), *_link_settings(state)):
+        yield kind, Sign(FAULT, None, tuple(dict.fromkeys(labels)))
+
+
+def _peer_faults(state: RunState) -> Iterator[tuple[str, Sequence[str]]]:
+    by_verb: dict[str, dict[str, str]] = {}
+    for name, peer in state.peers.items():
+        for verb, label in labels_of(peer.faults).items():
+            by_verb.setdefault(verb, {})[name] = label
+    for verb, labels in by_verb.items():
+        names, kind = list(labels), verb.replace("_", " ")
+        if verb == "freeze":
+            yield "frozen", _about(names, "frozen")
+        elif len(set(labels.values())) == 1:
+            yield kind, (*_sentences(names, f": {labels[names[0]]}"), *_about(names, kind, ": "))
+        else:
+            yield kind, (", ".join(f"{name}: {label}" for name, label in labels.items()), *_about(names, kind, ": "))
+
+
+def _network_faults(lasting: Sequence[Fault]) -> Iterator[tuple[str, Sequence[str]]]:
+    for split in (fault for fault in lasting if fault.verb == "partition"):
+        sides = " | ".join(short_names(sorted(side)) for side in split.args)
+        sizes = " | ".join(str(len(side)) for side in split.args)
+        yield "split", (f"split: {sides}", f"split {sizes}", "split", sizes)
+    if isolated := sorted({str(fault.peer) for fault in lasting if fault.verb == "isolate"}):
+        yield "isolated", _about(isolated, "isolated")
+    if links := _links(pair for fault in lasting if fault.verb == "cut" for pair in fault.pairs):
+        yield "cut", (f"{', '.join(links)} cut", f"{counted(len(links), 'link')} cut", "cut", ", ".join(links))
+    if any(fault.verb == "drop" for fault in lasting):
+        yield "drops", ("a rule drops messages", "drops")
+
+
+def _link_settings(state: RunState) -> Iterator[tuple[str, Sequence[str]]]:
+    everywhere = len(state.peers) * (len(state.peers) - 1)
+    for setting in SETTINGS:
+        values = _changed(state.links, setting)
+        if not values:
+            continue
+        texts = {_setting(setting, value) for value in values.values()}
+        what = texts.pop() if len(texts) == 1 else setting
+        if len(values) == everywhere:
+            yield setting, (what, setting)
+        else:
+            links = _links(values)
+            listed = [f"{', '.join(links)}: {what}"] if len(links) <= LISTED else []
+            yield setting, (*listed, f"{counted(len(links), 'link')}: {what}", setting)
+
+
+def _changed(links: Links, setting: str) -> Mapping[Pair, Any]:
+    """The directions in which a setting differs from how they were built, with its value."""
+    return {pair: tuned[setting] for pair, tuned in links.tuned.items() if tuned[setting] != links.plain(pair)[setting]}
+
+
+def _setting(setting: str, value: Any) -> str:
+    if setting == "latency":
+        return f"latency {'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in value))} ms"
+    return f"{setting} {100 * value:.3g} %"
+
+
+def _links(directions: Iterable[Pair]) -> list[str]:
+    """``a–b`` for both directions, ``a→b`` for one."""
+    pairs = set(directions)
+    return [f"{a}{'–' if (b, a) in pairs else '→'}{b}" for a, b in sorted(pairs) if a < b or (b, a) not in pairs]
+
+
+# Names
+
+
+def _about(names: Sequence[str], kind: str, between: str = " ") -> tuple[str, ...]:
+    """The labels of a fault of some peers: ``a, b frozen``, and at last the kind or the names alone."""
+    alone = short_names([short_name(name) for name in names])
+    return (*_sentences(names, between + kind), *[kind] * (kind != DOWN), alone)  # a red bar says "down" by itself
+
+
+def _sentences(names: Sequence[str], ending: str) -> list[str]:
+    subjects = [", ".join(names)] if len(names) <= LISTED else []
+    subjects.append(short_names([short_name(name) for name in names]))
+    subjects += [counted(len(names), "peer")] if len(names) > 1 else []
+    return [subject + ending for subject in dict.fromkeys(subjects)]
+
+
+def short_name(name: str) -> str:
+    """A long name loses its middle: those that begin alike often differ at the end."""
+    return name if len(name) <= NAME else f"{name[: NAME // 2]}…{name[1 - NAME // 2 :]}"
+
+
+def short_names(names: Sequence[str], most: int = 6) -> str:
+    """Names in short: ``a b d``, or ``a–f`` for letters in sequence. Past ``most`` parts it ends with the count."""
+    parts: list[list[str]] = []
+    for name in names:
+        last = parts[-1][-1] if parts else ""
+        if len(name) == len(last) == 1 and ord(name) == ord(last) + 1:
+            parts[-1].append(name)
+        else:
+            parts.append([name])
+    texts = [f"{part[0]}–{part[-1]}" if len(part) > 3 else " ".join(part) for part in parts]
+    return " ".join(texts) if len(texts) <= most else f"{' '.join(texts[: most - 1])} … ({len(names)})"

@@ -1,0 +1,322 @@
+"""The shapes of the middle lane: the committed index of the group, and peers that are behind, restart or fall back.
+``js/commit_lane.js`` does the same.
+
+Each line is read once for each column of pixels, so many commits cost no more than a few. A peer is drawn where it
+can be seen to be behind: for some columns, and by some pixels. So slow motion shows what a long run hides. A label has
+a few places beside what it names, and takes the first in which it touches no line and no other label.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby, pairwise
+from typing import Final, NamedTuple
+
+from groupkit.timeline.figure.content import Commits, Fall, Restart
+from groupkit.timeline.figure.shapes import (
+    BOLD,
+    FONT,
+    SMALL,
+    Area,
+    Label,
+    Line,
+    Measure,
+    Point,
+    Ring,
+    Scale,
+    Shape,
+    index_ticks,
+)
+from groupkit.timeline.state import Steps
+
+# Pixels
+LEAST_LAG: Final = 4  # in both directions; a smaller one would hide behind the line of the group
+NAMED_LAG: Final = 10  # a smaller one has no label
+NEAR: Final = 6.0  # marks that are closer share a label
+RADIUS: Final = 3.5  # of the mark of a restart
+HALF: Final = 7.0  # of the height of a label
+
+
+class Lag(NamedTuple):
+    """A peer is behind, from the column ``first`` on. ``indexes``: its committed index in each of these columns."""
+
+    peer: str
+    first: int
+    indexes: list[int]
+
+
+class Box(NamedTuple):
+    """A rectangle that a label or a piece of a line takes."""
+
+    left: float
+    top: float
+    right: float
+    bottom: float
+
+    def touches(self, other: Box) -> bool:
+        """Whether they overlap."""
+        across = self.left < other.right and other.left < self.right
+        return across and self.top < other.bottom and other.top < self.bottom
+
+
+def index_range(commits: Commits, start: float, end: float) -> tuple[float, float]:
+    """The indexes that the lane spans. A peer lies outside if the group's line would be flat with it."""
+    lines = [commits.group] if commits.original is None else [commits.group, commits.original]
+    shown = [index for line in lines for index in line.between(start, end).values]
+    shown += [index for fall in commits.falls if start <= fall.time <= end for index in (fall.before, fall.after)]
+    low, high = min(shown), max(shown)
+    floor = high - max(12, 3 * (high - low))
+    low = min([low, *(index for line in commits.peers.values() if (index := line.at(start)) >= floor)])
+    high = max(high, low + 3)
+    margin = (high - low) * 0.07
+    return low - margin, high + margin
+
+
+class CommitLane:
+    """The middle lane at one size. Its lines end at the time ``now``."""
+
+    def __init__(self, commits: Commits, time: Scale, index: Scale, now: float, measure: Measure) -> None:
+        self.commits, self.time, self.index, self.measure = commits, time, index, measure
+        self.start = max(time.low, commits.group.times[0])
+        self.end = max(self.start, min(now, time.high))
+        # The columns stand at multiples of their distance, so that a line keeps its shape while it scrolls.
+        numbers = range(math.floor(self.start / time.unit) + 1, math.ceil(self.end / time.unit))
+        self.times = [self.start, *(number * time.unit for number in numbers), self.end]
+        self.xs = [time.pixel(moment) for moment in self.times]
+        self.group = commits.group.at_each(self.times)
+        self.lines: list[Box] = []  # what labels keep clear of
+        self.labels: list[Box] = []
+
+    def shapes(self, pale: float | None) -> list[Shape]:
+        """Everything in the lane, what lies behind first. ``pale``: the x of a pale bar that needs an explanation."""
+        lags = [lag for peer, line in self.commits.peers.items() for lag in self._lags(peer, line)]
+        falls = [fall for fall in self.commits.falls if self.start <= fall.time <= self.end]
+        restarts = self._restarts()
+        lines = [*self._original()]
+        lines += [self._line(self._lag_points(lag), "quiet", 1.1) for lag in lags]
+        lines.append(self._line(self._stairs(0, self.group), "ink", 2.2))
+        marks = [shape for fall in falls for shape in self._fall(fall)]
+        marks += [self._ring(point) for point, _ in restarts]
+        labels = [*self._end_labels(), *self._fall_labels(falls), *self._lag_labels(lags)]
+        labels += [label for point, peers in restarts for label in self._restart_label(point, peers)]
+        labels += [] if pale is None else self._upright("no majority", pale)
+        return [*self._shade(lags), *self._grid(), *lines, *marks, *labels]
+
+    # -- lines
+
+    def _stairs(self, first: int, indexes: Sequence[int]) -> list[Point]:
+        """The corners of a line with these indexes from the column ``first`` on. Where it changes in every column, it
+        is a slope."""
+        ys = [self.index.clipped(index) for index in indexes]
+        points = [(self.xs[first], ys[0])]
+        for step in range(1, len(ys)):
+            x = self.xs[first + step]
+            if ys[step] != ys[step - 1]:
+                if step == 1 or ys[step - 1] == ys[step - 2] or abs(ys[step] - ys[step - 1]) > NEAR:
+                    points.append((x, ys[step - 1]))
+                points.append((x, ys[step]))
+        return [*points, (self.xs[first + len(ys) - 1], ys[-1])]
+
+    def _line(self, points: list[Point], colour: str, width: float, dashed: bool = False) -> Line:
+        for (x, y), (next_x, next_y) in pairwise(points):
+            self.lines.append(Box(x - 1.5, min(y, next_y) - 1.5, next_x + 1.5, max(y, next_y) + 1.5))
+        return Line(points, colour, width, dashed)
+
+    def _original(self) -> Iterator[Line]:
+        if self.commits.original is not None:
+            yield self._line(self._stairs(0, self.commits.original.at_each(self.times)), "faint", 1.4, dashed=True)
+
+    def _grid(self) -> Iterator[Line]:
+        """A line at each round index, with gaps for the labels."""
+        for tick in index_ticks(self.index):
+            x, y = self.time.first, self.index.pixel(tick)
+            for label in sorted(label for label in self.labels if label.top < y < label.bottom):
+                yield Line([(x, y), (label.left, y)], "grid", 1.0)
+                x = label.right
+            yield Line([(x, y), (self.time.last, y)], "grid", 1.0)
+
+    # -- peers that are behind
+
+    def _lags(self, peer: str, line: Steps) -> Iterator[Lag]:
+        indexes = line.at_each(self.times)
+        for first, last in _stretches(index == 0 for index in indexes):
+            if first and last - first < LEAST_LAG:  # it has restarted, and learns the index at once
+                indexes[first:last] = [indexes[first - 1]] * (last - first)
+        for first, last in _stretches(own < group for own, group in zip(indexes, self.group)):
+            lag = Lag(peer, first, indexes[first:last])
+            if self._is_lag(lag, LEAST_LAG):
+                yield lag
+
+    def _is_lag(self, lag: Lag, pixels: int) -> bool:
+        """Whether it is so many pixels long and deep."""
+        depths = (self.group[column] - index for column, index in enumerate(lag.indexes, lag.first))
+        return len(lag.indexes) >= pixels and max(depths) >= pixels * self.index.unit
+
+    def _lag_points(self, lag: Lag) -> list[Point]:
+        """From the line of the group, and back to it."""
+        last = lag.first + len(lag.indexes)
+        before = self.group[max(0, lag.first - 1) : lag.first]
+        return self._stairs(lag.first - len(before), [*before, *lag.indexes, *self.group[last : last + 1]])
+
+    def _shade(self, lags: Sequence[Lag]) -> Iterator[Area]:
+        """Between the group and the peer that is furthest behind."""
+        lowest = list(self.group)
+        for lag in lags:
+            for column, index in enumerate(lag.indexes, lag.first):
+                lowest[column] = min(lowest[column], index)
+        if lags:
+            yield Area([*self._stairs(0, self.group), *reversed(self._stairs(0, lowest))], "ink", 0.06)
+
+    def _lag_labels(self, lags: Sequence[Lag]) -> Iterator[Label]:
+        """One label for all peers whose lines run together, at the longest level piece of one of them."""
+        unnamed = [(self._longest_level(lag), lag) for lag in lags if self._is_lag(lag, NAMED_LAG)]
+        unnamed.sort(key=lambda entry: entry[0][0] - entry[0][1])
+        while unnamed:
+            (first, last), lag = unnamed[0]
+            middle = (first + last) // 2
+            index = lag.indexes[middle - lag.first]
+            together = [other for other in lags if any(self._passes(other, c, index) for c in (first, middle))]
+            unnamed = [entry for entry in unnamed if entry[1] not in together]
+            x, right, y = self.xs[middle], self.xs[last - 1], self.index.clipped(index)
+            below, above = y + HALF + 3, y - HALF - 3
+            places = [(x, below, "center"), (right, below, "right"), (self.xs[first], below, "left")]
+            places += [(right - 6, above, "right"), (x, above, "center"), (right + 7, y, "left")]
+            names = _names({other.peer for other in together})
+            outside = index < self.index.low  # its line lies on the edge of the lane
+            endings = (f" far behind, at {index}", f" at {index}") if outside else (" behind", "")
+            yield from self._place([who + ending for ending in endings for who in names], places, "quiet")
+
+    def _longest_level(self, lag: Lag) -> tuple[int, int]:
+        """The first column of the longest level piece that is apart from the group's line, and the one after it."""
+        levels, column = [], lag.first
+        for index, piece in groupby(lag.indexes):
+            last = column + len(list(piece))
+            apart = [c for c in range(column, last) if self.group[c] - index >= LEAST_LAG * self.index.unit]
+            levels += [(apart[0], apart[-1] + 1)] if apart else []
+            column = last
+        return max(reversed(levels), key=lambda level: level[1] - level[0])
+
+    def _passes(self, lag: Lag, column: int, index: int) -> bool:
+        if not lag.first <= column < lag.first + len(lag.indexes):
+            return False
+        own = lag.indexes[column - lag.first]
+        return own == index or (index >= self.index.low and abs(own - index) < LEAST_LAG * self.index.unit)
+
+    # -- restarts, and indexes that fall
+
+    def _restarts(self) -> list[tuple[Point, set[str]]]:
+        """The places on the lines of peers at which they restart."""
+        marks: list[tuple[Point, set[str]]] = []
+        for restart in self.commits.restarts:
+            if self.start <= restart.time <= self.end:
+                point = self._restart_point(restart)
+                peers = next((peers for other, peers in marks if math.dist(point, other) < NEAR), None)
+                if peers is None:
+                    marks.append((point, {restart.peer}))
+                else:
+                    peers.add(restart.peer)
+        return marks
+
+    def _restart_point(self, restart: Restart) -> Point:
+        before = self.commits.peers[restart.peer].at(max(self.start, restart.time - self.time.unit / 100))
+        return self.time.pixel(restart.time), self.index.clipped(before)
+
+    def _ring(self, point: Point) -> Ring:
+        x, y = point
+        self.lines.append(Box(x - RADIUS, y - RADIUS, x + RADIUS, y + RADIUS))
+        return Ring(x, y, RADIUS, "red")
+
+    def _restart_label(self, point: Point, peers: set[str]) -> Iterator[Label]:
+        x, y = point
+        texts = [f"{who} restart{'s' * (len(peers) == 1)}" for who in _names(peers)]
+        places = [(x + 8, y, "left"), (x, y + HALF + 5, "center")]
+        if y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)]) < 1:  # the line of the group is not between
+            places += [(x, y - HALF - 5, "center"), (x + 4, y - HALF - 5, "right")]
+        yield from self._place(texts, places, "quiet")
+
+    def _fall(self, fall: Fall) -> Iterator[Shape]:
+        """A red arrow."""
+        x, top = self.time.pixel(fall.time), self.index.clipped(fall.before)
+        tip = max(self.index.clipped(fall.after), top + 7)
+        self.lines.append(Box(x - 4, top, x + 4, tip))
+        yield Line([(x, top), (x, tip - 5)], "red", 2.4)
+        yield Area([(x - 4.5, tip - 7), (x + 4.5, tip - 7), (x, tip + 1)], "red")
+
+    def _fall_labels(self, falls: Sequence[Fall]) -> Iterator[Label]:
+        """The deepest falls first. Equal ones at about the same time share a label."""
+        unnamed = sorted(falls, key=lambda fall: fall.after - fall.before)
+        while unnamed:
+            time, _, before, after = unnamed[0]
+            near = [fall for fall in unnamed if abs(fall.time - time) < 3 * NEAR * self.time.unit]
+            together = [fall for fall in near if (fall.before, fall.after) == (before, after)]
+            unnamed = [fall for fall in unnamed if fall not in together]
+            peers, change = {fall.peer for fall in together}, f"{before} → {after}"
+            texts = [f"{who} fall{'s' * (len(peers) == 1)} back: {change}" for who in _names(peers)]
+            texts += [f"{who}: {change}" for who in _names(peers)]
+            xs = [self.time.pixel(fall.time) for fall in together]
+            top, tip = self.index.clipped(before), self.index.clipped(after)
+            ys = ((top + tip) / 2, tip, top, tip + HALF + 4, top - HALF - 4)
+            places = [place for y in ys for place in ((max(xs) + 8, y, "left"), (min(xs) - 8, y, "right"))]
+            yield from self._place([*texts, change], places, "red")
+
+    # -- labels
+
+    def _end_labels(self) -> Iterator[Label]:
+        """The index at the end of the group's line; it may stand beside the lane. Then the name of the original."""
+        text, x, y = str(self.group[-1]), self.xs[-1] + 7, self.index.clipped(self.group[-1])
+        box = Box(x - 2, y - HALF, x + self.measure(text, FONT) * BOLD + 2, y + HALF)
+        self.labels.append(box._replace(left=min(box.left, self.time.last), right=min(box.right, self.time.last)))
+        yield Label(text, x, y, "ink", "left", bold=True)
+        if self.commits.original is not None:
+            x, y = self.xs[-1], self.index.clipped(self.commits.original.at(self.end))
+            places = [(x + 7, y, "left"), (x - 2, y - HALF - 3, "right"), (x - 2, y + HALF + 3, "right")]
+            yield from self._place(["original"], places, "quiet")
+
+    def _upright(self, text: str, x: float) -> Iterator[Label]:
+        """At the top of the lane, or else at its bottom."""
+        length = self.measure(text, SMALL) + 8
+        for top in (self.index.last, self.index.first - length):
+            if self._take(Box(x - HALF, top, x + HALF, top + length)):
+                yield Label(text, x, top + length / 2, "quiet", "upright", SMALL)
+                return
+
+    def _place(self, texts: Sequence[str], places: Sequence[tuple[float, float, str]], colour: str) -> Iterator[Label]:
+        """The first of ``texts`` that has room at one of ``places``, (x, y, alignment); or nothing."""
+        for text in texts:
+            width = self.measure(text, FONT)
+            for x, y, align in places:
+                left = x - width * {"left": 0.0, "center": 0.5, "right": 1.0}[align]
+                if self._take(Box(left - 2, y - HALF, left + width + 2, y + HALF)):
+                    yield Label(text, x, y, colour, align)
+                    return
+
+    def _take(self, box: Box) -> bool:
+        """Reserve the room for a label, if it is free. Returns whether it was."""
+        if box.left < self.time.first or box.right > self.time.last + 2:
+            return False
+        if box.top < self.index.last or box.bottom > self.index.first + 2:
+            return False
+        roomy = box._replace(left=box.left - 4, right=box.right + 4)
+        if any(map(roomy.touches, self.labels)) or any(map(box.touches, self.lines)):
+            return False
+        self.labels.append(box)
+        return True
+
+
+def _stretches(flags: Iterable[bool]) -> list[tuple[int, int]]:
+    """For each stretch of true flags, the place of its first one, and the place after its last one."""
+    stretches, place = [], 0
+    for flag, stretch in groupby(flags):
+        length = len(list(stretch))
+        if flag:
+            stretches.append((place, place + length))
+        place += length
+    return stretches
+
+
+def _names(peers: set[str]) -> list[str]:
+    """The ways to name some peers, the longest first."""
+    listed = [", ".join(sorted(peers))] if len(peers) <= 6 else []
+    return listed + ([f"{len(peers)} peers"] if len(peers) > 2 else [])

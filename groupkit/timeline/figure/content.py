@@ -1,0 +1,83 @@
+"""What the figure shows of a stretch of a run, whatever its size is."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from groupkit.timeline.figure.bars import DOWN, FAULT
+from groupkit.timeline.periods import BAR, REVERTED, history_of
+from groupkit.timeline.periods import DOWN as PEER_DOWN
+from groupkit.timeline.present import present_of
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.state import Steps
+
+
+class Bar(NamedTuple):
+    """A ``Sign`` of ``bars.py`` from ``start`` to ``end`` (virtual seconds). Bars of one ``subject`` share a row."""
+
+    subject: str
+    start: float
+    end: float
+    look: str
+    term: int | None
+    labels: Sequence[str]
+
+
+class Restart(NamedTuple):
+    """A peer that was down runs again."""
+
+    time: float
+    peer: str
+
+
+class Fall(NamedTuple):
+    """The committed index of a peer went back."""
+
+    time: float
+    peer: str
+    before: int
+    after: int
+
+
+class Commits(NamedTuple):
+    """The middle lane: the committed index of the group, and of each peer. ``original``: that of another run."""
+
+    group: Steps
+    peers: Mapping[str, Steps]
+    restarts: Sequence[Restart]
+    falls: Sequence[Fall]
+    original: Steps | None = None
+
+
+class Content(NamedTuple):
+    """The three lanes, up to the time ``now``. A lane is None if the protocol has no such thing."""
+
+    leaders: Sequence[Bar] | None
+    commits: Commits | None
+    faults: Sequence[Bar]
+    now: float
+
+
+def content_of(run: Recording, start: float, end: float) -> Content:
+    """What happened from ``start`` to ``end`` (virtual seconds). A bar that reaches beyond them keeps its length."""
+    has = attributes_of(run.recorder)
+    findings = [finding for finding in history_of(run.recorder).since(start).values() if finding.start <= end]
+    leaders, faults, restarts, falls = [], [], [], []
+    for finding in findings:
+        name = str(finding.peer)
+        if finding.kind == BAR:
+            bar = Bar(name, finding.start, run.end if finding.end is None else finding.end, *finding.details)
+            if bar.end > bar.start or bar.look == DOWN or finding.end is None:  # a restart at once is shown, too
+                (faults if bar.look in (DOWN, FAULT) else leaders).append(bar)
+        elif finding.kind == PEER_DOWN and finding.end is not None:
+            restarts.append(Restart(finding.end, name))
+        elif finding.kind == REVERTED:
+            falls.append(Fall(finding.start, name, *finding.details))
+    commits = None
+    if "committed" in has:
+        present = present_of(run.recorder)
+        peers = {peer: line.between(start, end) for peer, line in present.committed.items()}
+        commits = Commits(present.group.between(start, end), peers, sorted(restarts), falls)
+    return Content(leaders if "leader" in has else None, commits, faults, min(end, run.end))

@@ -1,0 +1,230 @@
+"""Where the lanes of the figure stand, and the shapes of their bars and axes. ``js/figure_layout.js`` does the same."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from groupkit.timeline.figure.bars import DOWN, DURATION, FAULT, GAP, LEADS, MINORITY
+from groupkit.timeline.figure.commit_lane import CommitLane
+from groupkit.timeline.figure.content import Bar, Content
+from groupkit.timeline.figure.shapes import (
+    FONT,
+    SMALL,
+    TINY,
+    Area,
+    Label,
+    Line,
+    Measure,
+    Scale,
+    Shape,
+    colour_of_term,
+    duration_text,
+    fitting,
+    index_ticks,
+    rectangle,
+    time_text,
+    time_ticks,
+)
+
+# Pixels
+ONLY_LEADER_ROW: Final = 30.0
+ROW: Final = 22.0  # of faults, and of several leaders at once
+NAMED_ROW: Final = 18.0  # of one kind of faults
+PADDING: Final = 5.0  # beside a label in a bar, together
+NAMES: Final = 52.0  # left of the lanes
+SPACE: Final = 8.0  # above and below the faults, together
+THINNEST: Final = 2.0  # bar
+TICKS: Final = 20.0  # below the time axis
+
+INDEX_NAMES: Final = ("committed index", "committed", "index")
+MOST_FOR_BARS: Final = 0.6  # of the height
+
+
+class Look(NamedTuple):
+    """The colours of a bar. ``fill``: None for that of its term."""
+
+    fill: str | None
+    opacity: float
+    text: str
+
+
+LOOKS: Final = {
+    LEADS: Look(None, 1.0, "on_term"),
+    MINORITY: Look(None, 0.3, "ink"),
+    GAP: Look("paper", 0.0, "quiet"),
+    DOWN: Look("red", 1.0, "paper"),
+    FAULT: Look("fault", 1.0, "on_fault"),
+}
+
+
+class Layout:
+    """The lanes of ``content`` along the scale ``time``, from y = 0 to the time axis at y = ``height``.
+
+    The middle lane goes from ``top`` to ``bottom``. The bars need ``wanted`` pixels; they get lower where that would
+    leave too little for it.
+    """
+
+    def __init__(self, content: Content, time: Scale, height: float) -> None:
+        self.content, self.time, self.height = content, time, height
+        self.leader_rows = [] if content.leaders is None else _rows(_subjects(content.leaders, time), time) or [[]]
+        above = max(ONLY_LEADER_ROW, ROW * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
+        kinds = _subjects(sorted(content.faults, key=lambda bar: (bar.look != DOWN, bar.subject)), time)
+        self.fault_rows = _rows(kinds, time)
+        below = ROW * len(self.fault_rows) + SPACE if kinds else 0.0
+        # Among many faults few labels fit. Then each kind has a row, with its name in front.
+        named = NAMED_ROW * len(kinds) + SPACE
+        self._named = len(self.fault_rows) > 2 and (above + named) * 0.75 <= height * MOST_FOR_BARS
+        if self._named:
+            self.fault_rows, below = kinds, named
+        self.wanted = above + below
+        shrink = min(1.0, height * MOST_FOR_BARS / max(1.0, self.wanted))
+        self.top, self.bottom = above * shrink, height - below * shrink
+        self._space = SPACE * shrink
+
+    def align_with(self, others: Sequence[Layout]) -> None:
+        """Put the middle lane where it is lowest in layouts of the same height."""
+        top, bottom = max(other.top for other in others), min(other.bottom for other in others)
+        if bottom - top >= self.height * (1 - MOST_FOR_BARS) / 2:
+            self.top, self.bottom = top, bottom
+
+    def bars(self, measure: Measure) -> Iterator[Shape]:
+        """The lanes of leaders and of faults, with their names."""
+        yield from self._leaders(measure)
+        yield from self._faults(measure)
+
+    def _leaders(self, measure: Measure) -> Iterator[Shape]:
+        rows = _row_edges(len(self.leader_rows), 0.0, self.top - self._space / 2, ONLY_LEADER_ROW)
+        yield from self._lane_name("leader", rows)
+        for bars, edges in zip(self.leader_rows, rows):
+            for bar in bars:
+                top, bottom = (rows[0][0], rows[-1][1]) if bar.look == GAP else edges  # a gap is in every row
+                yield from bar_shapes(bar, self.time, top, bottom, measure)
+
+    def _faults(self, measure: Measure) -> Iterator[Shape]:
+        rows = _row_edges(len(self.fault_rows), self.bottom + self._space / 2, self.height - self._space / 2, ROW)
+        if not self._named:
+            yield from self._lane_name("faults", rows)
+        for bars, (top, bottom) in zip(self.fault_rows, rows):
+            kind = bars[0].subject if self._named else ""
+            if kind:
+                size = SMALL if measure(kind, SMALL) <= NAMES - 8 else TINY
+                name = fitting([kind, *kind.split()], NAMES - 8, measure, size)
+                yield Label(name, self.time.first - 8, (top + bottom) / 2, "quiet", "right", size)
+            for bar in bars:
+                labels = [label for label in bar.labels if label != kind]
+                yield from bar_shapes(bar._replace(labels=labels), self.time, top, bottom, measure)
+
+    def _lane_name(self, name: str, rows: Sequence[tuple[float, float]]) -> Iterator[Label]:
+        if rows and rows[-1][1] - rows[0][0] >= SMALL:
+            yield Label(name, self.time.first - 8, (rows[0][0] + rows[-1][1]) / 2, "quiet", "right")
+
+    def commits(self, index: Scale, measure: Measure) -> Iterator[Shape]:
+        """The middle lane: a light band while a leader has a majority, and the committed indexes."""
+        bars = [bar for row in self.leader_rows for bar in row]
+        bands = [(bar, *_ends(bar, self.time)) for bar in bars if bar.look == LEADS]
+        for bar, left, right in bands:
+            yield Area(rectangle(left, index.last, right, index.first), colour_of_term(bar.term), 0.12)
+        if self.content.commits is not None:
+            lane = CommitLane(self.content.commits, self.time, index, self.content.now, measure)
+            yield from lane.shapes(self._unexplained(bars, measure))
+
+    def _unexplained(self, bars: Sequence[Bar], measure: Measure) -> float | None:
+        """If every pale bar is too short to say why it is pale: the middle of the longest, where nobody else leads."""
+        pale = [_ends(bar, self.time) for bar in bars if bar.look == MINORITY]
+        left, right = max(pale, key=lambda ends: ends[1] - ends[0], default=(0.0, 0.0))
+        middle, others = (left + right) / 2, [_ends(bar, self.time) for bar in bars if bar.look == LEADS]
+        alone = not any(first - SMALL / 2 < middle < last + SMALL / 2 for first, last in others)
+        return middle if alone and SMALL <= right - left < measure("majority", TINY) + PADDING else None
+
+    def time_axis(self, measure: Measure) -> Iterator[Shape]:
+        """The axis below all lanes."""
+        yield Line([(self.time.first, self.height), (self.time.last, self.height)], "faint", 1.0)
+        for tick in time_ticks(self.time, measure):
+            x = self.time.pixel(tick)
+            yield Line([(x, self.height), (x, self.height + 3)], "faint", 1.0)
+            yield Label(time_text(tick), x, self.height + 12, "quiet")
+
+    def index_axis(self, index: Scale, measure: Measure) -> Iterator[Shape]:
+        """The numbers beside the middle lane, and its name."""
+        numbers = {f"{tick:.0f}": index.pixel(tick) for tick in index_ticks(index)}
+        for text, y in numbers.items():
+            yield Label(text, self.time.first - 8, y, "quiet", "right")
+        if name := fitting(INDEX_NAMES, index.first - index.last, measure):
+            x = self.time.first - 19 - measure(f"{index.high:.0f}", FONT)
+            yield Label(name, x, (index.first + index.last) / 2, "quiet", "upright")
+
+
+def _subjects(bars: Iterable[Bar], time: Scale) -> list[list[Bar]]:
+    """The visible bars of each subject."""
+    subjects: dict[str, list[Bar]] = {}
+    for bar in bars:
+        if bar.start <= time.high and (bar.end > time.low or bar.start >= time.low):
+            subjects.setdefault(bar.subject, []).append(bar)
+    return list(subjects.values())
+
+
+def _rows(subjects: Iterable[list[Bar]], time: Scale) -> list[list[Bar]]:
+    """Few rows: the bars of one subject stand in the first row that has room for all of them."""
+    rows: list[list[Bar]] = []
+    taken: list[set[int]] = []  # the pixels of each row that lie inside its bars; bars may touch
+    for bars in subjects:
+        pixels = {x for bar in bars for x in _inside(bar, time)}
+        number = next((number for number, used in enumerate(taken) if used.isdisjoint(pixels)), len(rows))
+        if number == len(rows):
+            rows.append([])
+            taken.append(set())
+        rows[number] += bars
+        taken[number] |= pixels
+    return rows
+
+
+def _row_edges(count: int, top: float, bottom: float, highest: float) -> list[tuple[float, float]]:
+    """The top and the bottom of the bars in each of ``count`` rows."""
+    pitch = min(highest, (bottom - top) / max(1, count))
+    margin = min(1.0, pitch / 8)
+    return [(top + pitch * number + margin, top + pitch * (number + 1) - margin) for number in range(count)]
+
+
+def _inside(bar: Bar, time: Scale) -> range:
+    """The pixels that a bar needs for itself. A fault needs one however short it is: another one would hide it."""
+    left, right = int(time.clipped(bar.start)), int(time.clipped(bar.end))
+    return range(left + 1, max(right, left + 2) if bar.look in (DOWN, FAULT) else right)
+
+
+def _ends(bar: Bar, time: Scale) -> tuple[float, float]:
+    """The left and right edge of a bar. It leaves a pixel free, so that the next one can be told from it."""
+    left = min(time.clipped(bar.start), time.last - THINNEST)
+    return left, max(left + THINNEST, time.clipped(bar.end) - (bar.end < time.high))
+
+
+def bar_shapes(
+    bar: Bar, time: Scale, top: float, bottom: float, measure: Measure, look: Look | None = None
+) -> Iterator[Shape]:
+    """A bar with the first of its labels that fits."""
+    fill, opacity, ink = look or LOOKS[bar.look]
+    left, right = _ends(bar, time)
+    if opacity:
+        yield Area(rectangle(left, top, right, bottom), fill or colour_of_term(bar.term), opacity)
+    if ink == "on_term" and not bar.term:
+        ink = "ink"
+    for label in bar.labels:
+        text = label.replace(DURATION, duration_text(bar.end - bar.start)) if bar.look == GAP else label
+        lines = text.split("\n")
+        for size in _sizes(bar, len(lines), bottom - top):
+            if _fits(lines, size, right - left - (2 if bar.look == GAP else PADDING), bottom - top, measure):
+                for number, line in enumerate(lines):
+                    y = (top + bottom) / 2 + (number - (len(lines) - 1) / 2) * (size + 2)
+                    yield Label(line, (left + right) / 2, y, ink, size=size)
+                return
+
+
+def _sizes(bar: Bar, lines: int, height: float) -> tuple[float, ...]:
+    """The font sizes to try. A gap has shorter labels that say as much, so it rather keeps one size."""
+    if lines == 1:
+        return (FONT if height >= FONT + 5 else SMALL,)
+    return (SMALL,) if bar.look == GAP and height >= 2 * SMALL + 3 else (SMALL, TINY)
+
+
+def _fits(lines: Sequence[str], size: float, width: float, height: float, measure: Measure) -> bool:
+    return width > 0 and len(lines) * (size + 2) - 1 <= height and all(measure(line, size) <= width for line in lines)

@@ -1,0 +1,136 @@
+"""The shapes of which a figure consists, and its scales. Lengths are pixels, 96 to an inch; y goes down.
+
+A colour is a name: one of the fields of ``colours.Theme``, or ``term0`` to ``term6``.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final, NamedTuple
+
+from groupkit.timeline.colours import LIGHT, Theme
+
+Point = tuple[float, float]
+Measure = Callable[[str, float], float]  # the width of a text in a font size
+
+FONT: Final = 12.0
+SMALL: Final = 10.5  # of a label in two lines, or in a low bar
+TINY: Final = 9.0  # of a label in two lines that would not fit otherwise
+BOLD: Final = 1.15  # bold text is so many times as wide
+
+
+class Area(NamedTuple):
+    """A filled polygon."""
+
+    points: Sequence[Point]
+    colour: str
+    opacity: float = 1.0
+
+
+class Line(NamedTuple):
+    """A line through points."""
+
+    points: Sequence[Point]
+    colour: str
+    width: float
+    dashed: bool = False
+
+
+class Ring(NamedTuple):
+    """A small hollow circle."""
+
+    x: float
+    y: float
+    radius: float
+    colour: str
+
+
+class Label(NamedTuple):
+    """One line of text. ``y`` is its middle; ``align`` says what ``x`` is: "left", "center", "right", or "upright" for
+    the middle of a text that is read from below."""
+
+    text: str
+    x: float
+    y: float
+    colour: str
+    align: str = "center"
+    size: float = FONT
+    bold: bool = False
+
+
+Shape = Area | Line | Ring | Label
+
+
+def rectangle(left: float, top: float, right: float, bottom: float) -> list[Point]:
+    """The corners of a rectangle."""
+    return [(left, top), (right, top), (right, bottom), (left, bottom)]
+
+
+def fitting(texts: Iterable[str], width: float, measure: Measure, size: float = FONT) -> str:
+    """The first of ``texts`` that is at most so wide; "" if none is."""
+    return next((text for text in texts if measure(text, size) <= width), "")
+
+
+def colour_of_term(term: int | None) -> str:
+    """The name of the colour of a term."""
+    return f"term{(term - 1) % len(LIGHT.terms) + 1 if term else 0}"
+
+
+def palette(theme: Theme) -> dict[str, str]:
+    """The colours of a theme by their names."""
+    named = {name: colour for name, colour in theme._asdict().items() if isinstance(colour, str)}
+    return named | {f"term{number}": colour for number, colour in enumerate((theme.none, *theme.terms))}
+
+
+class Scale(NamedTuple):
+    """Maps the values from ``low`` to ``high`` to the pixels from ``first`` to ``last``."""
+
+    low: float
+    high: float
+    first: float
+    last: float
+
+    def pixel(self, value: float) -> float:
+        """Where a value is."""
+        return self.first + (value - self.low) / (self.high - self.low) * (self.last - self.first)
+
+    def clipped(self, value: float) -> float:
+        """Where a value is, or else the nearer end of the scale."""
+        return self.pixel(min(max(value, self.low), self.high))
+
+    @property
+    def unit(self) -> float:
+        """The difference of two values that are one pixel apart."""
+        return (self.high - self.low) / max(1.0, abs(self.last - self.first))
+
+    def ticks(self, apart: float, least: float = 0.0) -> list[float]:
+        """Round values from 0 on that are at least ``apart`` pixels apart, and differ by at least ``least``."""
+        rough = max(least, apart * self.unit)
+        power = 10.0 ** math.floor(math.log10(rough))
+        step = power * next((factor for factor in (1, 2, 5) if factor * power >= rough), 10)
+        first, last = math.ceil(max(0.0, self.low) / step - 1e-9), math.floor(self.high / step + 1e-9)
+        return [number * step for number in range(first, last + 1)]
+
+
+def time_ticks(time: Scale, measure: Measure) -> list[float]:
+    """Round times whose labels have room."""
+    widest = max((measure(time_text(tick), FONT) for tick in time.ticks(48)), default=0.0)
+    return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 11))
+
+
+def index_ticks(index: Scale) -> list[float]:
+    """Round indexes whose labels have room."""
+    return index.ticks(max(20, abs(index.last - index.first) / 6), least=1)
+
+
+def time_text(time: float) -> str:
+    """A time on the axis: ``12.5 s``."""
+    return f"{time:.9f}".rstrip("0").rstrip(".") + " s"
+
+
+def duration_text(seconds: float) -> str:
+    """A duration: ``240 ms``, ``2.2 s``, ``130 s``."""
+    if seconds < 0.9995:
+        return f"{1000 * seconds:.0f} ms"
+    return f"{seconds:.1f} s" if seconds < 99.95 else f"{seconds:.0f} s"

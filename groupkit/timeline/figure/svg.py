@@ -1,0 +1,52 @@
+"""The figure of a run as SVG. Colours are classes, so that one picture serves a light and a dark page."""
+
+from __future__ import annotations
+
+import unicodedata
+from collections.abc import Iterable
+from html import escape
+
+from groupkit.timeline.colours import Theme
+from groupkit.timeline.figure.shapes import Area, Label, Line, Point, Ring, Shape, palette
+
+ANCHORS = {"left": "start", "center": "middle", "right": "end", "upright": "middle"}
+
+
+def text_width(text: str, size: float) -> float:
+    """At least the width of a text in the usual fonts: the font is not known until a page shows the picture."""
+    return size * sum(map(_letter_width, text))
+
+
+def _letter_width(letter: str) -> float:
+    if letter in " ijlft.,:|·":
+        return 0.39
+    if letter in "mwMW%@…→×" or unicodedata.east_asian_width(letter) in "WF":
+        return 1.0
+    return 0.79 if letter.isupper() else 0.64
+
+
+def styles(theme: Theme) -> dict[str, str]:
+    """The CSS of the classes that ``element`` uses, by selector."""
+    colours = palette(theme).items()
+    return {f".{kind}-{name}": f"{kind}:{colour}" for name, colour in colours for kind in ("fill", "stroke")}
+
+
+def element(shape: Shape) -> str:
+    """A shape as an element of SVG."""
+    match shape:
+        case Area(points, colour, opacity):
+            return f'<path class="fill-{colour}" fill-opacity="{opacity:g}" d="{_path(points)}z"/>'
+        case Line(points, colour, width, dashed):
+            look = f'fill="none" stroke-width="{width:g}" stroke-linejoin="round"' + ' stroke-dasharray="5 3"' * dashed
+            return f'<path class="stroke-{colour}" {look} d="{_path(points)}"/>'
+        case Ring(x, y, radius, colour):
+            look = f'class="fill-paper stroke-{colour}" stroke-width="1.5"'
+            return f'<circle {look} cx="{x:.1f}" cy="{y:.1f}" r="{radius}"/>'
+        case Label(text, x, y, colour, align, size, bold):
+            look = f'font-size="{size:g}" text-anchor="{ANCHORS[align]}"' + ' font-weight="700"' * bold
+            look += f' transform="rotate(-90 {x:.1f} {y:.1f})"' * (align == "upright")
+            return f'<text class="fill-{colour}" x="{x:.1f}" y="{y + 0.35 * size:.1f}" {look}>{escape(text)}</text>'
+
+
+def _path(points: Iterable[Point]) -> str:
+    return "M" + "L".join(f"{x:.1f} {y:.1f}" for x, y in points)

@@ -1,0 +1,320 @@
+// The shapes of the middle lane: the committed index of the group, and peers that are behind, restart or fall back.
+// groupkit/timeline/figure/commit_lane.py does the same, and has the explanations.
+
+import { firstAfter } from "./drawing.js";
+import { BOLD, FONT, SMALL, area, indexTicks, label, line, range } from "./shapes.js";
+
+/** @import {Align, Measure, Point, Scale, Shape} from "./shapes.js" */
+/** @typedef {[time: number, index: number][]} Steps */
+/** @typedef {{time: number, peer: string}} Restart */
+/** @typedef {{time: number, peer: string, before: number, after: number}} Fall */
+/** @typedef {{group: Steps, peers: Map<string, Steps>, restarts: Restart[], falls: Fall[], original?: Steps | null}} Commits */
+/** @typedef {{peer: string, first: number, indexes: number[]}} Lag */
+/** @typedef {[left: number, top: number, right: number, bottom: number]} Box */
+/** @typedef {[x: number, y: number, align: Align]} Place */
+
+const LEAST_LAG = 4;
+const NAMED_LAG = 10;
+const NEAR = 6;
+const RADIUS = 3.5;
+const HALF = 7;
+
+/** @type {(steps: Steps, time: number) => number} */
+export const indexAt = (steps, time) => steps[Math.max(0, firstAfter(steps, time) - 1)]?.[1] ?? 0;
+
+/** @type {(one: Box, other: Box) => boolean} */
+const touch = ([left, top, right, bottom], [otherLeft, otherTop, otherRight, otherBottom]) =>
+  left < otherRight && otherLeft < right && top < otherBottom && otherTop < bottom;
+
+/** @type {(commits: Commits, start: number, end: number) => [number, number]} */
+export function indexRange({ group, original, peers, falls }, start, end) {
+  const between = (/** @type {Steps} */ steps) => [indexAt(steps, start), ...steps.slice(firstAfter(steps, start), firstAfter(steps, end)).map(([, index]) => index)];
+  const fallen = falls.filter(({ time }) => start <= time && time <= end).flatMap(({ before, after }) => [before, after]);
+  const shown = [...between(group), ...(original ? between(original) : []), ...fallen];
+  let [low, high] = [shown.reduce((a, b) => Math.min(a, b)), shown.reduce((a, b) => Math.max(a, b))];
+  const floor = high - Math.max(12, 3 * (high - low));
+  low = Math.min(low, ...[...peers.values()].map((steps) => indexAt(steps, start)).filter((index) => index >= floor));
+  high = Math.max(high, low + 3);
+  const margin = (high - low) * 0.07;
+  return [low - margin, high + margin];
+}
+
+export class CommitLane {
+  /**
+   * @param {Commits} commits
+   * @param {Scale} time
+   * @param {Scale} index
+   * @param {number} now
+   * @param {Measure} measure
+   */
+  constructor(commits, time, index, now, measure) {
+    this.commits = commits;
+    this.time = time;
+    this.index = index;
+    this.measure = measure;
+    this.start = Math.max(time.low, commits.group[0][0]);
+    this.end = Math.max(this.start, Math.min(now, time.high));
+    const numbers = range(Math.floor(this.start / time.unit) + 1, Math.ceil(this.end / time.unit));
+    this.times = [this.start, ...numbers.map((number) => number * time.unit), this.end];
+    this.xs = this.times.map((moment) => time.pixel(moment));
+    this.group = this.columnsOf(commits.group);
+    /** @type {Box[]} */
+    this.lines = [];
+    /** @type {Box[]} */
+    this.labels = [];
+  }
+
+  /** @type {(pale: number | null) => Shape[]} */
+  shapes(pale) {
+    const { peers, original } = this.commits;
+    const lags = [...peers].flatMap(([peer, steps]) => this.lagsOf(peer, steps));
+    const falls = this.commits.falls.filter(({ time }) => this.start <= time && time <= this.end);
+    const restarts = this.restarts();
+    const lines = [
+      ...(original ? [this.line(this.stairs(0, this.columnsOf(original)), "faint", 1.4, true)] : []),
+      ...lags.map((lag) => this.line(this.lagPoints(lag), "quiet", 1.1)),
+      this.line(this.stairs(0, this.group), "ink", 2.2),
+    ];
+    const marks = [...falls.flatMap((fall) => this.fall(fall)), ...restarts.map(({ point }) => this.ring(point))];
+    const labels = [
+      ...this.endLabels(),
+      ...this.fallLabels(falls),
+      ...this.lagLabels(lags),
+      ...restarts.flatMap((restart) => this.restartLabel(restart.point, restart.peers)),
+      ...(pale === null ? [] : this.upright("no majority", pale)),
+    ];
+    return [...this.shade(lags), ...this.grid(), ...lines, ...marks, ...labels];
+  }
+
+  // -- lines
+
+  /** @param {Steps} steps */
+  columnsOf(steps) {
+    return this.times.map((time) => indexAt(steps, time));
+  }
+
+  /** @type {(first: number, indexes: number[]) => Point[]} */
+  stairs(first, indexes) {
+    const ys = indexes.map((index) => this.index.clipped(index));
+    /** @type {Point[]} */
+    const points = [[this.xs[first], ys[0]]];
+    for (let step = 1; step < ys.length; step++) {
+      if (ys[step] === ys[step - 1]) continue;
+      const x = this.xs[first + step];
+      if (step === 1 || ys[step - 1] === ys[step - 2] || Math.abs(ys[step] - ys[step - 1]) > NEAR) points.push([x, ys[step - 1]]);
+      points.push([x, ys[step]]);
+    }
+    return [...points, [this.xs[first + ys.length - 1], ys[ys.length - 1]]];
+  }
+
+  /** @type {typeof line} */
+  line(points, colour, width, dashed) {
+    points.slice(1).forEach(([nextX, nextY], before) => {
+      const [x, y] = points[before];
+      this.lines.push([x - 1.5, Math.min(y, nextY) - 1.5, nextX + 1.5, Math.max(y, nextY) + 1.5]);
+    });
+    return line(points, colour, width, dashed);
+  }
+
+  *grid() {
+    for (const tick of indexTicks(this.index)) {
+      const y = this.index.pixel(tick);
+      let x = this.time.first;
+      for (const [left, , right] of this.labels.filter(([, top, , bottom]) => top < y && y < bottom).sort(([a], [b]) => a - b)) {
+        yield line([[x, y], [left, y]], "grid", 1);
+        x = right;
+      }
+      yield line([[x, y], [this.time.last, y]], "grid", 1);
+    }
+  }
+
+  // -- peers that are behind
+
+  /** @type {(peer: string, steps: Steps) => Lag[]} */
+  lagsOf(peer, steps) {
+    const indexes = this.columnsOf(steps);
+    for (const [first, last] of stretches(indexes.map((index) => index === 0))) {
+      if (first && last - first < LEAST_LAG) indexes.fill(indexes[first - 1], first, last);
+    }
+    const behind = stretches(indexes.map((index, column) => index < this.group[column]));
+    return behind.map(([first, last]) => ({ peer, first, indexes: indexes.slice(first, last) })).filter((lag) => this.isLag(lag, LEAST_LAG));
+  }
+
+  /** @type {(lag: Lag, pixels: number) => boolean} */
+  isLag({ first, indexes }, pixels) {
+    return indexes.length >= pixels && indexes.some((index, step) => this.group[first + step] - index >= pixels * this.index.unit);
+  }
+
+  /** @param {Lag} lag */
+  lagPoints({ first, indexes }) {
+    const last = first + indexes.length;
+    const before = this.group.slice(Math.max(0, first - 1), first);
+    return this.stairs(first - before.length, [...before, ...indexes, ...this.group.slice(last, last + 1)]);
+  }
+
+  /** @param {Lag[]} lags */
+  shade(lags) {
+    const lowest = [...this.group];
+    for (const { first, indexes } of lags) indexes.forEach((index, step) => (lowest[first + step] = Math.min(lowest[first + step], index)));
+    return lags.length ? [area([...this.stairs(0, this.group), ...this.stairs(0, lowest).reverse()], "ink", 0.06)] : [];
+  }
+
+  /** @param {Lag[]} lags */
+  *lagLabels(lags) {
+    let unnamed = lags.filter((lag) => this.isLag(lag, NAMED_LAG)).map((lag) => ({ lag, ...this.longestLevel(lag) }));
+    unnamed.sort((one, other) => other.last - other.first - (one.last - one.first));
+    while (unnamed.length) {
+      const { lag, first, last } = unnamed[0];
+      const middle = Math.floor((first + last) / 2);
+      const index = lag.indexes[middle - lag.first];
+      const together = lags.filter((other) => this.passes(other, first, index) || this.passes(other, middle, index));
+      unnamed = unnamed.filter((entry) => !together.includes(entry.lag));
+      const [x, right, y] = [this.xs[middle], this.xs[last - 1], this.index.clipped(index)];
+      const [below, above] = [y + HALF + 3, y - HALF - 3];
+      /** @type {Place[]} */
+      const places = [
+        [x, below, "center"], [right, below, "right"], [this.xs[first], below, "left"],
+        [right - 6, above, "right"], [x, above, "center"], [right + 7, y, "left"],
+      ];
+      const names = namesOf(together.map(({ peer }) => peer));
+      const endings = index < this.index.low ? [` far behind, at ${index}`, ` at ${index}`] : [" behind", ""];
+      yield* this.place(endings.flatMap((ending) => names.map((who) => who + ending)), places, "quiet");
+    }
+  }
+
+  /** @param {Lag} lag */
+  longestLevel({ first, indexes }) {
+    let longest = { first, last: first };
+    let level = longest;
+    indexes.forEach((index, step) => {
+      const column = first + step;
+      if (index !== indexes[step - 1]) level = { first: column, last: column };
+      if (this.group[column] - index < LEAST_LAG * this.index.unit) return;
+      level = { first: level.first < level.last ? level.first : column, last: column + 1 };
+      if (level.last - level.first >= longest.last - longest.first) longest = level;
+    });
+    return longest;
+  }
+
+  /** @type {(lag: Lag, column: number, index: number) => boolean} */
+  passes({ first, indexes }, column, index) {
+    const own = indexes[column - first];
+    return own === index || (index >= this.index.low && Math.abs(own - index) < LEAST_LAG * this.index.unit);
+  }
+
+  // -- restarts, and indexes that fall
+
+  restarts() {
+    /** @type {{point: Point, peers: string[]}[]} */
+    const marks = [];
+    for (const { time, peer } of this.commits.restarts) {
+      if (time < this.start || time > this.end) continue;
+      const before = indexAt(this.commits.peers.get(peer) ?? [], Math.max(this.start, time - this.time.unit / 100));
+      const [x, y] = [this.time.pixel(time), this.index.clipped(before)];
+      const mark = marks.find(({ point: [otherX, otherY] }) => Math.hypot(otherX - x, otherY - y) < NEAR);
+      if (mark) mark.peers.push(peer);
+      else marks.push({ point: [x, y], peers: [peer] });
+    }
+    return marks;
+  }
+
+  /** @type {(point: Point) => Shape} */
+  ring([x, y]) {
+    this.lines.push([x - RADIUS, y - RADIUS, x + RADIUS, y + RADIUS]);
+    return { kind: "ring", x, y, radius: RADIUS, colour: "red" };
+  }
+
+  /** @type {(point: Point, peers: string[]) => Shape[]} */
+  restartLabel([x, y], peers) {
+    /** @type {Place[]} */
+    const places = [[x + 8, y, "left"], [x, y + HALF + 5, "center"]];
+    const group = this.index.clipped(this.group[this.xs.findIndex((column) => column >= x - 1)]);
+    if (y - group < 1) places.push([x, y - HALF - 5, "center"], [x + 4, y - HALF - 5, "right"]);
+    return this.place(sentencesOf(peers, "restart"), places, "quiet");
+  }
+
+  /** @type {(fall: Fall) => Shape[]} */
+  fall({ time, before, after }) {
+    const [x, top] = [this.time.pixel(time), this.index.clipped(before)];
+    const tip = Math.max(this.index.clipped(after), top + 7);
+    this.lines.push([x - 4, top, x + 4, tip]);
+    return [line([[x, top], [x, tip - 5]], "red", 2.4), area([[x - 4.5, tip - 7], [x + 4.5, tip - 7], [x, tip + 1]], "red")];
+  }
+
+  /** @param {Fall[]} falls */
+  *fallLabels(falls) {
+    let unnamed = falls.toSorted((one, other) => one.after - one.before - (other.after - other.before));
+    while (unnamed.length) {
+      const { time, before, after } = unnamed[0];
+      const together = unnamed.filter((fall) => Math.abs(fall.time - time) < 3 * NEAR * this.time.unit && fall.before === before && fall.after === after);
+      unnamed = unnamed.filter((fall) => !together.includes(fall));
+      const [peers, change] = [together.map(({ peer }) => peer), `${before} → ${after}`];
+      const texts = [...sentencesOf(peers, "fall").map((text) => `${text} back: ${change}`), ...namesOf(peers).map((who) => `${who}: ${change}`), change];
+      const xs = together.map((fall) => this.time.pixel(fall.time));
+      const [top, tip] = [this.index.clipped(before), this.index.clipped(after)];
+      /** @type {(y: number) => Place[]} */
+      const beside = (y) => [[Math.max(...xs) + 8, y, "left"], [Math.min(...xs) - 8, y, "right"]];
+      yield* this.place(texts, [(top + tip) / 2, tip, top, tip + HALF + 4, top - HALF - 4].flatMap(beside), "red");
+    }
+  }
+
+  // -- labels
+
+  *endLabels() {
+    const [index, end] = [this.group[this.group.length - 1], this.xs[this.xs.length - 1]];
+    const [text, y, { last }] = [String(index), this.index.clipped(index), this.time];
+    this.labels.push([Math.min(end + 5, last), y - HALF, Math.min(end + this.measure(text, FONT) * BOLD + 9, last), y + HALF]);
+    yield label(text, end + 7, y, "ink", "left", FONT, true);
+    if (!this.commits.original) return;
+    const level = this.index.clipped(indexAt(this.commits.original, this.end));
+    yield* this.place(["original"], [[end + 7, level, "left"], [end - 2, level - HALF - 3, "right"], [end - 2, level + HALF + 3, "right"]], "quiet");
+  }
+
+  /** @type {(text: string, x: number) => Shape[]} */
+  upright(text, x) {
+    const length = this.measure(text, SMALL) + 8;
+    const top = [this.index.last, this.index.first - length].find((y) => this.take([x - HALF, y, x + HALF, y + length]));
+    return top === undefined ? [] : [label(text, x, top + length / 2, "quiet", "upright", SMALL)];
+  }
+
+  /** @type {(texts: string[], places: Place[], colour: string) => Shape[]} */
+  place(texts, places, colour) {
+    for (const text of texts) {
+      const width = this.measure(text, FONT);
+      for (const [x, y, align] of places) {
+        const left = x - (width * ["left", "center", "right"].indexOf(align)) / 2;
+        if (this.take([left - 2, y - HALF, left + width + 2, y + HALF])) return [label(text, x, y, colour, align)];
+      }
+    }
+    return [];
+  }
+
+  /** @param {Box} box */
+  take(box) {
+    const [left, top, right, bottom] = box;
+    if (left < this.time.first || right > this.time.last + 2 || top < this.index.last || bottom > this.index.first + 2) return false;
+    if (this.labels.some((other) => touch([left - 4, top, right + 4, bottom], other)) || this.lines.some((other) => touch(box, other))) return false;
+    this.labels.push(box);
+    return true;
+  }
+}
+
+/** @type {(flags: boolean[]) => [first: number, last: number][]} */
+function stretches(flags) {
+  /** @type {[number, number][]} */
+  const found = [];
+  flags.forEach((flag, place) => {
+    if (flag && flags[place - 1]) found[found.length - 1][1] = place + 1;
+    else if (flag) found.push([place, place + 1]);
+  });
+  return found;
+}
+
+/** @param {string[]} peers */
+function namesOf(peers) {
+  const names = [...new Set(peers)].sort();
+  return [...(names.length <= 6 ? [names.join(", ")] : []), ...(names.length > 2 ? [`${names.length} peers`] : [])];
+}
+
+/** @type {(peers: string[], verb: string) => string[]} */
+const sentencesOf = (peers, verb) => namesOf(peers).map((who) => `${who} ${verb}${new Set(peers).size === 1 ? "s" : ""}`);

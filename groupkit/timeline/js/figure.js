@@ -1,0 +1,205 @@
+// The figure of a run in a page: leaders, the committed index and faults on one time axis. A click, a drag or an arrow
+// key shows the cluster as it was then. groupkit/timeline/figure/__init__.py says how the figure is made.
+
+import { indexAt, indexRange } from "./commit_lane.js";
+import { formatTime, h, listNames, setAttribute, setData, setText } from "./drawing.js";
+import { Layout, NAMES, TICKS, isFault, withDuration } from "./figure_layout.js";
+import { BOLD, FONT, SMALL, Scale, area, label, line, measureOn, paint, range, rectangle } from "./shapes.js";
+import { entryAt } from "./state.js";
+import { TimePanel, drawCursor, zoomButtons } from "./time_axis.js";
+
+/** @import {Steps} from "./commit_lane.js" */
+/** @import {Bar, Content} from "./figure_layout.js" */
+/** @import {Point, Shape} from "./shapes.js" */
+
+const RIGHT = 42; // pixels beside the lanes, for the last index and the buttons that zoom
+const MOST_BARS = 160; // pixels of a figure that has only bars
+
+/**
+ * What the figure shows, up to the time `now`. `content_of` in groupkit/timeline/figure/content.py does the same.
+ * @param {any} store
+ * @param {number} now
+ * @returns {Content}
+ */
+export function contentOf({ history, latest, original }, now) {
+  /** @type {Bar[]} */
+  const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now) }));
+  const { group, steps: peers, restarts, falls } = history;
+  return {
+    leaders: latest.hasLeaders() ? bars.filter((bar) => !isFault(bar)) : null,
+    commits: peers.size ? { group, peers, restarts, falls, original } : null,
+    faults: bars.filter(isFault),
+    now,
+  };
+}
+
+// All three lanes. Of a protocol that commits nothing, it shows only the bars.
+export class FigurePanel extends TimePanel {
+  /**
+   * @param {any} store
+   * @param {() => void} requestDraw
+   * @param {any} axis
+   */
+  constructor(store, requestDraw, axis, name = "timeline") {
+    const purpose = "Leaders, commits and faults over time. Arrow keys look back; plus and minus zoom";
+    super(store, requestDraw, axis, { class: `gk-${name}`, role: "slider", tabindex: "0", "aria-label": purpose, "aria-valuemin": "0" });
+    this.store = store;
+    /** @type {number[] | null} the indexes that the middle lane spans */
+    this.range = null;
+    this.addTip();
+    this.element = h("div", { class: `gk-panel gk-figure gk-${name}-panel` }, zoomButtons(this.box, axis), this.box);
+    this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
+  }
+
+  hasData() {
+    return this.store.history.steps.size > 0 || this.store.latest.hasLeaders();
+  }
+
+  content() {
+    return contentOf(this.store, this.axis.now);
+  }
+
+  /** @param {KeyboardEvent} event */
+  key(event) {
+    const { store, axis } = this;
+    const step = axis.span / 50;
+    const time = store.clock();
+    if (event.key === "ArrowLeft") store.lookAt(time - step);
+    else if (event.key === "ArrowRight") store.lookAt(time + step >= store.now() ? null : time + step);
+    else if (event.key === "End") store.lookAt(null);
+    else if (event.key === "Home") store.lookAt(store.oldest);
+    else return;
+    event.preventDefault();
+  }
+
+  /** @param {any} theme */
+  draw(theme) {
+    const { axis, store } = this;
+    const widest = measureOn(this.canvas.getContext("2d"), theme)("0".repeat(String(store.history.group.at(-1)[1]).length), FONT);
+    axis.fit(this.box.clientWidth, Math.max(NAMES + 2, widest + 28), Math.max(RIGHT, widest * BOLD + 9));
+    const [content, time] = [this.content(), new Scale(axis.start, axis.end, axis.left, axis.right)];
+    const options = { keepFaults: store.isLive, mostForBars: content.commits ? undefined : 1 };
+    if (!content.commits) this.box.style.height = `${Math.min(MOST_BARS, new Layout(content, time, Infinity, options).wanted) + TICKS}px`;
+    const context = this.begin();
+    const measure = measureOn(context, theme);
+    const layout = new Layout(content, time, (this.height ?? 0) - TICKS, options);
+    if (content.commits) {
+      const [low, high] = this.moveRange(indexRange(content.commits, time.low, time.high));
+      const index = new Scale(low, high, layout.bottom, layout.top);
+      paint(context, theme, [...layout.commits(index, measure), ...layout.indexAxis(index, measure)]);
+    }
+    paint(context, theme, [...layout.bars(measure), ...layout.timeAxis(measure), ...this.violations(layout)]);
+    this.drawPresent(context, theme, layout.height);
+    this.drawPointer(context, theme, layout);
+    this.describe();
+  }
+
+  /**
+   * While the group runs, the range of the indexes changes smoothly.
+   * @param {number[]} aim
+   */
+  moveRange(aim) {
+    const part = this.store.isLive && this.store.running && !this.reducedMotion ? 0.25 : 1;
+    const [low, high] = (this.range ?? aim).map((now, end) => now + (aim[end] - now) * part);
+    const least = aim[1] - (aim[1] - aim[0]) * 0.06; // the line of the group is never cut off
+    return (this.range = [Math.min(low, least - 1), Math.max(high, least)]);
+  }
+
+  /**
+   * A violated safety property is a red line through all lanes, with a "!" at its foot.
+   * @param {Layout} layout
+   * @returns {Shape[]}
+   */
+  violations({ time, height }) {
+    const xs = this.store.history.violations.map((/** @type {{time: number}} */ violation) => Math.round(time.pixel(violation.time)));
+    return [...new Set(xs)].filter((x) => time.first - 1 <= x && x <= time.last + 1).flatMap((x) => {
+      /** @type {Point[]} */
+      const disc = range(0, 16).map((step) => [x + 7 * Math.cos((step * Math.PI) / 8), height - 6 + 7 * Math.sin((step * Math.PI) / 8)]);
+      return [area(rectangle(x - 1, 0, x + 1, height), "red"), area(disc, "red"), label("!", x, height - 6, "paper", "center", SMALL, true)];
+    });
+  }
+
+  /**
+   * Marks the time that the other panels show.
+   * @type {(context: CanvasRenderingContext2D, theme: any, height: number) => void}
+   */
+  drawPresent(context, theme, height) {
+    drawCursor(context, this.axis, theme, height);
+  }
+
+  /**
+   * A line at the pointer, and the facts of that time: also those whose labels had no room.
+   * @type {(context: CanvasRenderingContext2D, theme: any, layout: Layout) => void}
+   */
+  drawPointer(context, theme, { content, time, height }) {
+    const [x] = this.pointer ?? [-1];
+    const inside = x >= time.first && x <= time.clipped(content.now);
+    setAttribute(this.tip, "data-open", inside ? "yes" : "no");
+    if (!inside) return;
+    paint(context, theme, [line([[x, 0], [x, height]], "accent", 1)]);
+    const moment = this.axis.time(x);
+    const bars = [...(content.leaders ?? []), ...content.faults].filter(({ start, end }) => start <= moment && moment < end);
+    const facts = bars.map((bar) => withDuration(bar, bar.labels[0])).join("; ");
+    setText(this.tip, [`${formatTime(moment)}${facts && ": "}${facts}`, ...(content.commits ? [describeCommit(this.store, moment)] : [])].join(". "));
+    setAttribute(this.tip, "style", x > time.last * 0.6 ? `right:${this.box.clientWidth - x + 8}px` : `left:${x + 8}px`);
+  }
+
+  // The text alternative.
+  describe() {
+    const { store, box } = this;
+    const { leaderships, violations, steps, group } = store.history;
+    const cluster = store.cluster();
+    /** @type {(items: any[], text: (item: any) => string) => string} */
+    const words = (items, text) => items.map(text).join(" ");
+    setData(box, {
+      span: Number(this.axis.span.toPrecision(3)),
+      committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
+      leaderships: words(leaderships.slice(-20), ({ peer, term }) => `${peer}:${term}`),
+      violations: words(violations, ({ time, property }) => `${property}:${time.toFixed(3)}`),
+    });
+    const committed = steps.size ? `, committed index ${indexAt(group, store.clock())}` : "";
+    setAttribute(box, "aria-valuemax", store.time.toFixed(1));
+    setAttribute(box, "aria-valuenow", store.clock().toFixed(1));
+    setAttribute(box, "aria-valuetext", `${formatTime(store.clock())} ${cluster.leaderSentence()}${committed}`);
+  }
+}
+
+// The figure without its middle lane.
+export class LeadershipPanel extends FigurePanel {
+  /**
+   * @param {any} store
+   * @param {() => void} requestDraw
+   * @param {any} axis
+   */
+  constructor(store, requestDraw, axis) {
+    super(store, requestDraw, axis, "leadership");
+  }
+
+  hasData() {
+    return this.store.latest.hasLeaders();
+  }
+
+  /** @returns {Content} */
+  content() {
+    return { ...super.content(), commits: null };
+  }
+}
+
+/**
+ * The newest committed entry at `time`, and which peers had it when it was committed.
+ * @param {any} store
+ * @param {number} time
+ */
+function describeCommit(store, time) {
+  /** @type {{group: Steps}} */
+  const { group } = store.history;
+  const [since, index] = group.findLast(([when]) => when <= time) ?? group[0];
+  if (!index) return "Nothing is committed";
+  if (since === group[0][0]) return `Index ${index} is committed`;
+  const peers = [...store.clusterAt(since).peers.values()];
+  const holders = peers.filter((peer) => peer.role !== "down" && peer.last >= index).map((peer) => peer.name);
+  const committer = peers.find((peer) => peer.committed === index);
+  const entry = committer?.entries ? entryAt(committer, index) : null;
+  const what = entry ? `: ${entry[1]} of term ${entry[0]}` : "";
+  return `Index ${index}${what}, committed at ${formatTime(since)}${holders.length ? ` when ${listNames(holders)} had it` : ""}`;
+}

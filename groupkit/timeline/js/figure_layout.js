@@ -1,0 +1,229 @@
+// Where the lanes of the figure stand, and the shapes of their bars and axes.
+// groupkit/timeline/figure/layout.py does the same, and has the explanations.
+
+import { CommitLane } from "./commit_lane.js";
+import {
+  FONT, SMALL, TINY, area, colourOfTerm, durationText, fitting, indexTicks, label, line, range, rectangle, timeText, timeTicks,
+} from "./shapes.js";
+
+/** @import {Commits} from "./commit_lane.js" */
+/** @import {Measure, Scale, Shape} from "./shapes.js" */
+/** @typedef {{subject: string, start: number, end: number, look: string, term: number | null, labels: string[]}} Bar */
+/** @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], now: number}} Content */
+/** @typedef {[number, number]} Edges */
+
+const ONLY_LEADER_ROW = 30;
+const ROW = 22;
+const NAMED_ROW = 18;
+const PADDING = 5;
+export const NAMES = 52;
+const SPACE = 8;
+const THINNEST = 2;
+export const TICKS = 20;
+const INDEX_NAMES = ["committed index", "committed", "index"];
+const MOST_FOR_BARS = 0.6;
+
+/** @type {Record<string, [fill: string | null, opacity: number, text: string]>} */
+const LOOKS = {
+  leads: [null, 1, "on_term"],
+  minority: [null, 0.3, "ink"],
+  gap: ["paper", 0, "quiet"],
+  down: ["red", 1, "paper"],
+  fault: ["fault", 1, "on_fault"],
+};
+
+/** @param {Bar} bar */
+export const isFault = ({ look }) => look === "down" || look === "fault";
+
+export class Layout {
+  /**
+   * @param {Content} content
+   * @param {Scale} time
+   * @param {number} height
+   * @param {{keepFaults?: boolean, mostForBars?: number}} options `keepFaults`: the lane is there before the first fault,
+   *   so that a live picture does not jump
+   */
+  constructor(content, time, height, { keepFaults = false, mostForBars = MOST_FOR_BARS } = {}) {
+    this.content = content;
+    this.time = time;
+    this.height = height;
+    this.leaderRows = rowsOf(subjectsOf(content.leaders ?? [], time), time);
+    if (content.leaders && !this.leaderRows.length) this.leaderRows.push([]);
+    const above = this.leaderRows.length ? Math.max(ONLY_LEADER_ROW, ROW * this.leaderRows.length) + SPACE / 2 : 0;
+    const order = (/** @type {Bar} */ bar) => (bar.look === "down" ? "" : bar.subject);
+    const kinds = subjectsOf(content.faults, time).sort(([one], [other]) => (order(one) < order(other) ? -1 : 1));
+    this.faultRows = rowsOf(kinds, time);
+    if (keepFaults && !kinds.length) this.faultRows.push([]);
+    let below = this.faultRows.length ? ROW * this.faultRows.length + SPACE : 0;
+    const named = NAMED_ROW * kinds.length + SPACE;
+    this.named = this.faultRows.length > 2 && (above + named) * 0.75 <= height * mostForBars;
+    if (this.named) [this.faultRows, below] = [kinds, named];
+    this.wanted = above + below;
+    const shrink = Math.min(1, (height * mostForBars) / Math.max(1, this.wanted));
+    this.top = above * shrink;
+    this.bottom = height - below * shrink;
+    this.space = SPACE * shrink;
+  }
+
+  /** @param {Measure} measure */
+  *bars(measure) {
+    yield* this.leaders(measure);
+    yield* this.faults(measure);
+  }
+
+  /** @param {Measure} measure */
+  *leaders(measure) {
+    const rows = rowEdges(this.leaderRows.length, 0, this.top - this.space / 2, ONLY_LEADER_ROW);
+    yield* this.laneName("leader", rows);
+    for (const [number, bars] of this.leaderRows.entries()) {
+      for (const bar of bars) yield* barShapes(bar, this.time, bar.look === "gap" ? outerEdges(rows) : rows[number], measure);
+    }
+  }
+
+  /** @param {Measure} measure */
+  *faults(measure) {
+    const rows = rowEdges(this.faultRows.length, this.bottom + this.space / 2, this.height - this.space / 2, ROW);
+    if (!this.named) yield* this.laneName("faults", rows);
+    for (const [number, bars] of this.faultRows.entries()) {
+      const [top, bottom] = rows[number];
+      const kind = this.named ? bars[0].subject : "";
+      if (kind) {
+        const size = measure(kind, SMALL) <= NAMES - 8 ? SMALL : TINY;
+        const name = fitting([kind, ...kind.split(" ")], NAMES - 8, measure, size);
+        yield label(name, this.time.first - 8, (top + bottom) / 2, "quiet", "right", size);
+      }
+      for (const bar of bars) yield* barShapes({ ...bar, labels: bar.labels.filter((text) => text !== kind) }, this.time, rows[number], measure);
+    }
+  }
+
+  /**
+   * @param {string} name
+   * @param {Edges[]} rows
+   */
+  *laneName(name, rows) {
+    const [top, bottom] = rows.length ? outerEdges(rows) : [0, 0];
+    if (bottom - top >= SMALL) yield label(name, this.time.first - 8, (top + bottom) / 2, "quiet", "right");
+  }
+
+  /**
+   * @param {Scale} index
+   * @param {Measure} measure
+   */
+  *commits(index, measure) {
+    const { content, time } = this;
+    const bars = this.leaderRows.flat();
+    for (const bar of bars.filter(({ look }) => look === "leads")) {
+      const [left, right] = endsOf(bar, time);
+      yield area(rectangle(left, index.last, right, index.first), colourOfTerm(bar.term), 0.12);
+    }
+    if (content.commits) yield* new CommitLane(content.commits, time, index, content.now, measure).shapes(this.unexplained(bars, measure));
+  }
+
+  /**
+   * @param {Bar[]} bars
+   * @param {Measure} measure
+   */
+  unexplained(bars, measure) {
+    const ends = (/** @type {string} */ look) => bars.filter((bar) => bar.look === look).map((bar) => endsOf(bar, this.time));
+    const [left, right] = ends("minority").reduce((longest, next) => (next[1] - next[0] > longest[1] - longest[0] ? next : longest), [0, 0]);
+    const middle = (left + right) / 2;
+    const alone = !ends("leads").some(([first, last]) => first - SMALL / 2 < middle && middle < last + SMALL / 2);
+    return alone && right - left >= SMALL && right - left < measure("majority", TINY) + PADDING ? middle : null;
+  }
+
+  /** @param {Measure} measure */
+  *timeAxis(measure) {
+    const { time, height } = this;
+    yield line([[time.first, height], [time.last, height]], "faint", 1);
+    for (const tick of timeTicks(time, measure)) {
+      const x = time.pixel(tick);
+      yield line([[x, height], [x, height + 3]], "faint", 1);
+      yield label(timeText(tick), x, height + 12, "quiet");
+    }
+  }
+
+  /**
+   * @param {Scale} index
+   * @param {Measure} measure
+   */
+  *indexAxis(index, measure) {
+    for (const tick of indexTicks(index)) yield label(Math.abs(tick).toFixed(0), this.time.first - 8, index.pixel(tick), "quiet", "right");
+    const name = fitting(INDEX_NAMES, index.first - index.last, measure);
+    const x = this.time.first - 19 - measure(index.high.toFixed(0), FONT);
+    if (name) yield label(name, x, (index.first + index.last) / 2, "quiet", "upright");
+  }
+}
+
+/** @type {(bars: Bar[], time: Scale) => Bar[][]} */
+function subjectsOf(bars, time) {
+  const subjects = new Map();
+  for (const bar of bars) {
+    if (bar.start > time.high || (bar.end <= time.low && bar.start < time.low)) continue;
+    if (!subjects.has(bar.subject)) subjects.set(bar.subject, []);
+    subjects.get(bar.subject).push(bar);
+  }
+  return [...subjects.values()];
+}
+
+/** @type {(subjects: Bar[][], time: Scale) => Bar[][]} */
+function rowsOf(subjects, time) {
+  /** @type {{bars: Bar[], taken: Set<number>}[]} */
+  const rows = [];
+  for (const bars of subjects) {
+    const pixels = bars.flatMap((bar) => insideOf(bar, time));
+    let row = rows.find(({ taken }) => !pixels.some((x) => taken.has(x)));
+    if (!row) rows.push((row = { bars: [], taken: new Set() }));
+    row.bars.push(...bars);
+    for (const x of pixels) row.taken.add(x);
+  }
+  return rows.map(({ bars }) => bars);
+}
+
+/** @type {(count: number, top: number, bottom: number, highest: number) => Edges[]} */
+function rowEdges(count, top, bottom, highest) {
+  const pitch = Math.min(highest, (bottom - top) / Math.max(1, count));
+  const margin = Math.min(1, pitch / 8);
+  return range(0, count).map((number) => [top + pitch * number + margin, top + pitch * (number + 1) - margin]);
+}
+
+/** @type {(rows: Edges[]) => Edges} */
+const outerEdges = (rows) => [rows[0][0], rows[rows.length - 1][1]];
+
+/** @type {(bar: Bar, time: Scale) => number[]} */
+function insideOf(bar, time) {
+  const [left, right] = [Math.floor(time.clipped(bar.start)), Math.floor(time.clipped(bar.end))];
+  return range(left + 1, isFault(bar) ? Math.max(right, left + 2) : right);
+}
+
+/** @type {(bar: Bar, time: Scale) => Edges} */
+function endsOf(bar, time) {
+  const left = Math.min(time.clipped(bar.start), time.last - THINNEST);
+  return [left, Math.max(left + THINNEST, time.clipped(bar.end) - Number(bar.end < time.high))];
+}
+
+/** @type {(bar: Bar, text: string) => string} */
+export const withDuration = (bar, text) => (bar.look === "gap" ? text.replace("{duration}", durationText(bar.end - bar.start)) : text);
+
+/** @type {(bar: Bar, time: Scale, edges: Edges, measure: Measure) => Shape[]} */
+function barShapes(bar, time, [top, bottom], measure) {
+  const [fill, opacity, text] = LOOKS[bar.look];
+  const [left, right] = endsOf(bar, time);
+  const shapes = opacity ? [area(rectangle(left, top, right, bottom), fill ?? colourOfTerm(bar.term), opacity)] : [];
+  const ink = text === "on_term" && !bar.term ? "ink" : text;
+  const [width, height] = [right - left - (bar.look === "gap" ? 2 : PADDING), bottom - top];
+  for (const choice of width > 0 ? bar.labels : []) {
+    const lines = withDuration(bar, choice).split("\n");
+    const fits = (/** @type {number} */ size) => lines.length * (size + 2) - 1 <= height && lines.every((one) => measure(one, size) <= width);
+    const size = sizesOf(bar, lines.length, height).find(fits);
+    if (!size) continue;
+    const y = (/** @type {number} */ number) => (top + bottom) / 2 + (number - (lines.length - 1) / 2) * (size + 2);
+    return [...shapes, ...lines.map((one, number) => label(one, (left + right) / 2, y(number), ink, "center", size))];
+  }
+  return shapes;
+}
+
+/** @type {(bar: Bar, lines: number, height: number) => number[]} */
+function sizesOf(bar, lines, height) {
+  if (lines === 1) return [height >= FONT + 5 ? FONT : SMALL];
+  return bar.look === "gap" && height >= 2 * SMALL + 3 ? [SMALL] : [SMALL, TINY];
+}

@@ -1,0 +1,146 @@
+// The shapes of which the figure of a run consists, its scales, and how a canvas paints them.
+// See groupkit/timeline/figure/shapes.py.
+
+import { drawCircle } from "./drawing.js";
+import { DARK, LIGHT } from "./palette.js";
+
+/** @typedef {[x: number, y: number]} Point */
+/** @typedef {(text: string, size: number) => number} Measure the width of a text in a font size */
+/** @typedef {"left" | "center" | "right" | "upright"} Align */
+/** @typedef {{kind: "area", points: Point[], colour: string, opacity: number}} Area */
+/** @typedef {{kind: "line", points: Point[], colour: string, width: number, dashed: boolean}} Line */
+/** @typedef {{kind: "ring", x: number, y: number, radius: number, colour: string}} Ring */
+/** @typedef {{kind: "label", text: string, x: number, y: number, colour: string, align: Align, size: number, bold: boolean}} Label */
+/** @typedef {Area | Line | Ring | Label} Shape */
+
+export const FONT = 12;
+export const SMALL = 10.5;
+export const TINY = 9;
+export const BOLD = 1.15;
+
+/** @type {(points: Point[], colour: string, opacity?: number) => Area} */
+export const area = (points, colour, opacity = 1) => ({ kind: "area", points, colour, opacity });
+
+/** @type {(points: Point[], colour: string, width: number, dashed?: boolean) => Line} */
+export const line = (points, colour, width, dashed = false) => ({ kind: "line", points, colour, width, dashed });
+
+/** @type {(text: string, x: number, y: number, colour: string, align?: Align, size?: number, bold?: boolean) => Label} */
+export const label = (text, x, y, colour, align = "center", size = FONT, bold = false) => ({ kind: "label", text, x, y, colour, align, size, bold });
+
+/** @type {(left: number, top: number, right: number, bottom: number) => Point[]} */
+export const rectangle = (left, top, right, bottom) => [[left, top], [right, top], [right, bottom], [left, bottom]];
+
+/** @type {(texts: string[], width: number, measure: Measure, size?: number) => string} */
+export const fitting = (texts, width, measure, size = FONT) => texts.find((text) => measure(text, size) <= width) ?? "";
+
+/** @param {number | null} term */
+export const colourOfTerm = (term) => `term${term ? ((term - 1) % LIGHT.terms.length) + 1 : 0}`;
+
+// Maps the values from `low` to `high` to the pixels from `first` to `last`.
+export class Scale {
+  /**
+   * @param {number} low
+   * @param {number} high
+   * @param {number} first
+   * @param {number} last
+   */
+  constructor(low, high, first, last) {
+    this.low = low;
+    this.high = high;
+    this.first = first;
+    this.last = last;
+    this.unit = (high - low) / Math.max(1, Math.abs(last - first)); // the difference of two values one pixel apart
+  }
+
+  /** @param {number} value */
+  pixel(value) {
+    return this.first + ((value - this.low) / (this.high - this.low)) * (this.last - this.first);
+  }
+
+  /** @param {number} value */
+  clipped(value) {
+    return this.pixel(Math.min(Math.max(value, this.low), this.high));
+  }
+
+  /**
+   * Round values from 0 on that are at least `apart` pixels apart, and differ by at least `least`.
+   * @param {number} apart
+   */
+  ticks(apart, least = 0) {
+    const rough = Math.max(least, apart * this.unit);
+    const power = 10 ** Math.floor(Math.log10(rough));
+    const step = power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10);
+    return range(Math.ceil(Math.max(0, this.low) / step - 1e-9), Math.floor(this.high / step + 1e-9) + 1).map((number) => number * step);
+  }
+}
+
+/** @type {(first: number, end: number) => number[]} the whole numbers from `first` on that are below `end` */
+export const range = (first, end) => Array.from({ length: Math.max(0, end - first) }, (_, step) => first + step);
+
+/** @type {(time: Scale, measure: Measure) => number[]} */
+export function timeTicks(time, measure) {
+  const widest = Math.max(0, ...time.ticks(48).map((tick) => measure(timeText(tick), FONT)));
+  return time.ticks(Math.max(48, widest + 20, Math.abs(time.last - time.first) / 11));
+}
+
+/** @param {Scale} index */
+export const indexTicks = (index) => index.ticks(Math.max(20, Math.abs(index.last - index.first) / 6), 1);
+
+/** @param {number} time */
+export const timeText = (time) => `${time.toFixed(9).replace(/\.?0+$/, "")} s`;
+
+/** @param {number} seconds */
+export function durationText(seconds) {
+  if (seconds < 0.9995) return `${(1000 * seconds).toFixed(0)} ms`;
+  return `${seconds.toFixed(seconds < 99.95 ? 1 : 0)} s`;
+}
+
+// -- On a canvas -----------------------------------------------------------------------------------------------------
+
+/** @typedef {{dark: boolean, font: string}} Theme */
+
+/** @type {(context: CanvasRenderingContext2D, theme: Theme) => Measure} */
+export const measureOn = (context, theme) => (text, size) => {
+  context.font = `${size}px ${theme.font}`;
+  return context.measureText(text).width;
+};
+
+/** @type {(context: CanvasRenderingContext2D, theme: Theme, shapes: Iterable<Shape>) => void} */
+export function paint(context, theme, shapes) {
+  /** @type {Record<string, any>} */
+  const colours = { ...(theme.dark ? DARK : LIGHT) };
+  [colours.none, ...colours.terms].forEach((colour, number) => (colours[`term${number}`] = colour));
+  for (const shape of shapes) {
+    context.save();
+    context.fillStyle = context.strokeStyle = colours[shape.colour];
+    if (shape.kind === "ring") drawCircle(context, shape.x, shape.y, shape.radius, colours.paper, colours[shape.colour], 1.5);
+    else if (shape.kind === "label") paintLabel(context, theme, shape);
+    else paintPath(context, shape);
+    context.restore();
+  }
+}
+
+/** @type {(context: CanvasRenderingContext2D, theme: Theme, label: Label) => void} */
+function paintLabel(context, theme, { text, x, y, align, size, bold }) {
+  context.translate(x, y);
+  if (align === "upright") context.rotate(-Math.PI / 2);
+  context.font = `${bold ? "700 " : ""}${size}px ${theme.font}`;
+  context.textAlign = align === "upright" ? "center" : align;
+  context.textBaseline = "alphabetic";
+  context.fillText(text, 0, 0.35 * size);
+}
+
+/** @type {(context: CanvasRenderingContext2D, shape: Area | Line) => void} */
+function paintPath(context, shape) {
+  context.beginPath();
+  for (const [x, y] of shape.points) context.lineTo(x, y);
+  if (shape.kind === "area") {
+    context.globalAlpha = shape.opacity;
+    context.fill();
+  } else {
+    context.lineWidth = shape.width;
+    context.lineJoin = "round";
+    context.setLineDash(shape.dashed ? [5, 3] : []);
+    context.stroke();
+  }
+}
