@@ -20,6 +20,7 @@ from groupkit.runtime.loop import default_pace
 from groupkit.runtime.unnoticed import unread_violations
 from groupkit.sim.places import Latencies
 from groupkit.timeline.compare import Difference, difference
+from groupkit.timeline.recording import EXCERPT
 from groupkit.timeline.timeline import Timeline
 
 if TYPE_CHECKING:
@@ -76,6 +77,8 @@ def replay(
         raise ValueError(
             f"until={stop:g} s is after the end of the recording, {end:.6g} s: replay to its end and advance"
         )
+    if EXCERPT in timeline.meta:
+        raise ValueError("this timeline has only the last seconds of a run; replay the whole one, cluster.timeline")
     if not timeline.meta.get("cluster"):
         raise ValueError(
             "this run was not made by Cluster(...), whose peers all join at the start: it cannot be played again"

@@ -7,6 +7,8 @@ from typing import Any, NamedTuple
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.reading import seen_in
 
+EXCERPT = "excerpt"  # in ``meta``: true if the beginning was left out on purpose, by ``Timeline.last``
+
 
 class Dropped(NamedTuple):
     """How many rows and messages the recorder dropped."""
@@ -40,7 +42,7 @@ class Recording:
 
     @property
     def start(self) -> float:
-        """Where the frames begin, in virtual seconds: 0, or later if the recorder has dropped rows."""
+        """Where the frames begin, in virtual seconds: 0, or later after ``last`` or if the recorder has dropped rows."""
         rows = self._recorder.rows
         return float(rows[0][0]) if rows and self._recorder.dropped_rows else 0.0
 
@@ -57,6 +59,8 @@ class Recording:
     @property
     def note(self) -> str:
         """A sentence about what the recorder has dropped; empty if nothing."""
+        if self.meta.get(EXCERPT):
+            return ""
         rows, messages = self.dropped
         parts = []
         if rows:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Self
 
 from groupkit.arguments import require, seconds
 from groupkit.sim.recorder import Recorder, Waits
-from groupkit.timeline import files, still
+from groupkit.timeline import files, recent, still
 from groupkit.timeline.compare import Difference, difference, digest, planned_arrivals
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.violation import Violation, violations
@@ -70,6 +70,16 @@ class Timeline(Recording):
     def until(self, time: float) -> Timeline:
         """The run up to and at ``time`` (virtual seconds), as a new timeline that does not grow."""
         return Timeline(until(self.recorder, seconds(time, "until(seconds)", zero=True)))
+
+    def last(self, duration: float) -> Timeline:
+        """The last ``duration`` virtual seconds of the run, as a new timeline that does not grow.
+
+        Times stay those of the run. What had begun earlier, such as a leadership or a fault, begins at its ``start``.
+        Its frames and plots cost the same however long the run is, so use it in a live plot. Only the first call reads
+        the whole run.
+        """
+        start = self.end - seconds(duration, "last(seconds)")
+        return Timeline(recent.since(self.recorder, start)) if start > self.start else self.until(self.end)
 
     def plot(
         self,

@@ -56,7 +56,7 @@ def test_what_comes_and_goes_moves_nothing(notebook):
             nb.locator("[data-peer='c']").click(modifiers=["Shift"])
             nb.locator("[data-do='split']").wait_for()
             assert place(nb) == before
-            nb.locator(".gk-leadership").press("ArrowLeft")
+            nb.locator(".gk-timeline").press("ArrowLeft")
             wait_attribute(nb, ".gk", "data-state", "past")
             assert place(nb) == before and nb.locator(".gk-leader").first.is_visible()
             nb.click("Live")
@@ -77,7 +77,7 @@ def test_long_names_and_rules_that_are_off_have_their_place(notebook):
     nb.run_cell(1)
     nb.locator(".gk").last.scroll_into_view_if_needed()
     nb.locator(".gk-badge[data-state='paused']").last.wait_for()
-    alone, plot = nb.locator(".gk").last, nb.locator(".gk-commits").last
+    alone, plot = nb.locator(".gk").last, nb.locator(".gk-timeline").last
     assert plot.bounding_box()["width"] > 0.9 * alone.bounding_box()["width"], "a dashboard's columns are not for it"
 
 

@@ -43,20 +43,20 @@ def test_older_rows_are_asked_for_again_when_everything_is_sent_again(page):
 def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_time(notebook):
     nb = led_dashboard(notebook, LONG, BUSY, build=PLOTS)
     nb.run_cell(1)
-    nb.locator(".gk-leadership").press("Home")
+    nb.locator(".gk-timeline").press("Home")
     wait_attribute(nb, ".gk", "data-now", "0.000000")
     nb.reload()
     nb.wait_text(LEADER, "term [0-9]+")
     keep_busy(nb, 2)
-    nb.locator(".gk-leadership").press("Home")
+    nb.locator(".gk-timeline").press("Home")
     nb.wait_text(".gk-badge", "the kernel is busy, older events load later")
     let_go(nb)
     wait_attribute(nb, ".gk", "data-now", "0.000000")
     assert nb.text(LEADER) == "no leader"
     for _ in range(6):
-        nb.locator(".gk-leadership").press("ArrowRight")
+        nb.locator(".gk-timeline").press("ArrowRight")
     nb.wait_text(LEADER, "term 1")
-    nb.locator(".gk-leadership").press("End")
+    nb.locator(".gk-timeline").press("End")
     wait_attribute(nb, ".gk", "data-state", "live")
     assert value(nb, ".gk", "data-term") == "1"
 
@@ -66,20 +66,20 @@ def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
     nb = led_dashboard(
         notebook, "Dashboard(group)", "print(*(peer.id for peer in group if not peer.alive))", build=build
     )
-    nb.locator(".gk-leadership").press("Home")
+    nb.locator(".gk-timeline").press("Home")
     wait_attribute(nb, ".gk", "data-state", "past")
     assert nb.text(LEADER) == "no leader"
     nb.wait_text(".gk-badge", "goes on")
     nb.click("Live")
     nb.wait_text(LEADER, "term 1")
-    nb.locator(".gk-leadership").press("ArrowLeft")
+    nb.locator(".gk-timeline").press("ArrowLeft")
     wait_attribute(nb, ".gk", "data-state", "past")
     peer = "[data-peer=a]"
     nb.click_on(peer)
     nb.wait_text(".gk-menu-title", "This is the past, .* s: it cannot be changed.")
     nb.click("Back to now")
     wait_attribute(nb, ".gk", "data-state", "live")
-    nb.locator(".gk-leadership").press("ArrowLeft")
+    nb.locator(".gk-timeline").press("ArrowLeft")
     wait_attribute(nb, ".gk", "data-state", "past")
     nb.click("Write")
     nb.wait_text(".gk-answer", "This is the past. Press Live first.")

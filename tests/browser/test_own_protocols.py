@@ -66,7 +66,7 @@ def test_a_click_kills_a_peer_that_the_others_then_suspect(notebook):
     assert "suspects {b}" in value(nb, "[data-peer=a]", "aria-label")
     panels = [
         name
-        for name in ("commits", "leadership", "logs", "spacetime", "feed")
+        for name in ("timeline", "logs", "spacetime", "feed")
         if nb.locator(f".gk-{name}-panel").is_visible()
     ]
     assert panels == ["spacetime", "feed"]

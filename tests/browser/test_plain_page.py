@@ -30,7 +30,7 @@ FULL = {
 LIVE = """async ([source, parts, full]) => {
   const module = await import(URL.createObjectURL(new Blob([source], { type: "text/javascript" })));
   const listeners = [];
-  const traits = { _uid: "1", _parts: parts, _show: ["spacetime", "commits", "logs", "feed"] };
+  const traits = { _uid: "1", _parts: parts, _show: ["spacetime", "timeline", "logs", "feed"] };
   const model = { get: (name) => traits[name], send() {},
     on: (name, callback) => { if (name === "msg:custom") listeners.push(callback); } };
   module.default.render({ model, el: document.body });
@@ -50,7 +50,7 @@ REFUSED = """async (source) => {
   });
 }"""
 REPLAY = """async ([source, data]) => { (await import(`${source}/replay.js`)).startReplay(document.body, data); }"""
-VISIBLE = """() => ["ring", "spacetime", "sentences", "commits", "leadership", "logs"]
+VISIBLE = """() => ["ring", "spacetime", "sentences", "timeline", "leadership", "logs"]
   .filter((name) => document.querySelector(`.gk-${name}`)?.checkVisibility())"""
 TEXTS = """() => [document.body.innerText, ...[...document.querySelectorAll("[aria-label], [title]")]
   .filter((e) => e.checkVisibility()).flatMap((e) => [e.ariaLabel, e.title])].join("\\n")"""
@@ -167,7 +167,7 @@ def test_a_replay_names_a_link_where_links_cross(page):
 def test_the_past_names_a_link_where_links_cross(page):
     page.add_style_tag(content=str(Dashboard._css))
     page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
-    page.locator(".gk-commits").click(position={"x": 39, "y": 50})
+    page.locator(".gk-timeline").click(position={"x": 55, "y": 50})
     page.locator(".gk[data-state=past]").wait_for()
     page.mouse.click(*crossing(page))
     expect(page.locator(".gk-menu-title")).to_have_text(re.compile("link (a – c|b – d)"))

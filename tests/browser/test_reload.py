@@ -58,6 +58,6 @@ def test_pictures_are_back_after_a_reload_even_while_a_cell_awaits(notebook):
     shown(nb, REPLAY, ".gk-replay[data-state] .gk-leadership").press("End")
     shown(nb, REPLAY, f".gk-replay[data-leader={first}]")
     second = shown(nb, LIVE, f".gk:not([data-leader={first}], [data-leader=''])").get_attribute("data-leader")
-    shown(nb, LIVE, f".gk-leadership[data-leaderships^='{first}:1 ']")
+    shown(nb, LIVE, f".gk-timeline[data-leaderships^='{first}:1 ']")
     nb.run_cell(LAST)
     assert nb.outputs()[LAST] == f"(True, '{second}')"

@@ -138,7 +138,7 @@ def test_any_moment_is_shown_as_it_was(show):
     shown.until("r.state === 'ended'")
     last = timeline.committed().iloc[-1]
     assert shown.peers("committed") == {peer: str(int(last[peer])) for peer in timeline.peers}
-    assert shown.fact("committed", ".gk-commits") == " ".join(f"{peer}:{int(last[peer])}" for peer in timeline.peers)
+    assert shown.fact("committed", ".gk-timeline") == " ".join(f"{peer}:{int(last[peer])}" for peer in timeline.peers)
 
 
 def test_steps_go_from_happening_to_happening(show):
@@ -182,8 +182,8 @@ def test_what_the_pointer_is_on_is_explained(show):
     shown.page.locator(".gk-hint", has_text=f"{first.leader}: leader, term 1").wait_for()
     shown.page.locator(f"{ROOT} [data-peer={first.leader}]").click()  # nothing can be broken any more
     assert shown.peers("role")[first.leader] == "leader"
-    shown.page.locator(".gk-commits").hover()
-    shown.page.locator(".gk-commits .gk-tip", has_text="committed at").wait_for()
+    shown.page.locator(".gk-timeline").hover()
+    shown.page.locator(".gk-timeline .gk-tip", has_text="committed at").wait_for()
     shown.page.locator(".gk-logs").hover(position={"x": 45, "y": 30})
     shown.page.locator(".gk-logs .gk-tip", has_text="index 1, term 1").wait_for()
     shown.page.locator(".gk-zoom button").first.click()

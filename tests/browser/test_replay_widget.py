@@ -134,7 +134,7 @@ def test_several_in_one_notebook_go_their_own_ways_and_keys_reach_the_one_with_t
     before = [shown.now for shown in (one, two, same)]
     for key in ("ArrowRight", "Home", "End"):  # of the notebook: none of them listens
         nb.page.keyboard.press(key)
-    two.root.locator(".gk-commits canvas").click(position={"x": 3, "y": 3})
+    two.root.locator(".gk-timeline canvas").click(position={"x": 3, "y": 3})
     nb.page.keyboard.press("m")  # would make the cell Markdown
     nb.page.keyboard.press("Home")  # a click has given it the focus
     two.until("+r.now === 0")

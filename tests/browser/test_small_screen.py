@@ -32,7 +32,7 @@ def test_a_lesson_on_a_laptop(notebook):
     nb.click("Slow its clock")
     nb.run_cell(1)
     nb.page.locator(".widget-label", has_text="mine").wait_for()
-    nb.page.wait_for_function(IN_VIEW, arg=".gk-side .gk-commits")
+    nb.page.wait_for_function(IN_VIEW, arg=".gk-side .gk-timeline")
     nb.locator("[data-peer=d]").click(button="right")
     nb.click("Let its clock run at normal speed")
 
@@ -72,14 +72,14 @@ def test_a_panel_that_is_clicked_comes_into_view_with_the_ring(notebook, peers, 
     nb.page.set_viewport_size({**LAPTOP, "width": width})
     nb.page.evaluate("side => localStorage.setItem('groupkit.side', side)", side)
     nb.run_cell(0)
-    for name in ("feed", "commits", "leadership", "spacetime", "commits"):  # at last it is open, but scrolled away
+    for name in ("feed", "timeline", "spacetime", "timeline"):  # at last it is open, but scrolled away
         nb.click_on(f"[data-panel={name}]")
         nb.page.wait_for_function(SEEN, arg=[".gk-switches", ".gk-ring", f".gk-{name}-panel"])
     nb.click_on(".gk-help")
     nb.page.wait_for_function(SEEN, arg=[".gk-legend li"])
     nb.click_on(".gk-help")
-    nb.page.locator(".gk-commits-panel").scroll_into_view_if_needed()
+    nb.page.locator(".gk-timeline-panel").scroll_into_view_if_needed()
     nb.click_on("[data-panel=commits]")
-    nb.locator(".gk-commits").wait_for(state="hidden")
+    nb.locator(".gk-timeline").wait_for(state="hidden")
     state, ring = (nb.locator(css).bounding_box() for css in (".gk-state", ".gk-ring"))
     assert state["y"] + state["height"] <= ring["y"], "notes are not drawn over a peer"

@@ -63,7 +63,7 @@ KEEP_DRAWN = """() => {
     };
   }
 }"""
-ALL = ("logs", "commits", "leadership", "messages", "feed")
+ALL = ("logs", "timeline", "messages", "feed")
 
 
 async def opened(name, widget, cluster):

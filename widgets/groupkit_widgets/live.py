@@ -17,6 +17,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import traitlets
 
 from groupkit import Network
+from groupkit.runtime.interrupts import jupyter_shell
+from groupkit.timeline.sentences import counted
 from groupkit_widgets import actions, answers, old_kernels, past, still
 from groupkit_widgets.actions import Actions
 from groupkit_widgets.bundles import bundle
@@ -82,6 +84,7 @@ class Live(FollowingWidget):
         if not isinstance(cluster, Network):
             raise TypeError(f"{type(self).__name__} takes a Cluster (or a Network with one group), not {cluster!r}")
         self._network = cluster  # keeps the cluster alive while a page shows this widget
+        self._cluster = {"id": id(cluster), "name": _name_of(cluster)}  # for the heading of the side panel
         self._actions = Actions()
         self._writer = FrameWriter(
             cluster, says="feed" in self.parts, messages="topology" in self.parts, writing=self._actions.writing
@@ -181,6 +184,7 @@ class Live(FollowingWidget):
         self._sequence += 1
         frame["n"] = self._sequence
         if "meta" in frame:
+            frame["meta"]["cluster"] = self._cluster
             frame["script"] = list(self._actions.lines)
             if self._writer is not None:
                 frame["meta"].update(
@@ -275,6 +279,14 @@ def _receive(widget: Live, content: dict[str, Any], buffers: Any) -> None:
         network.post(widget._receive, content)
     except RuntimeError as error:
         widget.send({"k": "error", "id": content.get("id"), "text": str(error)})
+
+
+def _name_of(cluster: Network) -> str:
+    """The variable that holds the cluster in the notebook, and what it is: ``shop: 5 peers, seed 7``."""
+    shell, timeline = jupyter_shell(), cluster.timeline
+    variables = {} if shell is None else shell.user_ns
+    names = [name for name, value in variables.items() if value is cluster and not name.startswith("_")]
+    return ": ".join([*names[:1], f"{counted(len(timeline.peers), 'peer')}, seed {timeline.meta.get('seed')}"])
 
 
 def _tick(ref: weakref.ref[Live]) -> None:

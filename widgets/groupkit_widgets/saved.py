@@ -22,12 +22,14 @@ import traitlets
 from groupkit.runtime.interrupts import jupyter_shell
 
 # While a page loads the widget, its output is a bare text. The picture appears late, so that it does not flash.
+# A page that was exported from a notebook has no cell to run.
 PICTURE = """<div data-gk-still="{uid}">
 <p class="gk-run">This is a saved picture. Run this cell to start again.
 If you have just installed groupkit, reload this page first.</p>
 <p class="gk-wait" hidden>This is a saved picture. The page waits for the kernel.</p>
 <img alt="{alt}" src="data:image/svg+xml;base64,{svg}">
 <style>
+.gk-run:not(.jp-NotebookPanel *) {{ display: none; }}
 .gk-wait, .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-run {{ display: none; }}
 .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-wait {{ display: block; }}
 .jp-OutputArea:has([data-gk-still]) .jupyter-widgets:not(:has(*), [class*="widget-"]),

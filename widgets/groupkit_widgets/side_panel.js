@@ -49,7 +49,7 @@ export class SidePanel {
 
   remove(place) {
     this.places.delete(place);
-    if (this.chosen !== place) return;
+    if (this.chosen !== place) return this.arrange();
     if (this.element.isConnected) {
       place.root.inert = true; // the last picture, until the next one is here
       this.element.append(place.root);
@@ -87,6 +87,8 @@ export class SidePanel {
     }
     this.element.style.top = `${this.cells.offsetTop}px`;
     for (const place of this.places) place.open.hidden = place.where === "side" || !this.hasRoom;
+    const clusters = new Set([...this.places].map(({ store }) => store.meta.cluster?.id));
+    for (const place of this.places) place.name.hidden = clusters.size < 2;
     for (const root of this.element.querySelectorAll(":scope > [inert]")) if (root !== this.chosen?.root) root.remove();
   }
 
@@ -150,6 +152,7 @@ export class Place {
     this.where = "cell";
     this.open = h("button", { type: "button", class: "gk-to-side", "data-do": "to-side", onclick: () => panel.choose(this, true) }, "Show the group beside the text");
     this.leave = h("button", { type: "button", class: "gk-quiet gk-to-cell", "data-do": "to-cell", title: "Show the group in its cell", "aria-label": "Show the group in its cell", onclick: () => panel.choose(this, false) }, "×");
+    this.name = h("div", { class: "gk-title gk-cluster-name" }, store.meta.cluster?.name ?? "");
     this.home.prepend(this.open);
     panel.add(this);
   }
@@ -168,8 +171,8 @@ export class Place {
     if (where === "side") this.panel.element.append(this.root);
     else if (where === "cell") this.home.append(this.root);
     else this.root.remove();
-    if (where === "side") this.root.prepend(this.leave);
-    else this.leave.remove();
+    if (where === "side") this.root.prepend(this.leave, this.name);
+    else for (const element of [this.leave, this.name]) element.remove();
   }
 
   // Called when the cluster has ended. If it was closed by a call, the last picture goes back into its cell.

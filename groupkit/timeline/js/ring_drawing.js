@@ -21,11 +21,12 @@ export function layoutRing({ width, height, names, groups, lines = 0, widest = 0
   const places = count + gap * (groups.length > 1 ? groups.length : 0);
   const big = count <= 12;
   const small = width < 300;
-  const margin = small ? 36 : big ? 54 : count <= 40 ? 42 : 22; // room for a name behind the votes of a candidate
+  const more = clamp((Math.min(width, height) - 440) / 16, 0, 11); // in a large window the peers grow
+  const margin = more + (small ? 36 : big ? 54 : count <= 40 ? 42 : 22); // room for a name behind the votes of a candidate
   const room = count <= 7 ? width * 0.44 : count <= 12 ? width * 0.26 : 64; // for a name
   const above = lines * LINE; // text above the peer at the top, and below one at the bottom
   const below = bottom || count > 10 ? above : 0;
-  const beside = lines ? Math.min(widest + 46, 130, width * 0.3) : margin + 10;
+  const beside = lines ? Math.min(widest + 46, 130, width * 0.3) + more : margin + 10;
   const lowest = bottom || count === 1 ? 1 : Math.cos(Math.PI / count); // of an odd number nobody stands at the very bottom
   const high = (height - above - below - 2 * margin) / (1 + lowest);
   const rx = Math.max(40, Math.min(width / 2 - beside, high * 1.25));
@@ -33,7 +34,7 @@ export function layoutRing({ width, height, names, groups, lines = 0, widest = 0
   const cx = width / 2;
   const cy = height / 2 + (big ? 4 : 0) + (above - below + ry * (1 - lowest)) / 2;
   const near = count > 1 ? Math.min(rx, ry) * Math.sin(Math.PI / places) * 2 : 60;
-  const radius = clamp(near * 0.3, 3, 23);
+  const radius = clamp(near * 0.3, 3, 23 + more);
   const spots = new Map(); // name -> {x, y, angle}
   const gaps = []; // between two groups: {angle, between: the names on either side}
   let place = 0;
