@@ -12,12 +12,23 @@ from groupkit.timeline import html
 JS = Path(html.__file__).with_name("js")
 READ = """
 import { createInterface } from "node:readline";
+import { indexRange } from "$JS/commit_lane.js";
+import { contentOf } from "$JS/figure.js";
+import { Layout } from "$JS/figure_layout.js";
+import { Scale } from "$JS/shapes.js";
 import { faultItems } from "$JS/faults.js";
 import { Store } from "$JS/store.js";
 const stores = [];
 const menuOf = ({ meta }, peer) =>
   Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
+const shapesOf = (store, [start, end, width, height]) => {
+  const [content, measure] = [contentOf(store, store.time), (text, size) => 0.6 * size * text.length];
+  const layout = new Layout(content, new Scale(start, end, 0, width), height);
+  const index = new Scale(...indexRange(content.commits, start, end), layout.bottom, layout.top);
+  const axes = [...layout.timeAxis(measure), ...layout.indexAxis(index, measure)];
+  return [...layout.bars(measure), ...layout.commits(index, measure), ...axes];
+};
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
   const store = (stores[number] ??= new Store({ on() {}, send() {} }));
@@ -26,7 +37,9 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   console.log(JSON.stringify({
     time, peers: Object.fromEntries(latest.peers), links: [...latest.links.values()],
     menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
-    led: periods(history.leaderships), down: periods(history.downtimes), failed: periods(history.failedElections),
+    led: periods(history.leaderships), down: periods(history.downtimes),
+    failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
+    shapes: frame?.figure && shapesOf(store, frame.figure),
   }));
 });
 """
@@ -67,7 +80,8 @@ def node():
 
 class Page:
     """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
-    ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault."""
+    ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
+    ``shapes``: of the figure, if the frame has ``figure``, (start, end, width, height)."""
 
     opened = 0
 

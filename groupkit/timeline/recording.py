@@ -42,7 +42,7 @@ class Recording:
 
     @property
     def start(self) -> float:
-        """Where the frames begin, in virtual seconds: 0, or later after ``last`` or if the recorder has dropped rows."""
+        """Where the frames begin, in virtual seconds: 0, or later if the oldest rows are left out."""
         rows = self._recorder.rows
         return float(rows[0][0]) if rows and self._recorder.dropped_rows else 0.0
 

@@ -133,9 +133,8 @@ def _messages(timeline: Recording, layout: Layout) -> Iterator[Shape]:
     for peer, y in lanes.items():
         yield Line([(time.first, y), (time.last, y)], "faint", 1.0)
         yield Label(short_name(peer), time.first - 8, y, "ink", "right", min(FONT, tall))
-    if len(timeline.peers) > len(shown):
-        text = f"{len(timeline.peers) - len(shown)} more peers are not drawn"
-        yield Label(text, time.first, -TOP / 2, "quiet", "left")
+    hidden = len(timeline.peers) - len(shown)
+    yield Label(f"Messages; {hidden} more peers are not drawn" if hidden else "Messages", time.first, -9, "ink", "left")
     for number, sent, arrival, src, dst, _ in recorder.sent[-MOST_MESSAGES:]:
         if time.low <= sent <= time.high and src in lanes and dst in lanes:
             fate, _ = recorder.fates.get(number, ("duplicate", 0.0))

@@ -65,8 +65,6 @@ def test_a_click_kills_a_peer_that_the_others_then_suspect(notebook):
     wait_attribute(nb, "[data-peer=b]", "data-role", "down")
     assert "suspects {b}" in value(nb, "[data-peer=a]", "aria-label")
     panels = [
-        name
-        for name in ("timeline", "logs", "spacetime", "feed")
-        if nb.locator(f".gk-{name}-panel").is_visible()
+        name for name in ("timeline", "logs", "spacetime", "feed") if nb.locator(f".gk-{name}-panel").is_visible()
     ]
     assert panels == ["spacetime", "feed"]

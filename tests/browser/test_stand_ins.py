@@ -54,7 +54,8 @@ HEIGHTS = "() => Object.fromEntries([...document.body.children].map((e) => [e.id
 # Each canvas keeps its texts, and the colours of its bars and lines.
 KEEP_DRAWN = """() => {
   const pen = CanvasRenderingContext2D.prototype;
-  const kept = { fillText: (_, text) => text, fillRect: (pen) => pen.fillStyle, stroke: (pen) => pen.strokeStyle };
+  const kept = { fillText: (_, text) => text, fillRect: (pen) => pen.fillStyle, stroke: (pen) => pen.strokeStyle,
+    fill: (pen) => `area ${pen.fillStyle}` };
   for (const [name, what] of Object.entries(kept)) {
     const draw = pen[name];
     pen[name] = function (...values) {
@@ -126,12 +127,19 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
             page.evaluate(RENDER, widget)
         page.wait_for_function(ALL_DRAWN, arg="light")
         bars = {faulty} if label else {cut} if DESCRIPTIONS[verb].cuts else {down} if verb in LASTING else set()
-        for plot in ("live commits", "live leadership", "live spacetime", "film commits", "film leadership"):
-            drawn = set(
-                page.evaluate("css => document.querySelector(css).drawn", "#{} .gk-{}-canvas".format(*plot.split()))
+        drawn = {
+            plot: set(page.evaluate("css => document.querySelector(css).drawn", f"#{plot}-canvas"))
+            for plot in ("live .gk-spacetime", "live .gk-timeline", "film .gk-timeline")
+        }
+        messages = drawn.pop("live .gk-spacetime")
+        if bars == {down}:
+            assert LIGHT.red in messages, "a cross and a dotted line"
+        else:
+            assert messages & {faulty, cut, down} == bars, verb
+        assert not label or f"a: {label}" in messages, verb
+        for plot, painted in drawn.items():
+            colours = {LIGHT.red} if bars == {down} else {LIGHT.fault} if bars else set()
+            assert {colour for colour in (LIGHT.red, LIGHT.fault) if f"area {colour}" in painted} == colours, (
+                verb,
+                plot,
             )
-            if (plot, bars) == ("live spacetime", {down}):
-                assert LIGHT.red in drawn, "a cross and a dotted line"
-            else:
-                assert drawn & {faulty, cut, down} == bars, (verb, plot)
-            assert not label or "leadership" in plot or f"a: {label}" in drawn, (verb, plot)

@@ -1,9 +1,11 @@
 """Every fault verb through cause, sentence, file, replay, trimmed recording, page, still pictures and undo."""
 
 import inspect
+import re
 
 import pytest
 from matplotlib.figure import Figure
+from matplotlib.text import Text
 
 from groupkit import Cluster, Node, Timeline, plot, replay, textbook
 from groupkit.cluster.actions import do
@@ -152,9 +154,14 @@ async def test_every_still_picture_shows_a_fault_that_lasts(verb):
         cluster.recover()
         await cluster.clock.advance(0.5)
         assert sign not in still(cluster.timeline, ring=True, plot=False)
-        assert f"{label or words}</text>" in still(cluster.timeline)
-        assert f"{label or words}</text>" not in still(cluster.timeline, since=cluster.clock.now - 0.4)
-    for draw in (plot.committed, plot.leadership, plot.roles, plot.spacetime):
-        legend = draw(raft.timeline, ax=Figure().add_subplot(), start=0.4, end=1.1).get_legend()
-        wanted = f"{verb.replace('_', ' ')}: a" if label else words
-        assert any(wanted in text.get_text().replace("crash", "down") for text in legend.get_texts()), draw
+        written = label or {"partition": "split", "isolate": "isolated", "cut": "cut"}.get(verb, "down")
+        pattern = f">[^<>{{]*{re.escape(written)}[^<>]*</text>"
+        assert re.search(pattern, still(cluster.timeline))
+        assert not re.search(pattern, still(cluster.timeline, since=cluster.clock.now - 0.4))
+    for draw in (plot.committed, plot.leadership, plot.roles):
+        ax = draw(raft.timeline, ax=Figure().add_subplot(), start=0.4, end=1.1)
+        ax.figure.draw_without_rendering()
+        assert any(written in text.get_text() for text in ax.findobj(Text)), draw
+    legend = plot.spacetime(raft.timeline, ax=Figure().add_subplot(), start=0.4, end=1.1).get_legend()
+    wanted = f"{verb.replace('_', ' ')}: a" if label else words
+    assert any(wanted in text.get_text().replace("crash", "down") for text in legend.get_texts())

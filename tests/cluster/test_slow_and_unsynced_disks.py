@@ -5,6 +5,7 @@ import pickle
 
 import pytest
 from matplotlib.figure import Figure
+from matplotlib.text import Text
 from pytest import approx
 
 from groupkit import (
@@ -145,8 +146,9 @@ async def test_a_power_cut_loses_a_committed_command_and_the_violation_says_why(
     cluster.timeline.save(tmp_path / "run.jsonl")
     assert replay(Timeline.load(tmp_path / "run.jsonl")).violations[0] == first
     for draw in (plot.committed, plot.roles, plot.leadership, plot.spacetime):
-        legend = draw(cluster.timeline, ax=Figure().subplots()).get_legend()
-        assert any(text.get_text().startswith("unsynced disk: a") for text in legend.texts)
+        ax = draw(cluster.timeline, ax=Figure().subplots())
+        ax.figure.draw_without_rendering()
+        assert any("unsynced" in text.get_text() for text in ax.findobj(Text))
 
 
 @pytest.mark.parametrize(

@@ -7,22 +7,21 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import numpy as np
 import pytest
 from matplotlib import pyplot as plt
 from matplotlib.axes import Axes
 from matplotlib.cbook import is_math_text
+from matplotlib.collections import PolyCollection
 from matplotlib.colors import same_color
 from matplotlib.text import Text
 
 from groupkit import Cluster, Node, plot
 from groupkit import run as play
 from groupkit.plot import charts, spacetime
-from groupkit.plot.axes import as_points, short_names, stairs, thin
 from groupkit.raft.messages import Append, Vote
 from groupkit.timeline import still
 from groupkit.timeline.colours import DARK, LIGHT
-from groupkit.timeline.state import Steps
+from groupkit.timeline.figure.bars import short_names
 
 Make = Callable[..., Any]
 LETTERS = [chr(ord("a") + i) for i in range(25)]
@@ -38,8 +37,8 @@ def close() -> Iterator[None]:
 
 
 def texts(ax: Axes) -> list[str]:
-    ticks = [*ax.get_xticklabels(), *ax.get_yticklabels()]
-    return [t.get_text() for t in [*ax.texts, *ticks, ax.title, ax._left_title]]  # type: ignore[attr-defined]
+    ax.figure.canvas.draw()
+    return [text.get_text() for text in ax.findobj(Text)]
 
 
 @pytest.mark.parametrize("style, peers", [("default", "25"), ("dark_background", "3")])
@@ -49,7 +48,7 @@ def test_each_plot_is_drawn(run: Make, name: str, style: str, peers: str) -> Non
         ax = getattr(plot, name)(run(SIZES[peers], 10.0).timeline)
         ax.figure.canvas.draw()
     assert isinstance(ax, Axes)
-    assert ax.get_title(loc="left")
+    assert len(set(texts(ax))) > 5
     if name != "committed":
         assert set(ax.get_yticklabels()[0].get_text().split()[0]) <= set("abcdefghijklmnopqrstuvwxyz")
 
@@ -144,16 +143,17 @@ def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: 
 def test_rules_that_were_off_are_in_every_picture(story: Make) -> None:
     s = story("abc", rules={"pre_vote": False, "log_matching": True}).at(2.0)
     for name in OF_A_RUN:
-        assert "rules off: pre_vote" in getattr(plot, name)(s.timeline).get_title(loc="left")
+        assert "rules off: pre_vote" in " ".join(texts(getattr(plot, name)(s.timeline)))
 
 
 def test_the_theme_follows_the_axes(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     with plt.style.context("dark_background"):
-        dark = charts.leadership(timeline)
-    light = charts.leadership(timeline)
+        dark = plot.leadership(timeline)
+    light = plot.leadership(timeline)
     for ax, theme in ((dark, DARK), (light, LIGHT)):
-        faces = [c.get_facecolor()[0] for c in ax.collections if len(c.get_facecolor())]
+        ax.figure.draw_without_rendering()
+        faces = [face for areas in ax.findobj(PolyCollection) for face in areas.get_facecolor()]
         assert any(same_color(face, theme.terms[0]) for face in faces)
 
 
@@ -184,15 +184,17 @@ def test_a_protocol_without_terms_has_none_in_its_plots(story: Make, name: str) 
     s.at(1.0).state("b", "leader", None, "b").state("c", "leader", None, "c").at(2.0).state("c", "worker", None, "b")
     s.put("a", 1, (0, "x"), (0, "y")).committed(2, "a")
     ax = getattr(plot, name)(s.at(8.0).timeline)
-    words = [text.get_text() for text in ax.findobj(Text)]
+    words = texts(ax)
     assert not [text for text in words if "term" in text or "election" in text]
-    assert {"committed": "b and c lead", "roles": "worker", "logs": "'x'"}.get(name, ax.get_title(loc="left")) in words
+    assert {"committed": "b leads", "leadership": "b leads", "roles": "worker", "logs": "'x'"}.get(
+        name, ax.get_title(loc="left")
+    ) in words
 
 
 def test_a_peer_leads_that_is_its_own_leader(story: Make) -> None:
     s = story("ab", quorum=None).state("a", "peer", None).state("b", "peer", None)
     s.at(2.0).state("a", "peer", None, "b").state("b", "peer", None, "b")
-    assert plot.leadership(s.at(8.0).timeline).get_title(loc="left") == "Leadership: nobody led for 2 of 8 s"
+    assert "no leader for 2.0 s of 8.0 s" in texts(plot.leadership(s.at(8.0).timeline))
 
 
 @pytest.mark.parametrize("name", OF_A_RUN)
@@ -203,7 +205,8 @@ def test_there_is_room_for_a_title_of_ones_own(run: Make, name: str) -> None:
     ax.set_title("My title, which is nearly as long as the axes are wide")
     ax.set_xlabel("my label")
     ax.figure.canvas.draw()
-    others = [text for text in [*ax.texts, ax._left_title, ax.get_legend()] if text is not None]
+    lanes = [text for artist in ax.artists for text in artist.findobj(Text)]
+    others = [text for text in [*ax.texts, *lanes, ax._left_title, ax.get_legend()] if text is not None]
     for mine in (ax.title, ax.xaxis.label):
         place = mine.get_window_extent()
         assert not [text for text in others if text.get_window_extent().overlaps(place)]
@@ -219,88 +222,72 @@ def test_spacetime_is_a_function_and_no_module() -> None:
 
 def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
     s = story("abcde").everybody(1, "a").at(1.0).committed(9).at(2.0).committed(4, "de").at(3.0).committed(9).at(4.0)
-    ax = charts.committed(s.timeline)
-    assert "d e went back\n9 → 4" in texts(ax)
-    assert any(same_color(c.get_color()[0], LIGHT.red) for c in ax.collections if hasattr(c, "get_color"))
-    assert still.still(s.timeline).count("d e: 9 → 4</text>") == 1
+    ax = s.timeline.plot()
+    assert "d, e fall back: 9 → 4" in texts(ax)
+    assert [text.get_color() for text in ax.findobj(Text) if "→" in text.get_text()] == [LIGHT.red]
+    assert still.still(s.timeline).count("d, e fall back: 9 → 4</text>") == 1
 
 
-def test_the_beginning_after_a_restart_is_no_step_down(run: Make) -> None:
-    assert not any("went back" in text for text in texts(charts.committed(run(LETTERS[:3], 10.0).timeline)))
+def test_a_restart_is_shown_and_is_no_step_down(story: Make) -> None:
+    s = story("a").everybody(1, "a").at(1.0).committed(9).at(2.0).state("a", "down", 1)
+    written = texts(s.at(4.0).committed(0).state("a", "follower", 1).at(8.0).timeline.plot())
+    assert {"a restarts", "a down", "a behind", "9"} <= set(written) and "→" not in "".join(written)
 
 
 def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
     s = story("abc").at(1.0).everybody(1, "b").at(2.0).fault("partition", None, ("a", "b"), ("c",))
-    s.at(5.0).fault("heal")
-    s.fault("kill", "c").state("c", "down", 1)
-    reported = texts(charts.committed(s.at(8.0).timeline))
-    for expected in ("c down", "term 1: b leads", "split: a b | c"):
-        assert expected in reported
+    s.at(5.0).fault("heal").fault("kill", "c").state("c", "down", 1)
+    assert {"c down", "b leads term 1", "split: a b | c"} <= set(texts(s.at(8.0).timeline.plot()))
 
 
-def test_what_is_cut_at_one_moment_has_one_label_and_ends_where_the_next_begins(story: Make) -> None:
-    s = story("abcd").at(1.0).everybody(1, "b").at(2.0)
-    s.fault("isolate", "a").fault("isolate", "c").at(6.0).fault("partition", None, ("a", "b"), ("c", "d")).at(8.0)
-    ax = charts.committed(s.timeline)
-    reported = [t for t in ax.texts if t.get_text().startswith(("isolated", "split"))]
-    assert [t.get_text() for t in reported] == ["isolated: a c", "split: a b | c d"]
-    ax.figure.canvas.draw()
-    first, second = (t.get_window_extent() for t in reported)
-    assert first.x1 <= second.x0, "labels lie over each other"
+def test_faults_of_one_kind_and_time_share_a_bar(story: Make) -> None:
+    s = story("abcd").at(1.0).everybody(1, "b").at(2.0).fault("isolate", "a").fault("isolate", "c").at(8.0)
+    assert [text for text in texts(s.timeline.plot()) if "isolated" in text] == ["a, c isolated"]
 
 
 def test_who_lags_is_named_at_its_line_also_after_it_was_down(story: Make) -> None:
     s = story("abcde").everybody(1, "a").at(1.0).committed(40).at(2.0).state("d", "down", 1).committed(0, "d")
     s.at(4.0).state("d", "follower", 1, "a").at(4.5).committed(40, "d").at(5.0).committed(80, "abe")
-    reported = [t for t in charts.committed(s.at(8.0).committed(80).at(10.0).timeline).texts if t.get_text() == "c d"]
-    assert [t.xy[1] for t in reported] == [40]  # type: ignore[attr-defined]
+    assert "c, d behind" in texts(s.at(8.0).committed(80).at(10.0).timeline.plot())
 
 
-def test_leaders_at_once_are_all_named(story: Make) -> None:
-    s = (
-        story("abcd")
-        .at(1.0)
-        .everybody(1, "a")
-        .at(2.0)
-        .state("c", "leader", 1, "c")
-        .at(5.0)
-        .state("d", "leader", 2, "d")
-    )
-    s.at(8.0).state("a", "follower", 2, "d").state("c", "follower", 2, "d")
-    reported = texts(charts.committed(s.at(11.0).timeline))
-    assert {"term 1: a and c lead", "term 2: d, term 1: a c", "term 2: d leads"} <= set(reported)
-    assert "term 1: a and c lead" in still.still(s.timeline)
+def test_slow_motion_shows_that_the_leader_commits_first(story: Make) -> None:
+    timeline = story("abc").everybody(1, "a").at(5.0).committed(1, "a").at(5.01).committed(1).at(10.0).timeline
+    assert "b, c behind" in texts(timeline.plot(start=4.98, end=5.03))
+    assert "behind" not in "".join(texts(timeline.plot()))
+
+
+def test_leaders_at_once_are_both_named_and_one_has_no_majority(story: Make) -> None:
+    s = story("abc").everybody(1, "a").at(2.0).fault("isolate", "a").at(3.0).everybody(2, "b", but="a").at(9.0)
+    wanted = {"a leads term 1", "a leads term 1 without a majority", "b leads term 2"}
+    for draw in (plot.committed, plot.leadership, plot.roles):
+        assert wanted <= set(texts(draw(s.timeline)))
+    assert all(f">{text}<" in still.still(s.timeline) for text in wanted)
 
 
 def test_a_term_without_a_leader_can_be_read_on_dark(story: Make) -> None:
     s = story("ab").at(0.0).everybody(0).at(5.0).everybody(1, "a").at(10.0)
     with plt.style.context("dark_background"):
-        dark = charts.roles(s.timeline)
-    for ax, ink in ((dark, DARK.ink), (charts.roles(s.timeline), "#111111")):
-        assert {t.get_color() for t in ax.texts if t.get_text() in ("term 0", "0")} == {ink}
+        dark = plot.roles(s.timeline)
+    for ax, theme in ((dark, DARK), (plot.roles(s.timeline), LIGHT)):
+        assert "follower" in texts(ax)
+        assert {text.get_color() for text in ax.findobj(Text) if text.get_text() == "follower"} == {theme.ink}
 
 
-def test_thinning_hides_no_step_down() -> None:
-    line = Steps([0.0], [0])
-    for i in range(1, 200_000):
-        line.put(i / 1000, i if i != 123_456 else i - 3)
-    points = stairs(as_points(line), 0.0, 200.0)
-    x, y = thin(points, 0.0, 200.0)
-    assert len(x) < 10_000 < len(points[0])
-    falls = np.flatnonzero(np.diff(y) < 0)
-    assert [(y[i], y[i + 1]) for i in falls] == [(123_455.0, 123_453.0)]
-    assert (x[0], x[-1], y[-1]) == (0.0, 200.0, 199_999.0)
-
-
-def test_stairs_in_a_window() -> None:
-    steps = as_points(Steps([0.0, 1.0, 2.0, 5.0], [0, 3, 4, 9]))
-    x, y = stairs(steps, 1.5, 4.0)
-    assert x.tolist() == [1.5, 2.0, 2.0, 4.0]
-    assert y.tolist() == [3.0, 3.0, 4.0, 4.0]
+def test_sizes_and_subfigures(run: Make) -> None:
+    timeline = run(LETTERS[:3], 10.0).timeline
+    for draw in (plot.committed, plot.leadership, plot.roles):
+        assert draw(timeline, figsize=(5, 2)).figure.get_size_inches().tolist() == [5, 2]
+    left, right = plt.figure(layout="constrained").subfigures(1, 2)
+    assert timeline.plot(ax=right).figure is right and "leader" in texts(timeline.plot(ax=left))
+    with pytest.raises(ValueError, match=r"give figsize=\(5, 2\) for a new figure, or ax, not both"):
+        timeline.plot(ax=left, figsize=(5, 2))
+    with pytest.raises(TypeError, match=r"figsize is \(width, height\) in inches, such as \(8, 3.5\), not 5"):
+        timeline.plot(figsize=5)
 
 
 def test_names_are_gathered() -> None:
-    assert short_names(["a", "b", "c", "e"]) == "a–c e"
+    assert short_names(["a", "b", "c", "e"]) == "a b c e"
     assert short_names(LETTERS) == "a–y"
     assert short_names(["n1", "n2"]) == "n1 n2"
     assert short_names([f"n{i}" for i in range(20)]) == "n0 n1 n2 n3 n4 … (20)"
@@ -311,7 +298,7 @@ def test_names_are_gathered() -> None:
 
 def test_leadership_says_how_long_there_was_no_leader(story: Make) -> None:
     s = story("ab").at(2.0).everybody(1, "a").at(8.0)
-    assert charts.leadership(s.timeline).get_title(loc="left") == "Leadership: nobody led for 2 of 8 s"
+    assert {"no leader for 2.0 s of 8.0 s", "no leader for 2.0 s"} <= set(texts(plot.leadership(s.timeline)))
 
 
 def test_elections_of_very_many_the_newest_are_drawn_and_equal_rounds_share_a_column(story: Make) -> None:

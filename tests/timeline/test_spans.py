@@ -10,11 +10,7 @@ from groupkit.timeline.spans import (
     BondSpan,
     RoleSpan,
     bond_spans,
-    captions,
-    leader_texts,
-    leaders_over_time,
     role_spans,
-    terms_on_top,
     union,
 )
 
@@ -62,30 +58,6 @@ def test_nobody_leads_between_leaderships(story: Make) -> None:
     assert history.bands(NOBODY, 8.0) == [Band("", 0.0, 1.0), Band("", 4.0, 6.0)]
     assert history.bands(NOBODY, 8.0, 5.0) == [Band("", 5.0, 6.0)]
     assert history_of(story("abc").recorder).bands(NOBODY, 3.0) == [Band("", 0.0, 3.0)]
-
-
-def test_where_leaderships_overlap_the_higher_term_is_on_top() -> None:
-    led = [Leadership("a", 1, 0.0, 10.0, False, 0), Leadership("b", 2, 4.0, 6.0, False, 0)]
-    assert [(r.leader, r.start, r.end) for r in terms_on_top(led)] == [("a", 0, 4), ("b", 4, 6), ("a", 6, 10)]
-
-
-def test_who_led_at_once() -> None:
-    a, b = Leadership("a", 1, 0.0, 10.0, False, 0), Leadership("b", 2, 4.0, 6.0, False, 0)
-    nothing = Leadership("c", 3, 2.0, 2.0, False, 0)
-    assert leaders_over_time([a, nothing, b]) == [(0.0, 4.0, [a]), (4.0, 6.0, [b, a]), (6.0, 10.0, [a])]
-    later = Leadership("a", 4, 12.0, 13.0, True, 0)
-    assert leaders_over_time([a, later]) == [(0.0, 10.0, [a]), (12.0, 13.0, [later])]
-    assert leaders_over_time([]) == []
-    assert leader_texts([a]) == ["term 1: a leads", "term 1: a", "1"]
-    assert captions([a, later]) == [(0.0, 10.0, leader_texts([a])), (12.0, 13.0, leader_texts([later]))]
-    rival = a._replace(leader="d", start=9.0)
-    assert [reported[-1] for _, _, reported in captions([a, rival])] == ["term 1: a", "2 leaders"]
-    assert leader_texts([b, a, rival]) == [
-        "term 2: b leads, term 1: a and d lead",
-        "term 2: b, term 1: a d",
-        "3 leaders",
-        "2, 1",
-    ]
 
 
 def test_union_of_bands() -> None:

@@ -1,5 +1,6 @@
 """The still picture of a saved notebook."""
 
+import re
 from xml.etree import ElementTree
 
 import pytest
@@ -8,7 +9,7 @@ from groupkit import Cluster, Counter, Rules, run
 from groupkit.timeline.still import HEIGHT, RING
 from groupkit_widgets import still
 
-ALL = ("controls", "topology", "commits", "leadership", "logs", "feed")
+ALL = ("controls", "topology", "timeline", "logs", "feed")
 
 
 def drawn(cluster, parts=ALL):
@@ -53,11 +54,13 @@ def test_it_shows_who_leads_who_is_down_and_what_is_committed():
         new = await cluster.when().leader_changed()
         root, _ = drawn(cluster)
         looks = [one.get("class", "") for one in root.iter()]
-        assert looks.count("peer t2 first") == 1 and looks.count("peer t0") == 1, "a new leader, and one that is down"
+        assert looks.count("peer fill-term2 first") == 1 and looks.count("peer fill-term0") == 1, (
+            "a new leader, and one that is down"
+        )
         assert len([one for one in root.iter() if one.tag.endswith("polygon")]) == 1, "one crown"
         words = still.text(cluster)
         assert f"{new} leads term" in words and f"{leader}: down" in words and f"{new}: leader, term" in words
-        assert "<polygon" not in drawn(cluster, ("commits",))[1]
+        assert "<polygon" not in drawn(cluster, ("timeline",))[1]
 
     run(main, seed=1)
 
@@ -88,16 +91,15 @@ def test_long_names_are_shortened_and_stay_inside():
     run(main, seed=1)
 
 
-def test_of_two_leaders_at_once_the_later_term_gives_the_colour():
+def test_two_leaders_at_once_get_two_rows():
     async def main():
         cluster = Cluster(5, quorum="bonded")
         await cluster.when().leader_elected()
         cluster.partition({"a", "b", "c"}, {"d", "e"})
         await cluster.clock.advance(10)
         root, svg = drawn(cluster)
-        bands = [(float(one.get("x")), float(one.get("width"))) for one in root.iter() if one.get("height") == "16.0"]
-        assert len(bands) >= 2 and "rules off" not in svg
-        assert all(x + width <= other + 0.11 for (x, width), (other, _) in zip(sorted(bands), sorted(bands)[1:]))
+        labels = [one for one in root.iter() if one.tag.endswith("text") and re.search("term|majority", one.text)]
+        assert len({one.get("y") for one in labels}) == 2 and "rules off" not in svg
 
     run(main, seed=3)
 

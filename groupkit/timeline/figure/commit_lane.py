@@ -231,7 +231,7 @@ class CommitLane:
     def _restart_label(self, point: Point, peers: set[str]) -> Iterator[Label]:
         x, y = point
         texts = [f"{who} restart{'s' * (len(peers) == 1)}" for who in _names(peers)]
-        places = [(x + 8, y, "left"), (x, y + HALF + 5, "center")]
+        places = [(x + 8, y, "left"), (x, y + HALF + 5, "center"), (x - 4, y + HALF + 5, "right")]
         if y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)]) < 1:  # the line of the group is not between
             places += [(x, y - HALF - 5, "center"), (x + 4, y - HALF - 5, "right")]
         yield from self._place(texts, places, "quiet")

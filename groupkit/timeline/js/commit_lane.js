@@ -227,7 +227,7 @@ export class CommitLane {
   /** @type {(point: Point, peers: string[]) => Shape[]} */
   restartLabel([x, y], peers) {
     /** @type {Place[]} */
-    const places = [[x + 8, y, "left"], [x, y + HALF + 5, "center"]];
+    const places = [[x + 8, y, "left"], [x, y + HALF + 5, "center"], [x - 4, y + HALF + 5, "right"]];
     const group = this.index.clipped(this.group[this.xs.findIndex((column) => column >= x - 1)]);
     if (y - group < 1) places.push([x, y - HALF - 5, "center"], [x + 4, y - HALF - 5, "right"]);
     return this.place(sentencesOf(peers, "restart"), places, "quiet");

@@ -262,7 +262,7 @@ function paleFuture({ canvas, axis }, theme, top, bottom) {
   const context = canvas.getContext("2d");
   const x = clamp(axis.x(axis.store.playhead) + 1, axis.left, axis.right);
   context.fillStyle = theme.paper;
-  context.globalAlpha = 0.4;
+  context.globalAlpha = 0.5;
   context.fillRect(x, top, axis.right - x + 2, bottom - top);
   context.globalAlpha = 1;
 }
@@ -326,12 +326,11 @@ class Scrubber extends LeadershipPanel {
   }
 }
 
-// Returns its x.
+// Returns its x. The future is not pale here: in the figure, pale means that a leader has no majority.
 function drawPlayhead(panel, theme, height) {
   const { axis, canvas } = panel;
   const context = canvas.getContext("2d");
   const x = clamp(axis.x(axis.store.playhead), axis.left, axis.right);
-  paleFuture(panel, theme, 0, height - 1);
   context.fillStyle = theme.accent;
   context.fillRect(x - 1, 0, 2, height);
   return x;

@@ -1,0 +1,112 @@
+"""The figure of generated runs: labels are clear of each other and true, and a page draws the same shapes."""
+
+import re
+from functools import cache
+from itertools import combinations
+
+import pytest
+from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.figure import Figure
+from matplotlib.text import Text
+
+from groupkit import Cluster, Counter, plot, run
+from groupkit.timeline.data import whole_run
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.shapes import Scale
+from tests.page import Page
+
+SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 8))]
+
+
+@cache
+def generated(seed):
+    """Random faults and a partition, under load."""
+
+    async def main():
+        peers, quorum = (3, 5, 9, 25)[seed // 2 % 4], ("members", "bonded")[seed % 2]
+        async with Cluster(peers, machine=Counter, quorum=quorum, seed=seed) as cluster:
+            cluster.random_faults(seed)
+            for turn in range(60):
+                if turn == 25:
+                    cluster.partition({cluster.leader() or "a"})
+                if turn == 45:
+                    cluster.heal()
+                for peer in list(cluster)[:3]:
+                    if peer.alive:
+                        peer.group.execute(Counter.Increment(1)).add_done_callback(
+                            lambda done: done.cancelled() or done.exception()
+                        )
+                await cluster.clock.advance(0.5)
+            return cluster.timeline
+
+    return run(main)
+
+
+def labels_of(draw, timeline, size):
+    """The texts that are drawn, with their boxes; the axes; and the figure."""
+    figure = Figure(figsize=size, dpi=100, layout="constrained")
+    ax = draw(timeline, ax=figure)
+    FigureCanvasAgg(figure).draw()
+    texts = [*ax.artists[0].findobj(Text), *ax.get_xticklabels(), *ax.get_yticklabels(), ax.yaxis.label]
+    return [(text.get_text(), text.get_window_extent()) for text in texts if text.get_text()], ax, figure
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_no_label_overlaps_another_or_leaves_the_figure(seed):
+    other = (plot.leadership, plot.roles)[seed % 2]
+    for draw, size in ((plot.committed, (3.2, 2.4)), (plot.committed, (6 + seed, 3.6)), (other, (3.2 + seed, 3))):
+        labels, _, figure = labels_of(draw, generated(seed), size)
+        assert len(labels) > 5
+        assert [text for text, box in labels if figure.bbox.count_contains(box.corners()) < 4] == []
+        touching = [(a, b) for (a, one), (b, two) in combinations(labels, 2) if one.padded(-1).overlaps(two.padded(-1))]
+        assert touching == []
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_every_number_in_a_label_equals_the_frames(seed):
+    timeline = generated(seed)
+    led, roles, committed = timeline.leadership(), timeline.roles(), timeline.committed(corners=False)
+    labels, ax, _ = labels_of(plot.committed, timeline, (16, 4.5))
+    checked = 0
+    for text, box in labels:
+        time, _ = ax.transData.inverted().transform(((box.x0 + box.x1) / 2, 0))
+        if match := re.match(r"(\w)(?: leads term|, term| ·) (\d+)", text):
+            now = led[(led["start"] <= time) & (time <= led["end"])]
+            assert (match[1], int(match[2])) in zip(now["leader"], now["term"]), text
+        elif box.y0 > ax.bbox.y1 and (match := re.search(r"([\d.]+) (m?s)$", text)):
+            gap = min([timeline.end, *led["start"][led["start"] > time]]) - max([0, *led["end"][led["end"] < time]])
+            assert match[1] == (f"{gap:.1f}" if match[2] == "s" else f"{1000 * gap:.0f}"), text
+        elif match := re.fullmatch(r"(\w(?:, \w)*) down", text):
+            down = roles[(roles["role"] == "down") & (roles["start"] <= time) & (time < roles["end"])]
+            assert match[1].split(", ") == sorted(down["peer"]), text
+        elif match := re.search(r"(\d+) → (\d+)", text):
+            assert ((committed.shift() == int(match[1])) & (committed == int(match[2]))).any(axis=None), text
+        elif match := box.x0 > ax.bbox.x1 and text.isdigit():
+            highest = committed.max(axis=None)
+            assert int(text) == highest if seed % 2 == 0 else (committed == int(text)).any(axis=None)
+        checked += bool(match)
+    assert checked >= 4
+
+
+def flat(value):
+    return [part for item in value for part in flat(item)] if isinstance(value, list | tuple) else [value]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_page_draws_the_same_shapes(seed):
+    def measure(text, size):
+        return 0.6 * size * len(text)
+
+    timeline = generated(seed)
+    for start, end, width, height in ((0.0, 29.93, 700, 300), (11.3, 26.1, 263, 150), (12.41, 13.57, 500, 220)):
+        content = content_of(timeline, start, end)
+        layout = Layout(content, Scale(start, end, 0, width), height)
+        index = Scale(*index_range(content.commits, start, end), layout.bottom, layout.top)
+        axes = [*layout.time_axis(measure), *layout.index_axis(index, measure)]
+        shapes = [*layout.bars(measure), *layout.commits(index, measure), *axes]
+        theirs = Page({**whole_run(timeline), "figure": [start, end, width, height]}).shapes
+        assert len(shapes) == len(theirs)
+        for shape, other in zip(shapes, theirs):
+            assert flat([other[name] for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01)
