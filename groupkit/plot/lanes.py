@@ -206,7 +206,8 @@ class Lanes(Artist):
         if caption := fitting(self.captions, layout.time.last, self.measure):
             shapes.append(Label(caption, 0, -CAPTION / 2 - 1, "ink", "left"))
         inches = Affine2D().translate(0, -layout.top).scale(self._pixel, -self._pixel)
-        transform = inches + self.ax.figure.dpi_scale_trans + ScaledTranslation(0, 1, self.ax.transAxes)
+        corner = ScaledTranslation(0, 1, self.ax.transAxes)  # type: ignore[arg-type]
+        transform = inches + self.ax.figure.dpi_scale_trans + corner
         self._parts = list(self._artists(shapes, transform))
         for part in self._parts:
             part.set_figure(self.ax.figure)
@@ -253,7 +254,7 @@ class _MiddleLane:
     def __init__(self, lanes: Lanes) -> None:
         self._lanes = lanes
 
-    def __call__(self, ax: Axes, renderer: RendererBase) -> Bbox:
+    def __call__(self, ax: Any, renderer: RendererBase) -> Bbox:
         return self._lanes.locate_middle() if _lanes_in(ax) is self._lanes else ax.get_position(original=True)
 
     def get_subplotspec(self) -> Any:

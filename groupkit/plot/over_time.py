@@ -253,6 +253,7 @@ def _captions(timeline: Timeline, title: str) -> list[str]:
     """What a reader must know, from the longest text to the shortest: rules that are off, records that are missing."""
     off = rules_off(timeline.meta)
     rules, few = rules_note(timeline.meta), f"{counted(len(off), 'rule')} off" if off else ""
-    choices = [(title, rules, timeline.note), (title, rules), (rules,), (few,)]
+    cut = "the beginning was dropped" if timeline.note else ""
+    choices = [(title, rules, timeline.note), (title, rules, cut), (rules, cut), (few, cut), (few,)]
     texts = ["; ".join(filter(None, parts)) for parts in choices]
     return [text for text in texts if text]

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
-from groupkit.timeline.figure.bars import Sign, Signs
+from groupkit.timeline.figure.bars import GAP, STILL_NO_LEADER, Sign, Signs
 from groupkit.timeline.links import UNKNOWN, Links
 from groupkit.timeline.reading import Reading
 from groupkit.timeline.recording import Recording
@@ -145,7 +145,7 @@ class History:
         self._faults: dict[str, PeerFaults] = {}
         self._signs = Signs(peers, built, voters)
         self._begin(NOBODY, None, start)
-        self._change_bars({}, start)
+        self._begin(BAR, GAP, start, *(STILL_NO_LEADER if start else self._signs.now[GAP]))
 
     def take(self, row: Row) -> None:
         """Apply the next row."""

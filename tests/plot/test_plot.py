@@ -251,6 +251,11 @@ def test_who_lags_is_named_at_its_line_also_after_it_was_down(story: Make) -> No
     assert "c, d behind" in texts(s.at(8.0).committed(80).at(10.0).timeline.plot())
 
 
+def test_a_peer_that_is_behind_for_a_moment_is_not_named_with_one_that_stays(story: Make) -> None:
+    s = story("abc").everybody(1, "a").at(2.0).committed(9, "a").at(2.1).committed(9, "b").at(8.0)
+    assert [text for text in texts(s.timeline.plot()) if "behind" in text] == ["c behind"]
+
+
 def test_slow_motion_shows_that_the_leader_commits_first(story: Make) -> None:
     timeline = story("abc").everybody(1, "a").at(5.0).committed(1, "a").at(5.01).committed(1).at(10.0).timeline
     assert "b, c behind" in texts(timeline.plot(start=4.98, end=5.03))

@@ -118,9 +118,9 @@ def test_without_javascript_it_shows_the_commit_plot(minute: Timeline) -> None:
     assert still.still(minute) in before_scripts
     drawn = ET.fromstring(still.still(minute))
     words = " ".join(drawn.itertext())
-    assert "Committed index and who led" in words and re.search("term 1: [a-e] leads", words) and "links cut" in words
-    assert len([e for e in drawn.iter() if e.get("class") == "line"]) == 5
-    assert [e for e in drawn.iter() if e.get("class") == "down" and e.get("height") != "10"]
+    assert "committed index" in words and re.search("[a-e] leads term 2", words) and "split: a b | c d e" in words
+    assert len([e for e in drawn.iter() if e.get("class") == "stroke-ink"]) == 1, "one line for the group"
+    assert "d down" in words and [e for e in drawn.iter() if e.get("class") == "fill-red"]
 
 
 def test_what_users_name_stays_text(story: Make) -> None:

@@ -86,13 +86,14 @@ def test_frames_of_the_rest_agree_with_those_of_the_whole(run: Make, share: floa
 @pytest.mark.slow
 def test_pictures_begin_where_the_record_begins_and_say_so(run: Make) -> None:
     from matplotlib import pyplot as plt
+    from matplotlib.text import Text
 
     s = run(list("abc"), 10.0)
     rest = halved(s, len(s.recorder.rows) // 2)
     for name in sorted(set(plot.__all__) - {"cdf", "heatmap"}):  # those two draw sweeps
         ax = getattr(plot, name)(rest)
         ax.figure.canvas.draw()
-        assert "The recorder dropped the oldest" in ax.get_title(loc="left")
+        assert any("The recorder dropped the oldest" in text.get_text() for text in ax.findobj(Text))
         plt.close(ax.figure)
     with pytest.raises(ValueError, match="outside the run"):
         charts.logs(rest, at=0.0)

@@ -36,6 +36,8 @@ class Sign(NamedTuple):
 
 
 NO_LEADER: Final = Sign(GAP, None, (f"no leader for {DURATION}", f"no leader\n{DURATION}", f"none\n{DURATION}", "none"))
+# At the beginning of a part of a run it is not known since when.
+STILL_NO_LEADER: Final = Sign(GAP, None, (f"no leader for at least {DURATION}", "no leader", "none"))
 
 
 class Signs:

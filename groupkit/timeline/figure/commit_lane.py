@@ -90,12 +90,13 @@ class CommitLane:
         self.labels: list[Box] = []
 
     def shapes(self, pale: float | None) -> list[Shape]:
-        """Everything in the lane, what lies behind first. ``pale``: the x of a pale bar that needs an explanation."""
+        """Everything in the lane, what lies behind first. A line that leaves the lane is dashed. ``pale``: the x of a
+        pale bar that needs an explanation."""
         lags = [lag for peer, line in self.commits.peers.items() for lag in self._lags(peer, line)]
         falls = [fall for fall in self.commits.falls if self.start <= fall.time <= self.end]
         restarts = self._restarts()
         lines = [*self._original()]
-        lines += [self._line(self._lag_points(lag), "quiet", 1.1) for lag in lags]
+        lines += [self._line(self._lag_points(lag), "quiet", 1.1, min(lag.indexes) < self.index.low) for lag in lags]
         lines.append(self._line(self._stairs(0, self.group), "ink", 2.2))
         marks = [shape for fall in falls for shape in self._fall(fall)]
         marks += [self._ring(point) for point, _ in restarts]
@@ -175,9 +176,9 @@ class CommitLane:
         unnamed.sort(key=lambda entry: entry[0][0] - entry[0][1])
         while unnamed:
             (first, last), lag = unnamed[0]
-            middle = (first + last) // 2
+            middle, early = (first + last) // 2, first + (last - first) // 5
             index = lag.indexes[middle - lag.first]
-            together = [other for other in lags if any(self._passes(other, c, index) for c in (first, middle))]
+            together = [other for other in lags if any(self._passes(other, c, index) for c in (early, middle))]
             unnamed = [entry for entry in unnamed if entry[1] not in together]
             x, right, y = self.xs[middle], self.xs[last - 1], self.index.clipped(index)
             below, above = y + HALF + 3, y - HALF - 3

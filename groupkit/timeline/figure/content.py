@@ -64,7 +64,9 @@ def content_of(run: Recording, start: float, end: float) -> Content:
     """What happened from ``start`` to ``end`` (virtual seconds). A bar that reaches beyond them keeps its length."""
     has = attributes_of(run.recorder)
     findings = [finding for finding in history_of(run.recorder).since(start).values() if finding.start <= end]
-    leaders, faults, restarts, falls = [], [], [], []
+    leaders: list[Bar] = []
+    faults: list[Bar] = []
+    restarts, falls = [], []
     for finding in findings:
         name = str(finding.peer)
         if finding.kind == BAR:

@@ -72,7 +72,7 @@ export class CommitLane {
     const restarts = this.restarts();
     const lines = [
       ...(original ? [this.line(this.stairs(0, this.columnsOf(original)), "faint", 1.4, true)] : []),
-      ...lags.map((lag) => this.line(this.lagPoints(lag), "quiet", 1.1)),
+      ...lags.map((lag) => this.line(this.lagPoints(lag), "quiet", 1.1, Math.min(...lag.indexes) < this.index.low)),
       this.line(this.stairs(0, this.group), "ink", 2.2),
     ];
     const marks = [...falls.flatMap((fall) => this.fall(fall)), ...restarts.map(({ point }) => this.ring(point))];
@@ -165,9 +165,9 @@ export class CommitLane {
     unnamed.sort((one, other) => other.last - other.first - (one.last - one.first));
     while (unnamed.length) {
       const { lag, first, last } = unnamed[0];
-      const middle = Math.floor((first + last) / 2);
+      const [middle, early] = [Math.floor((first + last) / 2), first + Math.floor((last - first) / 5)];
       const index = lag.indexes[middle - lag.first];
-      const together = lags.filter((other) => this.passes(other, first, index) || this.passes(other, middle, index));
+      const together = lags.filter((other) => this.passes(other, early, index) || this.passes(other, middle, index));
       unnamed = unnamed.filter((entry) => !together.includes(entry.lag));
       const [x, right, y] = [this.xs[middle], this.xs[last - 1], this.index.clipped(index)];
       const [below, above] = [y + HALF + 3, y - HALF - 3];
