@@ -11,6 +11,7 @@ from groupkit.sim.recorder import Recorder
 from groupkit.timeline import html
 from groupkit.timeline.data import run_facts
 from groupkit_widgets import Dashboard, Replay
+from groupkit_widgets.saved import PICTURE
 from tests.page import modules
 
 pytestmark = pytest.mark.browser
@@ -181,3 +182,11 @@ def test_a_menu_has_the_same_size_wherever_it_stands(page):
     size = "(menu, left) => { menu.style.left = left; return [menu.offsetWidth, menu.offsetHeight]; }"
     menu = page.locator(".gk-menu")
     assert menu.evaluate(size, "0") == menu.evaluate(size, "95%")
+
+
+def test_an_exported_notebook_does_not_ask_to_run_a_cell(page):
+    picture = PICTURE.format(uid="1", alt="", svg="")
+    page.set_content(f'<body class="jp-Notebook"><div class="jp-OutputArea">{picture}</div></body>')
+    expect(page.locator(".gk-run")).to_be_hidden()
+    page.evaluate("document.body.className = 'jp-NotebookPanel'")
+    expect(page.locator(".gk-run")).to_be_visible()

@@ -21,7 +21,7 @@ WAIT = f"""new Promise((done, fail) => {{
   }};
   look();
 }})"""
-KEPT_LEFT, KEPT_RIGHT = 38, 94  # pixels of the tape before time begins and after it ends
+KEPT_LEFT, KEPT_RIGHT = 54, 42  # pixels of the tape before time begins and after it ends
 
 
 def a_run(peers=5, **settings):

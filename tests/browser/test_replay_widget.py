@@ -33,7 +33,7 @@ COUNTING = """() => {
   const ask = window.requestAnimationFrame;
   window.requestAnimationFrame = (draw) => { window.asked += 1; return ask(draw); };
 }"""
-KEPT_LEFT, KEPT_RIGHT = 38, 94  # pixels of the tape before time begins and after it ends
+KEPT_LEFT, KEPT_RIGHT = 54, 42  # pixels of the tape before time begins and after it ends
 
 
 class Shown:

@@ -142,3 +142,10 @@ def test_two_notebooks_have_two_panels(notebook):
     second.run_cell(0)
     second.page.locator(".gk-side .gk[data-state=live] >> visible=true").wait_for()
     assert second.page.locator(".gk-side .gk").count() == 2
+
+
+def test_the_panel_names_its_cluster_when_there_are_several(notebook):
+    nb = beside(notebook, "shop = Cluster(3, seed=1)\nDashboard(shop)")
+    assert not nb.page.locator(".gk-cluster-name").is_visible()
+    nb.run_cell(1)
+    nb.page.locator(".gk-side .gk-cluster-name", has_text="shop: 3 peers, seed 1").wait_for()

@@ -79,7 +79,7 @@ def test_a_panel_that_is_clicked_comes_into_view_with_the_ring(notebook, peers, 
     nb.page.wait_for_function(SEEN, arg=[".gk-legend li"])
     nb.click_on(".gk-help")
     nb.page.locator(".gk-timeline-panel").scroll_into_view_if_needed()
-    nb.click_on("[data-panel=commits]")
+    nb.click_on("[data-panel=timeline]")
     nb.locator(".gk-timeline").wait_for(state="hidden")
     state, ring = (nb.locator(css).bounding_box() for css in (".gk-state", ".gk-ring"))
     assert state["y"] + state["height"] <= ring["y"], "notes are not drawn over a peer"
