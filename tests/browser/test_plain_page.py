@@ -11,6 +11,7 @@ from groupkit.sim.recorder import Recorder
 from groupkit.timeline import html
 from groupkit.timeline.data import run_facts
 from groupkit_widgets import Dashboard, Replay
+from groupkit_widgets.saved import PICTURE
 from tests.page import modules
 
 pytestmark = pytest.mark.browser
@@ -30,7 +31,7 @@ FULL = {
 LIVE = """async ([source, parts, full]) => {
   const module = await import(URL.createObjectURL(new Blob([source], { type: "text/javascript" })));
   const listeners = [];
-  const traits = { _uid: "1", _parts: parts, _show: ["spacetime", "commits", "logs", "feed"] };
+  const traits = { _uid: "1", _parts: parts, _show: ["spacetime", "timeline", "logs", "feed"] };
   const model = { get: (name) => traits[name], send() {},
     on: (name, callback) => { if (name === "msg:custom") listeners.push(callback); } };
   module.default.render({ model, el: document.body });
@@ -50,7 +51,7 @@ REFUSED = """async (source) => {
   });
 }"""
 REPLAY = """async ([source, data]) => { (await import(`${source}/replay.js`)).startReplay(document.body, data); }"""
-VISIBLE = """() => ["ring", "spacetime", "sentences", "commits", "leadership", "logs"]
+VISIBLE = """() => ["ring", "spacetime", "sentences", "timeline", "leadership", "logs"]
   .filter((name) => document.querySelector(`.gk-${name}`)?.checkVisibility())"""
 TEXTS = """() => [document.body.innerText, ...[...document.querySelectorAll("[aria-label], [title]")]
   .filter((e) => e.checkVisibility()).flatMap((e) => [e.ariaLabel, e.title])].join("\\n")"""
@@ -167,7 +168,7 @@ def test_a_replay_names_a_link_where_links_cross(page):
 def test_the_past_names_a_link_where_links_cross(page):
     page.add_style_tag(content=str(Dashboard._css))
     page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
-    page.locator(".gk-commits").click(position={"x": 39, "y": 50})
+    page.locator(".gk-timeline").click(position={"x": 55, "y": 50})
     page.locator(".gk[data-state=past]").wait_for()
     page.mouse.click(*crossing(page))
     expect(page.locator(".gk-menu-title")).to_have_text(re.compile("link (a – c|b – d)"))
@@ -181,3 +182,11 @@ def test_a_menu_has_the_same_size_wherever_it_stands(page):
     size = "(menu, left) => { menu.style.left = left; return [menu.offsetWidth, menu.offsetHeight]; }"
     menu = page.locator(".gk-menu")
     assert menu.evaluate(size, "0") == menu.evaluate(size, "95%")
+
+
+def test_an_exported_notebook_does_not_ask_to_run_a_cell(page):
+    picture = PICTURE.format(uid="1", alt="", svg="")
+    page.set_content(f'<body class="jp-Notebook"><div class="jp-OutputArea">{picture}</div></body>')
+    expect(page.locator(".gk-run")).to_be_hidden()
+    page.evaluate("document.body.className = 'jp-NotebookPanel'")
+    expect(page.locator(".gk-run")).to_be_visible()

@@ -17,6 +17,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import traitlets
 
 from groupkit import Network
+from groupkit.runtime.interrupts import jupyter_shell
+from groupkit.timeline.sentences import counted
 from groupkit_widgets import actions, answers, old_kernels, past, still
 from groupkit_widgets.actions import Actions
 from groupkit_widgets.bundles import bundle
@@ -82,6 +84,7 @@ class Live(FollowingWidget):
         if not isinstance(cluster, Network):
             raise TypeError(f"{type(self).__name__} takes a Cluster (or a Network with one group), not {cluster!r}")
         self._network = cluster  # keeps the cluster alive while a page shows this widget
+        self._cluster = {"id": id(cluster), "name": _name_of(cluster)}  # for the heading of the side panel
         self._actions = Actions()
         self._writer = FrameWriter(
             cluster, says="feed" in self.parts, messages="topology" in self.parts, writing=self._actions.writing
@@ -181,6 +184,7 @@ class Live(FollowingWidget):
         self._sequence += 1
         frame["n"] = self._sequence
         if "meta" in frame:
+            frame["meta"]["cluster"] = self._cluster
             frame["script"] = list(self._actions.lines)
             if self._writer is not None:
                 frame["meta"].update(
@@ -277,6 +281,14 @@ def _receive(widget: Live, content: dict[str, Any], buffers: Any) -> None:
         widget.send({"k": "error", "id": content.get("id"), "text": str(error)})
 
 
+def _name_of(cluster: Network) -> str:
+    """The variable that holds the cluster in the notebook, and what it is: ``shop: 5 peers, seed 7``."""
+    shell, timeline = jupyter_shell(), cluster.timeline
+    variables = {} if shell is None else shell.user_ns
+    names = [name for name, value in variables.items() if value is cluster and not name.startswith("_")]
+    return ": ".join([*names[:1], f"{counted(len(timeline.peers), 'peer')}, seed {timeline.meta.get('seed')}"])
+
+
 def _tick(ref: weakref.ref[Live]) -> None:
     widget = ref()
     if widget is not None:
@@ -293,13 +305,14 @@ class Topology(Live):
 
 
 class CommitPlot(Live):
-    """The committed index of each peer over time."""
+    """The figure of ``timeline.plot()``, live: leaders, the committed index and faults. A click shows the cluster as it
+    was at that time."""
 
-    parts: ClassVar[tuple[str, ...]] = ("commits",)
+    parts: ClassVar[tuple[str, ...]] = ("timeline",)
 
 
 class Leadership(Live):
-    """Who led when. A click shows the cluster as it was at that time."""
+    """Who led when, and the faults. A click shows the cluster as it was at that time."""
 
     parts: ClassVar[tuple[str, ...]] = ("leadership",)
 
@@ -323,8 +336,8 @@ class Controls(Live):
 
 
 PANELS = {  # name -> part
-    "ring": "topology", "logs": "logs", "commits": "commits", "leadership": "leadership", "messages": "spacetime",
-    "feed": "feed",
+    "ring": "topology", "logs": "logs", "timeline": "timeline", "messages": "spacetime", "feed": "feed",
+    "commits": "timeline", "leadership": "timeline",
 }  # fmt: skip
 
 
@@ -332,13 +345,14 @@ class Dashboard(Live):
     """Watch a cluster and act on it: the ring of peers, and panels that a click opens.
 
     ``show`` names the panels that are open at first, besides the ring: ``Dashboard(cluster, show=("ring", "logs"))``.
-    There are ``"logs"``, ``"commits"``, ``"leadership"``, ``"messages"`` and ``"feed"``; a protocol of your own has
-    those for which its class has attributes. Without ``show``, the browser opens those that were open last time.
+    There are ``"logs"``, ``"timeline"`` (leaders, commits and faults; ``"commits"`` and ``"leadership"`` open it too),
+    ``"messages"`` and ``"feed"``; a protocol of your own has those for which its class has attributes. Without
+    ``show``, the browser opens those that were open last time.
 
     It updates by itself, also while a cell awaits. Each click calls the method of the cluster that does the same.
     """
 
-    parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "commits", "leadership", "spacetime", "feed")
+    parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "timeline", "spacetime", "feed")
 
     def __init__(self, cluster: Network, *, show: str | Iterable[str] | None = None) -> None:
         names = None if show is None else [show] if isinstance(show, str) else list(show)
