@@ -108,18 +108,24 @@ def _returned(code: CodeType) -> Iterator[Any]:
             yield last.argval if last.opname in _CONSTANT and not each.is_jump_target else _COMPUTED
 
 
-def _raises(code: CodeType) -> bool:
-    return any(each.opname == "RAISE_VARARGS" for each in _own(code))
+def raises(code: CodeType) -> bool:
+    """Whether a function, or one that it defines, has a ``raise`` or an ``assert``."""
+    return any(each.opname == "RAISE_VARARGS" for each in _all(code))
 
 
-def may_raise_or_return_false(code: CodeType) -> bool:
-    """Whether a function has a ``raise`` or an ``assert``, or returns False or a computed value."""
-    return _raises(code) or any(value is False or value is _COMPUTED for value in _returned(code))
+def may_return_false(code: CodeType) -> bool:
+    """Whether a function returns False or a computed value."""
+    return any(value is False or value is _COMPUTED for value in _returned(code))
+
+
+def returns_false(code: CodeType) -> bool:
+    """Whether a function has a ``return False``."""
+    return any(value is False for value in _returned(code))
 
 
 def raises_or_returns_false(code: CodeType) -> bool:
     """Whether a function has a ``raise``, an ``assert`` or a ``return False``."""
-    return _raises(code) or any(value is False for value in _returned(code))
+    return raises(code) or returns_false(code)
 
 
 def may_return_none(code: CodeType) -> bool:
@@ -129,7 +135,7 @@ def may_return_none(code: CodeType) -> bool:
 
 def only_asserts(code: CodeType) -> bool:
     """Whether a function has a ``raise`` or an ``assert``, and returns nothing."""
-    return _raises(code) and all(value is None for value in _returned(code))
+    return raises(code) and all(value is None for value in _returned(code))
 
 
 def does_nothing(code: CodeType) -> bool:

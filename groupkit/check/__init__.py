@@ -7,6 +7,7 @@ Not linearizable: 2 operations, RegisterModel...
 """
 
 from groupkit.check.checker import Linearizable, linearizable
+from groupkit.check.doubts import HistoryWarning, ModelWarning
 from groupkit.check.formats import read_history
 from groupkit.check.models import CounterModel, KeyValueModel, Model, Operation, RegisterModel
 from groupkit.check.result import LinearizabilityResult, Undecided
@@ -22,4 +23,6 @@ __all__ = [
     "Model",
     "LinearizabilityResult",
     "Undecided",
+    "HistoryWarning",
+    "ModelWarning",
 ]

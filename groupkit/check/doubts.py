@@ -11,6 +11,14 @@ from traceback import walk_stack
 from groupkit.check.models import Operation
 
 
+class HistoryWarning(RuntimeWarning):
+    """A history lacks something, so its verdict may say little."""
+
+
+class ModelWarning(RuntimeWarning):
+    """A model seems to have a mistake."""
+
+
 def name_of_call(input: object) -> str:
     """`put` for `("put", "x", 1)`; "" for a call of another form."""
     return input[0] if isinstance(input, tuple | list) and input and isinstance(input[0], str) else ""
@@ -41,4 +49,4 @@ def warn_of(text: str) -> None:
     """Warns where a user's code takes a result as true. An invariant is exempt: its history is still growing."""
     modules = [frame.f_globals.get("__name__", "") for frame, _ in walk_stack(sys._getframe(2))]
     if not modules[0].startswith("groupkit.") and "groupkit.cluster.invariants" not in modules:
-        warnings.warn(text, RuntimeWarning, stacklevel=3)
+        warnings.warn(text, HistoryWarning, stacklevel=3)

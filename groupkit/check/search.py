@@ -23,6 +23,7 @@ from itertools import accumulate
 from math import inf
 from typing import Any, Protocol
 
+from groupkit.check.doubts import ModelWarning
 from groupkit.check.models import (
     NO_HINT,
     Hint,
@@ -413,7 +414,7 @@ class CachedModel:
             raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
         if returned and type(answer[0]) is not bool and _looks_swapped(state, *answer):
             text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
-            warnings.warn(text, RuntimeWarning, stacklevel=1)
+            warnings.warn(text, ModelWarning, stacklevel=1)
         frozen_state = self._frozen_states[number]
         if frozen_state is not None and frozen(state) != frozen_state:
             raise ValueError(

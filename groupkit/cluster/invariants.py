@@ -16,6 +16,7 @@ from groupkit.arguments import check_function
 from groupkit.nodes.node import Node, NodeDown, Nodes
 from groupkit.plain import opened, short_repr
 from groupkit.sim import links
+from groupkit.warning_types import InvariantWarning
 
 if TYPE_CHECKING:
     from groupkit.cluster.nodes import NodeProtocol
@@ -299,4 +300,4 @@ def _refuse(check: Any, result: Any) -> NoReturn:
 
 
 def _warn(check: Any, text: str) -> None:
-    warnings.warn(f"the invariant {name_of(check)} {text}", RuntimeWarning, stacklevel=1)
+    warnings.warn(f"the invariant {name_of(check)} {text}", InvariantWarning, stacklevel=1)

@@ -32,6 +32,7 @@ from groupkit.runtime.loop import run
 from groupkit.runtime.oversights import UnreadErrors
 from groupkit.runtime.unnoticed import pending_errors
 from groupkit.textbook import Raft
+from groupkit.warning_types import InvariantWarning
 
 SEEDS: Final = (1000, 1001)  # of each run. They are the same for everybody, so that equal code gets equal marks
 ATTEMPTS: Final = 3  # with other seeds, of a run that does not reach its situation
@@ -91,7 +92,7 @@ class Exercise:
         self.own = tuple(own or methods)
         self._invariants = [check for check, _ in checked_invariants(invariants)]
         for text in cannot_fail(self._invariants, start):
-            warnings.warn(f"in the exercise {name}, {text}", RuntimeWarning, stacklevel=2)
+            warnings.warn(f"in the exercise {name}, {text}", InvariantWarning, stacklevel=2)
         self._trial = trial
         self._parts = parts
         self.attributes = attributes  # that every node must have

@@ -9,9 +9,10 @@ import os
 import sys
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
-from inspect import getattr_static
 from pathlib import Path
 from types import ModuleType
+
+from groupkit.plain.user_code import SCRIPTS, file_of, is_library
 
 
 def short_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.curdir) -> str:
@@ -91,12 +92,10 @@ def path_lines(modules: Iterable[str]) -> list[str]:
 
 def _own_file(module: str) -> Path | None:
     """The file of a module that is neither installed nor the running script."""
-    file = getattr_static(sys.modules.get(module), "__file__", None)
-    if not isinstance(file, str) or not file.endswith(".py") or "-packages" in file:
+    file = file_of(module)
+    if file is None or file.suffix != ".py" or module in SCRIPTS or is_library(module):
         return None
-    if module.partition(".")[0] in ("groupkit", "groupkit_widgets", "__main__", "__mp_main__"):
-        return None
-    return None if Path(file).is_relative_to(Path(os.__file__).parent) else Path(os.path.abspath(file))
+    return Path(os.path.abspath(file))
 
 
 def _root(module: str) -> Path | None:

@@ -2,33 +2,16 @@
 
 from __future__ import annotations
 
-import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import partial
-from pathlib import PurePath
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from groupkit.plain.user_code import UserCode, module_of
+
 Scope = dict[str, Any]  # the global variables of a function
-
-
-def package_of(definition: Any) -> str:
-    """The package of a class, a function or a module."""
-    module = definition.__name__ if isinstance(definition, ModuleType) else getattr(definition, "__module__", None)
-    return str(module).partition(".")[0]
-
-
-def is_library(module: str) -> bool:
-    """Whether this module belongs to Python, to groupkit, or to an installed package."""
-    package = module.partition(".")[0]
-    if package == "__main__":
-        return False
-    if package == "groupkit" or package in sys.stdlib_module_names:
-        return True
-    file = getattr(sys.modules.get(module), "__file__", None)
-    return not file or not {"site-packages", "dist-packages"}.isdisjoint(PurePath(file).parts)
 
 
 def is_local(value: Any) -> bool:
@@ -41,16 +24,14 @@ def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
 
     A function is there as its code, since a ``lambda`` makes a new function each time."""
     waiting: list[tuple[str, Any, Scope]] = [("", root, {}) for root in roots]
-    packages = {package_of(root) for _, root, _ in waiting} - {"groupkit"}
+    user_code = UserCode(root for _, root, _ in waiting)
     found, seen, numbers = {}, set(), Counter[str]()
     for name, value, scope in waiting:  # grows while it is read
         if id(value) in seen:
             continue
         seen.add(id(value))
-        if isinstance(value, type | FunctionType | ModuleType):
-            module = value.__name__ if isinstance(value, ModuleType) else str(value.__module__)
-            if package_of(value) not in packages and is_library(module):
-                continue
+        if isinstance(value, type | FunctionType | ModuleType) and module_of(value) not in user_code:
+            continue
         waiting += _used_by(value, scope)
         if isinstance(value, type | CodeType) or type(value) is object:
             label = getattr(value, "co_qualname", getattr(value, "__qualname__", name))

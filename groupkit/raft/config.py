@@ -10,6 +10,7 @@ from typing import Any, Final
 from groupkit.arguments import SHORTEST, check_switch, choice, is_whole, seconds
 from groupkit.plain import PeerId
 from groupkit.raft.types import Quorum
+from groupkit.warning_types import ConfigWarning
 
 MILLISECONDS: Final = 100  # an election timeout of so many seconds was probably meant in milliseconds
 
@@ -66,6 +67,7 @@ class ConsensusConfig:
             warnings.warn(
                 f"election_timeout={self.election_timeout:g} is in seconds; for milliseconds write "
                 f"{self.election_timeout / 1000:g}",
+                ConfigWarning,
                 stacklevel=3,
             )
         put(self, "voters", _names(self.voters))

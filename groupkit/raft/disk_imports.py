@@ -16,7 +16,7 @@ from importlib import import_module
 from typing import Any, Final
 
 from groupkit.plain import Packed
-from groupkit.plain.definitions import package_of
+from groupkit.plain.user_code import package_of
 from groupkit.raft.disk_pickles import DATA, NotData, check_pickle, find, is_data
 
 # The parts of Python that work on values. The others reach files, processes, the network or the interpreter.

@@ -18,8 +18,8 @@ from types import FunctionType
 from typing import Any, Final
 
 from groupkit.plain import BLANK, Packed, of_groupkit
-from groupkit.plain.definitions import is_library, package_of
 from groupkit.plain.states import REBUILDERS, definition, local_function, the_owner
+from groupkit.plain.user_code import file_of, is_library, package_of
 from groupkit.raft.machine import StateMachine
 
 DATA: Final = {  # package -> its classes of data, and the functions that rebuild them
@@ -218,7 +218,7 @@ def _is_own(real: Any) -> bool:
     if not isinstance(real, type | FunctionType) and type(real) is not type(_stand_in):  # a function with a cache
         return False
     package = package_of(real)
-    if not is_library(str(real.__module__)):
+    if package == "__main__" or (file_of(str(real.__module__)) and not is_library(str(real.__module__))):
         return True
     return package != "groupkit" and package not in sys.stdlib_module_names and package in map(package_of, _machines())
 

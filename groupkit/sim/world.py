@@ -13,6 +13,7 @@ from groupkit.arguments import is_whole
 from groupkit.plain import short_repr
 from groupkit.sim.links import USUAL, DropRule, Link, Parcel, Receive, send_with_faults
 from groupkit.sim.places import Latencies
+from groupkit.warning_types import PredicateWarning
 
 if TYPE_CHECKING:
     from groupkit.sim.process import Process
@@ -288,7 +289,7 @@ class World:
                 rule.active = False
                 self.rules.remove(rule)
                 text = f"drop(predicate) raised {short_repr(error)} on {short_repr(parcel)}: the rule is switched off"
-                warnings.warn(text, RuntimeWarning, stacklevel=2)
+                warnings.warn(text, PredicateWarning, stacklevel=2)
         return False
 
     # -- recording -----------------------------------------------------------------------------------------------------

@@ -48,9 +48,8 @@ import os
 import zlib
 from array import array
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from operator import is_
-from pathlib import Path
 from typing import IO, Any, NoReturn
 
 from groupkit.plain import decode, encode
@@ -61,6 +60,7 @@ from groupkit.timeline.links import SETTINGS
 from groupkit.timeline.old_versions import translate
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.timers import election_timeouts
+from groupkit.whole_files import replacing as replacing
 
 FORMAT = "groupkit timeline"
 VERSION = 5
@@ -68,18 +68,6 @@ LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the s
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
 ENTRIES_A_LINE = 10_000
 WRONG = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
-
-
-@contextmanager
-def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
-    """A path to write to instead of ``path``. An existing file is replaced only when the new one is complete."""
-    target = Path(path)
-    partial = target.with_name(target.name + ".part")
-    try:
-        yield partial
-        os.replace(partial, target)
-    finally:
-        partial.unlink(missing_ok=True)
 
 
 def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:

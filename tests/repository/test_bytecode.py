@@ -29,7 +29,7 @@ def test_names_are_found_also_in_inner_functions():
      ("return self.x", True, False), ("return self.x and True", True, False)],
 )  # fmt: skip
 def test_what_a_function_returns(body, may_fail, empty):
-    assert bytecode.may_raise_or_return_false(code(body)) == may_fail
+    assert (bytecode.raises(code(body)) or bytecode.may_return_false(code(body))) == may_fail
     assert bytecode.does_nothing(code(body)) == empty
     assert bytecode.only_asserts(code(body)) == body.startswith("assert")
 

@@ -37,7 +37,7 @@ def test_simulation_and_protocol_know_no_event_loop_no_wall_time_and_no_frames()
 
 def test_the_simulated_world_knows_no_protocol():
     inside = {name.split(".")[1] for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")}
-    assert inside <= {"sim", "plain", "arguments"}
+    assert inside <= {"sim", "plain", "arguments", "warning_types"}
 
 
 def test_check_stands_alone_on_the_standard_library():

@@ -12,7 +12,7 @@ import warnings
 from pathlib import Path
 from typing import Any, Final
 
-from groupkit.check.doubts import coarse_times
+from groupkit.check.doubts import HistoryWarning, coarse_times
 from groupkit.check.formats import edn, events, json_events, log, table
 from groupkit.check.formats.reading import Reading
 from groupkit.check.formats.text import MAX_BYTES, text_of
@@ -47,7 +47,7 @@ def read_history(
     """
     operations = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory).operations
     if text := coarse_times(operations):
-        warnings.warn(text, RuntimeWarning, stacklevel=2)
+        warnings.warn(text, HistoryWarning, stacklevel=2)
     return operations
 
 

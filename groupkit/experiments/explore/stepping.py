@@ -33,6 +33,7 @@ from groupkit.printing import silence
 from groupkit.raft.config import Rules
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.timeline import Timeline
+from groupkit.warning_types import ExploreWarning
 
 GLANCE: Final = 1.0  # processor seconds of a search that nobody has asked for
 
@@ -155,7 +156,7 @@ class Stepping:
         why = self._violation()
         if why is None:
             text = f"the goal was not reached in {FEW:,} states after these steps, so it may be lost: ask hint()"
-            warnings.warn(text, RuntimeWarning, stacklevel=2)
+            warnings.warn(text, ExploreWarning, stacklevel=2)
         return why or ""
 
     def _violation(self) -> str | None:

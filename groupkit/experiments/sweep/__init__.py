@@ -17,6 +17,7 @@ from groupkit.experiments.processes import cores, own_processes
 from groupkit.experiments.sweep.executors import ExecutorRuns, run_chunk
 from groupkit.experiments.sweep.runs import RESERVED, Outcome, Plan, Scenario, name_of, run_plan, short_text
 from groupkit.runtime.browser import progress_bar
+from groupkit.warning_types import SweepWarning as SweepWarning
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -25,10 +26,6 @@ MOST_SEEDS = 10_000_000
 LONG = 5.0  # seconds of wall time
 
 plans: dict[str, Plan] = {}  # the sweeps of this process: frame.attrs["sweep"] is the key
-
-
-class SweepWarning(UserWarning):
-    """A sweep was interrupted, lost some of its workers, or all of its runs ended in an error."""
 
 
 def sweep(

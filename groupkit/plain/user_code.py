@@ -1,0 +1,74 @@
+"""Whose code a module is: the user's, or that of Python, groupkit or another library."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterable, Iterator, Mapping
+from functools import partial
+from inspect import getattr_static
+from pathlib import Path
+from types import ModuleType
+from typing import Any, Final
+
+OURS: Final = frozenset({"groupkit", "groupkit_widgets"})
+SCRIPTS: Final = frozenset({"__main__", "__mp_main__"})
+INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
+
+
+class UserCode:
+    """The names of the modules that the user wrote: ``"myproject.raft" in UserCode([MyNode])``.
+
+    The folder of a module cannot decide this alone, because tox and CI install the user's project beside the libraries.
+    So the packages of the classes and functions under test (``subjects``) always count as the user's."""
+
+    def __init__(self, subjects: Iterable[Any] = ()) -> None:
+        self._packages = set(map(package_of, under_test(subjects))) - OURS - sys.stdlib_module_names
+
+    def __contains__(self, module: object) -> bool:
+        return str(module).partition(".")[0] in self._packages or not is_library(str(module))
+
+
+def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
+    """The given classes and functions, also those in a ``partial`` or a dict, and the protocols that they extend."""
+    for subject in subjects:
+        if isinstance(subject, partial):
+            yield from under_test([subject.func])
+        elif isinstance(subject, Mapping):
+            yield from under_test(subject.values())
+        elif subject is not None:
+            yield subject
+            if isinstance(subject, type):
+                yield from [base for base in subject.__mro__[1:] if "groupkit" in map(package_of, base.__mro__)]
+
+
+def is_library(module: str) -> bool:
+    """Whether this module belongs to Python, to groupkit, or to an installed package."""
+    package = module.partition(".")[0]
+    if package in SCRIPTS:
+        return False
+    if package in OURS:
+        return True
+    file = file_of(module) or file_of(package)
+    if file is None:  # built in, or made by exec
+        return package in sys.stdlib_module_names
+    if not INSTALLED.isdisjoint(file.parts):
+        return True
+    hides_standard_module = file.suffix == ".py" and not file.is_relative_to(Path(os.__file__).parent)
+    return package in sys.stdlib_module_names and not hides_standard_module
+
+
+def file_of(module: str) -> Path | None:
+    """The file of a module that is loaded, if it has one."""
+    file = getattr_static(sys.modules.get(module), "__file__", None)
+    return Path(file) if isinstance(file, str) else None
+
+
+def module_of(definition: Any) -> str:
+    """The name of the module of a class or a function, or the name of a module itself."""
+    return definition.__name__ if isinstance(definition, ModuleType) else str(getattr(definition, "__module__", None))
+
+
+def package_of(definition: Any) -> str:
+    """The name of the top-level package of a class, a function or a module."""
+    return module_of(definition).partition(".")[0]

@@ -1,0 +1,51 @@
+"""A class for each kind of warning, so that ``warnings.filterwarnings(category=...)`` can select one kind.
+
+``groupkit.check`` stands alone, and has its own."""
+
+
+class AppFailureWarning(RuntimeWarning):
+    """A script ended before an app had read the exception of one of its tasks."""
+
+
+class AppReplacedWarning(RuntimeWarning):
+    """A new app has stopped another one of the same name."""
+
+
+class ConfigWarning(UserWarning):
+    """A setting is allowed, but is probably meant in another unit."""
+
+
+class ExploreWarning(RuntimeWarning):
+    """A search left something untried, so its result may say little."""
+
+
+class InvariantWarning(RuntimeWarning):
+    """An invariant seems unable to fail."""
+
+
+class NodeWarning(RuntimeWarning):
+    """A method of a ``Node`` class seems to have a mistake, such as a missing ``self``."""
+
+
+class NotAwaitedWarning(RuntimeWarning):
+    """A future was used as a condition, without ``await``. It is always true."""
+
+
+class OversightWarning(UserWarning):
+    """A test passed, but it never looked at something that went wrong."""
+
+
+class PredicateWarning(RuntimeWarning):
+    """The function given to ``drop`` or ``authorize`` raised an exception."""
+
+
+class RepeatabilityWarning(RuntimeWarning):
+    """Simulated code uses the real clock, real random numbers or real input, so its run may not repeat."""
+
+
+class StormWarning(RuntimeWarning):
+    """A storm held, but that may say little."""
+
+
+class SweepWarning(UserWarning):
+    """A sweep was interrupted, lost some of its workers, or all of its runs ended in an error."""

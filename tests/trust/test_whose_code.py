@@ -1,0 +1,142 @@
+"""Where code is installed changes no verdict, and a check that can fail is not said to be unable to."""
+
+import importlib
+import itertools
+import sys
+import unittest
+from functools import cache, partial
+
+import numpy as np
+import pytest
+
+from groupkit import Node, explore
+from groupkit.experiments.explore.can_fail import can_fail
+
+LIBRARY = """
+calls = []
+def distinct(values):
+    calls.append(1)
+    return len(set(values))
+"""
+PROTOCOL = """
+from groupkit import Node
+heard = []
+class Gossip(Node):
+    def on_start(self):
+        self.broadcast("hello")
+    def on_hello(self, sender):
+        heard.append(sender)
+"""
+
+
+@pytest.fixture
+def install(tmp_path, monkeypatch):
+    def imported(folder, source):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "installed.py").write_text(source, encoding="utf-8")
+        monkeypatch.syspath_prepend(tmp_path / folder)
+        return importlib.import_module("installed")
+
+    yield imported
+    del sys.modules["installed"]
+
+
+class Account(Node):
+    def __init__(self):
+        self.balance = 0
+
+    def on_start(self):
+        self.broadcast("pay")
+
+    def on_pay(self, sender):
+        self.balance += 1
+
+    def is_rich(self):
+        return self.balance > 1
+
+    def verify(self):
+        self.compare(self.balance)
+
+    def compare(self, balance):
+        assert balance >= 0
+
+    @property
+    def verified(self):
+        return self.verify()
+
+
+@pytest.mark.parametrize("folder", ["site-packages", "dist-packages"])
+def test_what_a_library_keeps_is_not_the_state_of_an_invariant(install, folder):
+    distinct = install(folder, LIBRARY).distinct
+    assert explore(Account, 2, invariants=[lambda nodes: distinct(node.id for node in nodes) == 2], progress=False)
+
+
+@pytest.mark.parametrize("folder", ["site-packages", "dist-packages", "src"])
+@pytest.mark.parametrize("given", [lambda cls: cls, partial, lambda cls: type("Mine", (cls,), {})])
+def test_a_protocol_that_changes_a_global_is_refused_wherever_it_is_installed(install, folder, given):
+    with pytest.raises(TypeError, match="changes heard"):
+        explore(given(install(folder, PROTOCOL).Gossip), 2, invariants=[lambda nodes: len(nodes) > 0], progress=False)
+
+
+def asserts(node):
+    assert node.balance >= 0
+
+
+def compares(node):
+    return node.balance >= 0
+
+
+class Asserting:
+    def __call__(self, node):
+        asserts(node)
+
+
+NAMES = {
+    **globals(),
+    "case": unittest.TestCase(),
+    "helpers": [compares, asserts],
+    "bound": partial(asserts),
+    "cached": cache(asserts),
+    "asserting": Asserting(),
+    "np": np,
+}
+FAILING = [
+    "node.verify()", "node.verified", "Account.verify(node)", "asserts(node)", "bound(node)", "cached(node)",
+    "asserting(node)", "Asserting()(node)", "[helper(node) for helper in helpers]", "case.assertLess(-1, node.balance)",
+    "np.testing.assert_array_less(-1, node.balance)", "node.balance >= 0 or pytest.fail('negative')",
+]  # fmt: skip
+IDLE = [
+    "node.balance >= 0", "node.is_rich()", "compares(node)", "np.sum([node.balance]) >= 0", "{}.get(node.balance)",
+    "list(itertools.combinations([node], 2))",
+]  # fmt: skip
+FORMS = [
+    "def check(nodes):\n for node in nodes: {}",
+    "def check(nodes):\n [{} for node in nodes]",
+    "def check(nodes):\n def each(node): {}\n list(map(each, nodes))\n return True",
+    "def each(node): {}\ndef check(nodes):\n for node in nodes: each(node)",
+]
+
+
+def test_the_guess_agrees_with_what_a_check_does_with_a_wrong_node():
+    wrong = object.__new__(Account)
+    wrong.balance = -1
+    for form, line in itertools.product(FORMS, FAILING + IDLE):
+        names = dict(NAMES)
+        exec(form.format(line), names)
+        try:
+            failed = names["check"]([wrong]) is False
+        except (AssertionError, pytest.fail.Exception):
+            failed = True
+        assert failed == (line in FAILING) == can_fail(names["check"], Account), form.format(line)
+
+
+def test_an_invariant_that_calls_a_method_with_an_assert_gets_no_note():
+    def verified(nodes):
+        for node in nodes:
+            node.verify()
+
+    def forgets_return(nodes):
+        any(node.is_rich() for node in nodes)
+
+    notes = " ".join(explore(Account, 2, invariants=[verified, forgets_return], progress=False).notes)
+    assert "forgets_return cannot fail" in notes and "verified" not in notes
