@@ -12,14 +12,16 @@ from traceback import walk_tb
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.arguments import check_function
-from groupkit.bytecode import global_paths, may_return_none, raises_or_returns_false
+from groupkit.bytecode import global_paths, may_return_none
 from groupkit.cluster.apps import App, AppFailed, first_of
 from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
-from groupkit.experiments.explore.outside import Outside, code_of, is_of_library
+from groupkit.experiments.explore.can_fail import can_fail
+from groupkit.experiments.explore.outside import Outside
 from groupkit.experiments.storm.real_world import clock_name
 from groupkit.experiments.storm.script import CALM, Culprit
 from groupkit.plain import short_repr
+from groupkit.plain.user_code import UserCode
 from groupkit.runtime.tasks import belongs_to_apps
 
 if TYPE_CHECKING:
@@ -95,7 +97,7 @@ class Apps:
             why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
             raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised
         if result is None:
-            self.doubt = self.doubt or ("" if _can_fail(check) else CANNOT_FAIL)
+            self.doubt = self.doubt or ("" if can_fail(check, returned_none=True) else CANNOT_FAIL)
         elif not is_verdict(result):
             raise WrongSetup(
                 f"{self.checked} returned {short_repr(result)}: let it return True or False, or use assert"
@@ -130,20 +132,10 @@ class Apps:
         return check.result()
 
 
-def _can_fail(check: Callable[[], Any]) -> bool:
-    """Of a check that has returned None: whether it, or the user's code that it calls, asserts anything."""
-    if not isfunction(check):
-        return True
-    codes = list(code_of([check]))
-    return any(map(raises_or_returns_false, codes)) or any(
-        word in name for code in codes for name in code.co_names for word in ("assert", "fail", "raise")
-    )
-
-
 def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> Culprit:
     """What a smaller storm has to raise to count as the same failure."""
     frames = walk_tb(error.__traceback__)
-    own = [(frame.f_code.co_name, at) for frame, at in frames if not is_of_library(frame.f_globals.get("__name__"))]
+    own = [(frame.f_code.co_name, at) for frame, at in frames if frame.f_globals.get("__name__") in UserCode()]
     return Culprit(part, type(error).__name__, line=line, where=own[-1] if own else None)
 
 

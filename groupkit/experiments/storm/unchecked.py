@@ -2,50 +2,25 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from inspect import isfunction, ismodule
 from typing import TYPE_CHECKING, Any
 
-from groupkit.bytecode import attributes_read, globals_read
 from groupkit.check.doubts import name_of_call
 from groupkit.check.formats.reading import NAMES
 from groupkit.cluster.invariants import checked_invariants, name_of
-from groupkit.experiments.explore.invariants import can_fail
+from groupkit.experiments.explore.can_fail import can_fail
+from groupkit.warning_types import StormWarning as StormWarning
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.experiments.storm.plan import NodePlan
 
 
-class StormWarning(RuntimeWarning):
-    """A storm held, but that may say little."""
-
-
 def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
-    """A sentence for each invariant that always holds. ``subject``: the class under test, or a dict of them."""
-    idle = [check for check in checks if not can_fail(check) and not _may_call_assert(check, subject)]
+    """A sentence for each invariant that seems always to hold. ``subject``: the class under test, or a dict of them."""
+    idle = [check for check in checks if not can_fail(check, subject)]
     return [f"{name_of(check)} cannot fail: it must return False or raise" for check in idle]
-
-
-def _may_call_assert(check: Any, subject: Any) -> bool:
-    """Whether it uses a module or a method of the user's, as in ``node.verify()``."""
-    if any(ismodule(check.__globals__.get(name)) for name in globals_read(check.__code__)):
-        return True
-    names = attributes_read(check.__code__)
-    return any(isfunction(getattr(kind, name, None)) for kind in _classes(subject) for name in names)
-
-
-def _classes(subject: Any) -> Iterator[type]:
-    """The classes under test, and the others in their modules."""
-    if isinstance(subject, Mapping):
-        for one in subject.values():
-            yield from _classes(one)
-        return
-    subject = getattr(subject, "func", subject)
-    beside = getattr(sys.modules.get(getattr(subject, "__module__", "")), "__dict__", {}).values()
-    yield from [one for one in (subject, *beside) if isinstance(one, type) and one.__module__[:9] != "groupkit."]
 
 
 def needs_history(checks: Iterable[Any]) -> bool:
