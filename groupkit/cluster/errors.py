@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.obstacles import lost_majority
 from groupkit.plain import opened, short_repr
+from groupkit.raft.errors import CommandError as CommandError
+from groupkit.raft.errors import OutcomeUnknown as OutcomeUnknown
 from groupkit.raft.machine import ApplyError
 from groupkit.timeline.sentences import change_text
 
@@ -16,24 +18,12 @@ if TYPE_CHECKING:
     from groupkit.raft.storage import DiskError
 
 
-class CommandError(Exception):
-    """Commands were not executed, or perhaps not. ``commands`` are those, as they were given to the call."""
-
-    def __init__(self, text: str, commands: Sequence[Any] = ()) -> None:
-        super().__init__(text)
-        self.commands = tuple(commands)
-
-
 class Offline(CommandError):
     """No leader has received the commands: it is safe to try again."""
 
 
 class CommandLost(CommandError):
     """The commands were overwritten in the log and will never be applied: it is safe to try again."""
-
-
-class OutcomeUnknown(CommandError):
-    """The commands may be applied, now or later, or never. After another try they may be applied twice."""
 
 
 class NoCommands(CommandError, ValueError):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from groupkit.runtime import internals
@@ -33,11 +33,11 @@ class UnreadErrors:
         loop.default_exception_handler(context)
 
     def take(self) -> list[Any]:
-        """Those since the last call."""
+        """Returns the exceptions that were collected since the last call, and forgets them."""
         raised = [error for task in self._tasks if (error := internals.exception_of(task)) is not None]
         futures: list[asyncio.Future[Any]] = [*self._tasks]
         if raised:  # a gather has read the exception of its task, and holds it
-            futures += [one for one in gc.get_referrers(*raised) if isinstance(one, asyncio.Future)]
+            futures += [one for one in gc.get_referrers(*raised) if asyncio.isfuture(one)]
         found = [*[one.exception() for one in futures if internals.has_unread_exception(one)], *self._logged]
         self._tasks, self._logged = [], []
         return found
@@ -55,15 +55,26 @@ class Oversights:
         self._results: dict[int, tuple[object, str]] = {}  # by id
         self._unread = UnreadErrors()
         self._waits: list[tuple[asyncio.Future[None], str]] = []
+        self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # an ordered set
 
     def failed(self, result: object, text: str) -> None:
-        """The test gets a result that says that something failed."""
-        if self._in_test:
-            self._results[id(result)] = result, text
+        """The test gets a result that says that something failed. Up to its first use, it is of a subclass."""
+        if not self._in_test:
+            return
+        kind = type(result)
 
-    def seen(self, result: object) -> None:
-        """The test uses this result."""
-        self._results.pop(id(result), None)
+        def first_use(_: object, name: str) -> Any:
+            object.__setattr__(result, "__class__", kind)
+            self._results.pop(id(result), None)
+            return getattr(result, name)
+
+        self._results[id(result)] = result, text
+        object.__setattr__(result, "__class__", type(kind.__name__, (kind,), {"__getattribute__": first_use}))
+
+    def check_last(self, check: Callable[[], Iterator[str]]) -> None:
+        """Call ``check`` when the test has passed. It raises an error, or yields warnings."""
+        if self._in_test:
+            self._last_checks[check] = None
 
     def must_end(self, wait: asyncio.Future[None], call: str) -> None:
         """The test has made a call that is of no use unless it ends."""
@@ -77,6 +88,8 @@ class Oversights:
 
     def report(self) -> Iterator[str]:
         """A warning for each oversight. An ``assert`` that failed in a task is raised."""
+        for check in list(self._last_checks):
+            yield from check()
         for error in self._unread.take():
             if isinstance(error, AssertionError):
                 error.add_note("This failed in a task that the test did not await.")

@@ -1,17 +1,27 @@
-"""The asyncio tasks of an app on one peer: they stand still and end together with their process."""
+"""The asyncio tasks of an app on one peer: they stand still and end together with their process.
+
+An app runs in *steps*: a coroutine up to its next ``await``, or a callback. What happens during a step belongs to the
+app: the tasks that it creates, what it prints and logs, and with virtual time its calls of ``time`` and ``random``.
+
+There is one rule for failures: an exception fails the app if the app does not read it. Nothing can read that of the
+app's own function or of a callback. That of a task is a ``TaskError`` until it is read, dropped, or the app ends.
+"""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator
-from contextvars import Context, copy_context
-from functools import cache, partial
-from typing import TYPE_CHECKING, Any, Final
+from contextlib import AbstractContextManager, nullcontext
+from contextvars import Context, ContextVar, copy_context
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit import printing
-from groupkit.runtime import internals
+from groupkit.runtime import app_callbacks, internals, time_and_random
 from groupkit.runtime.futures import PassiveWait, current_app
+from groupkit.runtime.time_and_random import TimeAndRandom
 from groupkit.runtime.timers import Timers
+from groupkit.runtime.unread import TaskError, is_excusable, keep_from_log
 
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
@@ -19,6 +29,9 @@ if TYPE_CHECKING:
 
 LAST_STEPS: Final = 100  # of a task after its end, for ``finally`` blocks that await
 MOST_CALLS: Final = 50_000  # of groupkit in one step
+OWN_FILES: Final = (__file__, printing.__file__, time_and_random.__file__)
+around_steps: ContextVar[AbstractContextManager[object]] = ContextVar("groupkit_around_steps")  # of a storm
+_NOTHING: Final = nullcontext()
 
 
 class EndlessLoop(BaseException):
@@ -44,32 +57,54 @@ def belongs_to_apps(task: asyncio.Task[Any]) -> bool:
     return isinstance(coroutine, _Steps) or getattr(coroutine, "__qualname__", "").startswith("guard.")
 
 
+def traceback_of_app(error: BaseException) -> TracebackType | None:
+    """The traceback of ``error`` without the frames that run a step."""
+    entry = error.__traceback__
+    while entry is not None and entry.tb_frame.f_code.co_filename in OWN_FILES:
+        entry = entry.tb_next
+    return entry
+
+
+class Observer(Protocol):
+    """What an app on ``peer`` reports."""
+
+    def printed(self, peer: str, line: str) -> None:
+        """It has printed or logged this line."""
+
+    def raised(self, peer: str, raised: TaskError) -> None:
+        """One of its tasks has raised an exception, which it may still read."""
+
+    def left_unread(self, peer: str, raised: TaskError) -> None:
+        """It was stopped while it could still have read this exception, which is no failed ``assert``."""
+
+    def failed(self, peer: str, error: BaseException) -> None:
+        """It has not handled this exception, and ends."""
+
+
 class AppTasks:
     """One call of an app's function, with all tasks that it creates.
 
-    ``printed`` gets each line that they print, and ``failed`` an exception that the app does not handle.
-    ``virtual_time``: asyncio's timers follow the clock of the process."""
+    ``virtual_time``: asyncio's timers, ``time`` and ``random`` are those of the process."""
 
     def __init__(
-        self,
-        pump: Pump,
-        process: Process,
-        guard: asyncio.Task[Any],
-        printed: Callable[[str], None],
-        failed: Callable[[BaseException], None],
-        virtual_time: bool,
+        self, pump: Pump, process: Process, guard: asyncio.Task[Any], observer: Observer, virtual_time: bool
     ) -> None:
         self.pump = pump
         self.process = process
-        self.tasks: dict[asyncio.Task[Any], None] = {}  # an ordered set
+        self.loop = guard.get_loop()
+        # Not ``asyncio.current_task()``: it is None on Python 3.14 after nest-asyncio was applied.
+        self.tasks: dict[_Steps, asyncio.Task[Any]] = {}
         self._guard = guard
-        self._printed = printed
-        self._failed = failed
+        self._observer = observer
+        self._context = Context()  # of the code that defined the app
         self._ended = False
         self._calls = 0
         self._first: asyncio.Task[Any] | None = None  # that of the app's function, while it runs
         self._frozen: list[PassiveWait[None]] = []
-        self.timers = Timers(self, guard.get_loop()) if virtual_time else None
+        self._raised: list[TaskError] = []
+        app_callbacks.install(self.loop)  # before the timers, which run their callbacks as steps themselves
+        self.timers = Timers(self, self.loop) if virtual_time else None
+        self._modules = None if self.timers is None else TimeAndRandom(pump, process.id, self.timers.time)
 
     @property
     def active(self) -> bool:
@@ -86,9 +121,14 @@ class AppTasks:
         """Whether its calls have no effect any more."""
         return self._ended or self._guard.cancelling() > 0
 
+    @property
+    def unread(self) -> list[TaskError]:
+        """The exceptions of its tasks that it has not read yet, the oldest first."""
+        return [raised for raised in self._raised if raised.unread]
+
     def start(self, coroutine: Coroutine[Any, Any, Any], context: Context) -> None:
         """Run ``coroutine`` before the next event, in a copy of ``context``."""
-        context = context.copy()
+        self._context, context = context, context.copy()
         context.run(current_app.set, self)
         self._first = self._create_task(coroutine, context=context)
         self.pump.let_tasks_run()
@@ -101,21 +141,27 @@ class AppTasks:
             self._frozen.pop(0).resolve(None)
             self.pump.let_tasks_run()
 
-    def end(self) -> None:
-        """Cancel all tasks and timers."""
+    def end(self, by_fault: bool = False) -> None:
+        """Cancel all tasks and timers. ``by_fault``: its peer was killed, or its leadership has ended."""
+        if by_fault and self.active:
+            for raised in self.unread:
+                raised.excuse()
+        self.report_unread(strict=by_fault)
         self._ended = True
         if self.timers is not None:
             self.timers.pending.clear()
-        if self.tasks and not self._guard.get_loop().is_closed():
-            for task in list(self.tasks):
+        if self.tasks and not self.loop.is_closed():
+            for task in list(self.tasks.values()):
                 task.cancel()
             self.pump.let_tasks_run()
 
     def _create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        if not asyncio.iscoroutine(coro):
+            raise TypeError(f"a coroutine was expected, got {coro!r}")  # as in asyncio, which sees only ``_Steps``
         options.pop("eager_start", None)
-        task: asyncio.Task[Any] = _task_class(asyncio.Task)(_Steps(self, coro), loop=self._guard.get_loop(), **options)
+        steps = _Steps(self, coro)
+        task = self.tasks[steps] = asyncio.Task(steps, loop=self.loop, **options)
         internals.may_stay_pending(task)
-        self.tasks[task] = None
         if self.ended:
             task.cancel()
         return task
@@ -134,14 +180,17 @@ class AppTasks:
                 "once: in a loop, await a change, such as leader_changed(), or cluster.clock.sleep(seconds)"
             )
 
-    def step(self, method: Callable[[Any], Any], argument: Any) -> Any:
-        """Run a coroutine up to its next await. Tasks that it creates and lines that it prints belong to this app."""
-        of_loop, output = vars(self._guard.get_loop()), printing.Capture()
+    def step(self, function: Callable[..., Any], *arguments: Any) -> Any:
+        """Call ``function`` as one step of the app."""
+        if self._modules is not None:
+            function, arguments = self._modules.call, (function, *arguments)
+        of_loop, output = vars(self.loop), printing.Capture(logs=True)
         outer, self._calls = of_loop.get("create_task"), 0
         self.pump.catch_up()  # if the wall clock has woken it
         of_loop["create_task"] = self._create_task  # with a task factory, Pyodide's own method raises
         try:
-            return output.call(method, (argument,), {})
+            with around_steps.get(_NOTHING):
+                return output.call(function, arguments, {})
         finally:
             if outer is None:
                 del of_loop["create_task"]
@@ -149,73 +198,69 @@ class AppTasks:
                 of_loop["create_task"] = outer
             if self.process.alive:
                 for line in output.text.splitlines():
-                    self._printed(line)
+                    self._observer.printed(self.process.id, line)
             self.pump.let_tasks_run()
 
-    def call(self, function: Callable[[], object]) -> None:
-        """Run the callback of a timer as a step."""
-        try:
-            self.step(lambda _: function(), None)
-        except (Exception, EndlessLoop) as error:
-            self.fail(error)
+    # -- failures
 
-    def finished(self, error: BaseException) -> None:
-        """The current task has returned or raised. An exception that the app does not read ends it on this peer."""
-        task = asyncio.current_task()
-        assert task is not None
-        self.tasks.pop(task, None)
-        is_first, self._first = task is self._first, None if task is self._first else self._first
+    def call(self, callback: Callable[[], object]) -> None:
+        """Run a callback as a step."""
+        try:
+            self.step(callback)
+        except KeyboardInterrupt:
+            raise
+        except asyncio.CancelledError:
+            pass  # it has asked a cancelled task for its result, or has called groupkit after the end
+        except BaseException as error:
+            if not (self.ended and is_excusable(error)):
+                self.fail(error)
+
+    def finished(self, steps: _Steps, error: BaseException) -> None:
+        """The task of ``steps`` has returned or raised."""
+        task = self.tasks.pop(steps)
+        is_first = task is self._first
+        if is_first:
+            self._first = None
         if is_first and isinstance(error, asyncio.CancelledError) and not (self.ended or task.cancelling()):
             error.add_note("The app was not cancelled itself: catch this where it awaits what was cancelled.")
             self.fail(error)
-        if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt | SystemExit):
+        if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt):
             return
-        callbacks = [callback for callback, _ in internals.callbacks_of(task)]
-        if not callbacks or (self.ended and isinstance(error, AssertionError)):
-            task.add_done_callback(lambda task: task.exception())  # or it would be reported a second time
-            if not (is_first or isinstance(error, AssertionError)):
-                error.add_note("No task awaited this task of the app at that moment: catch the error inside it.")
+        if is_first or isinstance(error, SystemExit | EndlessLoop):
+            task.add_done_callback(keep_from_log)
             self.fail(error)
-        elif not any(map(internals.combines, callbacks)):
-            task.add_done_callback(self._fail_if_unread)  # after the other callbacks
-        elif isinstance(error, AssertionError):  # other errors may be read long after asyncio.wait: see _task_class
-            self.pump.world.alarm(self.pump.world.now, partial(self._fail_if_lost, task, internals.gathers_of(task)))
+            return
+        raised = TaskError(task, error, self.pump.world.now, self._dropped)
+        self._raised = [*[earlier for earlier in self.unread if earlier.error is not error], raised]
+        if self.ended:
+            raised.excuse()
+            self.report_unread()
+        else:
+            self._observer.raised(self.process.id, raised)
 
-    def _fail_if_lost(self, task: asyncio.Task[Any], gathers: list[asyncio.Future[Any]]) -> None:
-        """A gather passes on only the first exception of its tasks, and drops the others."""
-        error, raised = internals.exception_of(task), [internals.exception_of(one) for one in gathers]
-        if raised and None not in raised and error not in raised and not self._ended:
-            self.fail(error)
-        for future in (task, *gathers):
-            self._fail_if_unread(future)
+    def _dropped(self, raised: TaskError) -> None:
+        """Python has freed the last future with this exception, in the middle of any code and on any thread."""
+        if raised.unread and not self.loop.is_closed():
+            self.loop.call_soon_threadsafe(self._fail_if_unread, raised, context=self._context.copy())
 
-    def _fail_if_unread(self, task: asyncio.Future[Any]) -> None:
-        if internals.has_unread_exception(task) and (error := task.exception()) is not None:
-            self.fail(error)
+    def _fail_if_unread(self, raised: TaskError) -> None:
+        if raised in self.unread:
+            self.fail(raised.reported())
+
+    def report_unread(self, strict: bool = False) -> None:
+        """The app reads nothing more. It fails for a failed ``assert``, and if ``strict`` for any exception."""
+        unread, self._raised = self.unread, []
+        failures = [raised for raised in unread if strict or not is_excusable(raised.error)]
+        if failures:
+            self.fail(failures[0].reported())
+        elif unread:
+            self._observer.left_unread(self.process.id, unread[0])
 
     def fail(self, error: BaseException) -> None:
         """Report ``error``, and end."""
-        frames = error.__traceback__
-        while frames is not None and frames.tb_frame.f_code.co_filename in (__file__, printing.__file__):
-            frames = frames.tb_next
-        self._failed(error.with_traceback(frames))
+        self._raised = []  # one failure is enough
+        self._observer.failed(self.process.id, error)
         self.end()
-
-
-@cache
-def _task_class(base: Any) -> Any:
-    """The class of the tasks of apps. nest-asyncio replaces its ``base``, ``asyncio.Task``."""
-
-    class Task(base):  # type: ignore[misc]
-        def __del__(self) -> None:
-            """An exception that was never read fails the app. One that has ended had no chance to read it."""
-            if internals.has_unread_exception(self) and not self.get_loop().is_closed():
-                app, error = self.get_coro().app, self.exception()
-                if not app.ended:
-                    self.get_loop().call_soon_threadsafe(app.fail, error)
-            super().__del__()
-
-    return Task
 
 
 class _Steps(Coroutine[Any, Any, Any]):
@@ -231,6 +276,8 @@ class _Steps(Coroutine[Any, Any, Any]):
         app = self.app
         if app.frozen:
             return app.until_thawed()
+        if app.ended:  # by the end of the event loop: what a ``finally`` reads now must not hide a failure
+            app.report_unread()
         error, self._error = self._error, None
         try:
             awaited = app.step(self._coroutine.send if error is None else self._coroutine.throw, error)
@@ -239,7 +286,9 @@ class _Steps(Coroutine[Any, Any, Any]):
             elif awaited is not None and app.timers is None and self._sleeps():
                 app.pump.hints.app_sleeps()
         except BaseException as raised:
-            app.finished(raised)
+            app.finished(self, raised)
+            if isinstance(raised, SystemExit):  # asyncio would end the real process
+                raise asyncio.CancelledError from None
             raise
         return awaited
 
@@ -251,10 +300,8 @@ class _Steps(Coroutine[Any, Any, Any]):
         self._last_steps += 1
         if self._last_steps > LAST_STEPS:
             self._coroutine = None
-            raise RuntimeError("it goes on after it was cancelled: write 'except Exception:' in place of 'except:'")
-        task = asyncio.current_task()
-        assert task is not None
-        task.cancel()
+            raise EndlessLoop("it goes on after it was cancelled: write 'except Exception:' in place of 'except:'")
+        self.app.tasks[self].cancel()
 
     def throw(self, error: Any, *_: Any) -> Any:
         self._error = error

@@ -13,7 +13,7 @@ from traceback import walk_stack, walk_tb
 from types import FrameType
 from typing import Any, Final
 
-from groupkit.runtime import internals
+from groupkit.runtime import internals, testing
 
 _errors: ContextVar[list[PendingError] | None] = ContextVar("groupkit_pending_errors", default=None)
 main_tasks: Final[weakref.WeakSet[Any]] = weakref.WeakSet()  # those of ``run`` and ``run_sync``
@@ -31,6 +31,8 @@ class PendingError:
         self._traceback = error.__traceback__  # it grows when the error is raised
         self._frames: set[FrameType] = set()  # of the main tasks
         errors = _errors.get()
+        if errors is None and testing.running is not None:
+            errors = testing.running.errors
         if errors is not None:
             errors[:] = [*[other for other in errors if other.error is not None], self]
 

@@ -5,24 +5,28 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import Awaitable, Callable, Iterator
+from contextlib import nullcontext
+from contextvars import copy_context
 from dataclasses import replace
-from functools import partial, reduce
+from functools import partial
 from inspect import isawaitable, isfunction
 from traceback import walk_tb
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.arguments import check_function
 from groupkit.bytecode import global_paths, may_return_none
-from groupkit.cluster.apps import App, AppFailed, first_of
+from groupkit.cluster.apps import App, AppFailed, first_of, unread_of
 from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.outside import Outside
-from groupkit.experiments.storm.real_world import clock_name
+from groupkit.experiments.storm.real_world import RealCalls, used_by_apps
 from groupkit.experiments.storm.script import CALM, Culprit
 from groupkit.plain import short_repr
 from groupkit.plain.user_code import UserCode
-from groupkit.runtime.tasks import belongs_to_apps
+from groupkit.printing import silence
+from groupkit.runtime.tasks import around_steps, belongs_to_apps
+from groupkit.runtime.unread import is_excusable
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -32,7 +36,7 @@ NO_APP: Final = "setup has started no app: write @cluster.on_leader or @cluster.
 CANNOT_FAIL: Final = "the check of setup returned None, and has no assert: let it return True or False"
 DIFFERS: Final = (
     "setup does not repeat: a second run of the same storm went another way. Make all state inside setup, draw from "
-    "random.Random(cluster.seed), and read no real clock"
+    "random.Random(cluster.seed) or inside an app from the module random, and read no real clock"
 )
 OF_CHANCE: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
 LONGEST_CHECK: Final = 600  # virtual seconds
@@ -40,7 +44,7 @@ IDLE: Final = 1000  # iterations of the event loop, after which a check that awa
 
 
 class CheckFailed(Exception):
-    """The function that ``setup`` returned does not hold."""
+    """The function that ``setup`` returned does not hold, or an app has never read an exception."""
 
     def __init__(self, text: str, culprit: Culprit) -> None:
         super().__init__(text)
@@ -55,7 +59,7 @@ class Apps:
     """Calls ``setup(cluster)``, if there is one. ``doubt`` says if nothing can fail; ``checked`` names its check."""
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
-        self._cluster, self._given = cluster, setup is not None
+        self._cluster, self._setup = cluster, setup
         before = asyncio.all_tasks()
         made = None if setup is None else setup(cluster)
         if not all(map(belongs_to_apps, asyncio.all_tasks() - before)):
@@ -68,19 +72,40 @@ class Apps:
         if self._check is not None:
             check_function(self._check, "setup returns nothing, or a function that checks the end: return lambda: ...")
         self.checked = "" if self._check is None else name_of(self._check).replace("<lambda>", "the check of setup")
-        self.doubt = NO_APP if self._given and not cluster.apps else ""
+        self.doubt = NO_APP if setup is not None and not cluster.apps else ""
 
     async def finish(self) -> None:
         """Let the apps go on without faults, check the end, and stop them: peers cannot settle while apps write."""
-        if not self._given or self._cluster.violations:
+        if self._setup is None or self._cluster.violations:
             return
         await self._cluster.clock.advance(CALM)
-        if self._check is not None:
-            await self._check_end(self._check)
-        if (error := run_of(self._cluster).pump.pending_error) is not None:
-            raise error
+        try:
+            if self._check is not None:
+                with around_steps.get(nullcontext()):  # it would compare the real clock with those of the peers
+                    await self._check_end(self._check)
+        except CheckFailed:
+            await self._check_unread()  # the likely cause
+            raise
+        await self._check_unread()
         for app in self._cluster.apps.values():
             app.stop()
+        if (error := run_of(self._cluster).pump.pending_error) is not None:
+            raise error
+
+    async def _check_unread(self) -> None:
+        """Fail for an exception of a task that its app does not read. The app may be about to, so it gets more time."""
+        earlier = {raised for app in self._cluster.apps.values() for raised in unread_of(app)}
+        if not earlier:
+            return
+        await self._cluster.clock.advance(CALM)
+        for name, app in self._cluster.apps.items():
+            if any(raised in earlier or not is_excusable(raised.error) for raised in unread_of(app)):
+                try:
+                    app.stop(strict=True)
+                except AppFailed as failure:
+                    lines = f"await c.clock.advance({CALM})\nc.apps[{name!r}].stop(strict=True)"
+                    culprit = culprit_of("app", first_of(failure.__cause__ or failure), lines)
+                    raise CheckFailed(str(failure), culprit) from failure
 
     async def _check_end(self, check: Callable[[], Any]) -> None:
         failed, call = f"{self.checked} does not hold at the end", "check_end()"
@@ -89,7 +114,7 @@ class Apps:
             if isawaitable(result):
                 call = "await check_end()"
                 result = await self._ended(result)
-        except (WrongSetup, AppFailed, asyncio.CancelledError, KeyboardInterrupt, SystemExit):
+        except (WrongSetup, AppFailed, asyncio.CancelledError, KeyboardInterrupt):
             raise
         except BaseException as raised:  # pytest.fail raises no Exception
             error = first_of(raised)
@@ -97,7 +122,7 @@ class Apps:
             why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
             raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised
         if result is None:
-            self.doubt = self.doubt or ("" if can_fail(check, returned_none=True) else CANNOT_FAIL)
+            self.doubt = self.doubt or ("" if can_fail(check, self._setup, returned_none=True) else CANNOT_FAIL)
         elif not is_verdict(result):
             raise WrongSetup(
                 f"{self.checked} returned {short_repr(result)}: let it return True or False, or use assert"
@@ -110,7 +135,10 @@ class Apps:
         """The result of an async check. As in the printed cell, time passes only while it awaits the cluster."""
 
         async def awaited() -> Any:
-            return await result
+            try:
+                return await result
+            except SystemExit as error:  # asyncio would end the real process
+                raise BaseExceptionGroup("the check has called sys.exit()", [error]) from None
 
         check, pump, idle = asyncio.create_task(awaited()), run_of(self._cluster).pump, 0
         pump.world.alarm(pump.world.now + LONGEST_CHECK, partial(pump.call, check.cancel))
@@ -146,24 +174,25 @@ def play_watched(plan: Any, play: Callable[[Any], Storm]) -> Storm:
         return play(plan)
     given = [getattr(setup, name, None) for name in ("args", "keywords", "__self__")]  # of a partial or a method
     outside, drawn = Outside([setup], {"an argument of setup": given}), random.getstate()
-    found, used = play(plan), dict(_used(outside))
+    calls, context = RealCalls(), copy_context()
+    context.run(around_steps.set, calls)
+    found = context.run(play, plan)
     doubts = [found.doubt]
     if name := outside.changed():
         doubts.append(f"the run has changed {name}, and the next run begins with that: make it inside setup")
-    if clock := next(filter(None, map(clock_name, used.values())), ""):
-        doubts.append(f"setup uses {clock}(), which is not simulated: in an app, use asyncio.get_running_loop().time()")
-    draws = random.getstate() != drawn or any(word in path.lower() for path in used for word in OF_CHANCE)
+    doubts += used_by_apps(calls)
+    named = any(word in name.lower() for name in _names_used(outside) for word in OF_CHANCE)
+    may_differ = not found or named or bool(calls.draws) or random.getstate() != drawn
     course = _course(found), random.getstate()
-    repeats = bool(found and not draws) or course == (_course(play(plan)), random.getstate())
+    with silence(logs=True):
+        repeats = not may_differ or course == (_course(play(plan)), random.getstate())
     return replace(found, doubt="\n".join(filter(None, [*doubts, "" if repeats else DIFFERS])), repeats=repeats)
 
 
-def _used(outside: Outside) -> Iterator[tuple[str, Any]]:
-    """The global names that the user's functions use, such as "time.monotonic", with their values."""
+def _names_used(outside: Outside) -> Iterator[str]:
+    """The global names that the user's functions use, such as "numpy.random.rand"."""
     for function in filter(isfunction, outside.shared.values()):
-        for first, *rest in global_paths(function.__code__):
-            value = reduce(lambda owner, name: getattr(owner, name, None), rest, function.__globals__.get(first))
-            yield ".".join([first, *rest]), value
+        yield from map(".".join, global_paths(function.__code__))
 
 
 def _course(found: Storm) -> object:

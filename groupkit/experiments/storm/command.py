@@ -11,7 +11,6 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, NamedTuple
 from warnings import catch_warnings
@@ -22,13 +21,15 @@ from groupkit.cluster.invariants import name_of
 from groupkit.experiments.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
-from groupkit.experiments.storm.apps import CANNOT_FAIL, NO_APP
+from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.recovery import answers, checked_text
-from groupkit.experiments.storm.unchecked import StormWarning, cannot_fail, needs_history
+from groupkit.experiments.storm.unchecked import cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
+from groupkit.warning_types import StormWarning
+from groupkit.whole_files import write_whole
 
 FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")
 SHOWN: Final = 20  # failed storms in the table
@@ -89,17 +90,21 @@ def main(arguments: Sequence[str]) -> int:
         checked = _checked(task, results)
         first = next((one.seed for one in results if one.harm), None)
         script = "" if first is None else _storm(task, first, shrink=True).script
-    except Exception as error:  # of an argument, or of the user's functions
+    except (Exception, SystemExit) as error:  # of an argument, or of the user's functions
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
     print(_table(task, results, checked, script, time.monotonic() - begun), flush=True)
     for kind, texts in (("warning", checked.warnings), ("error", checked.errors)):
         for text in texts:
             print(f"{kind}: {text}", file=sys.stderr)
-    if given.json:
-        Path(given.json).write_text(_as_json(task, results, checked, script), encoding="utf-8")
-    if given.junit:
-        Path(given.junit).write_bytes(_as_junit(task, results, checked, script))
+    try:
+        if given.json:
+            write_whole(given.json, _as_json(task, results, checked, script))
+        if given.junit:
+            write_whole(given.junit, _as_junit(task, results, checked, script))
+    except OSError as error:
+        print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
+        return WRONG_USE
     return FAILED if first is not None else WRONG_USE if checked.errors else 0
 
 
@@ -218,10 +223,9 @@ def _checked(task: Task, results: Sequence[Result]) -> Checked:
             usable = (callable(value) and not isinstance(value, type)) or wanted == "invariants"
             if usable and name.lower().strip("_") in (wanted, wanted[:-1]):
                 errors.append(f"{name} is not used: rename it to {wanted}")
-    idle = cannot_fail(checks, _subject(task))
-    warnings += idle
-    if len(idle) == len(checks) and "setup" not in given:
-        meant = not of_nodes or given["settled"] or (not checks and "invariants" in defined)
+    warnings += cannot_fail(checks, _subject(task))  # a guess, so no error
+    if not checks and "setup" not in given:
+        meant = not of_nodes or given["settled"] or "invariants" in defined
         text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
         (warnings if meant else errors).append(text)
     needed = needs_history(checks)
@@ -231,9 +235,8 @@ def _checked(task: Task, results: Sequence[Result]) -> Checked:
         (errors if needed else warnings).append(f"no request was answered: {way_out}")
     else:
         for doubt in sorted({line for one in results for line in one.doubt.splitlines()}):
-            (errors if doubt in (NO_APP, CANNOT_FAIL) or (of_nodes and "setup" not in given) else warnings).append(
-                doubt
-            )
+            is_error = doubt == NO_APP or (of_nodes and "setup" not in given)
+            (errors if is_error else warnings).append(doubt)
     return Checked(
         [*map(name_of, checks), *sorted({one.check for one in results} - {""})], answered, asked, errors, warnings
     )
