@@ -1,13 +1,21 @@
 """The failure of an app belongs to the run, however its tasks are made and whoever else catches exceptions."""
 
 import asyncio
+import gc
+import logging
+import subprocess
+import sys
+import warnings
+from collections import Counter
 from contextlib import nullcontext, suppress
 from functools import partial
 
 import pytest
 
-from groupkit import AppFailed, Cluster, SafetyViolated, run
+from groupkit import AppFailed, AppFailureWarning, Cluster, SafetyViolated, run
 from groupkit.runtime.unnoticed import UnreadViolations
+from tests.cluster.app_programs import judge
+from tests.front_end import front_end
 from tests.helpers import virtual
 
 
@@ -247,3 +255,185 @@ def test_reading_the_violations_of_one_cluster_hides_no_others():
     unread.added(of_second)
     unread.read(of_second)
     assert unread.end() == ["x"]
+
+
+@pytest.mark.parametrize("killed", [False, True])
+@pytest.mark.parametrize("seeds", [range(60), pytest.param(range(60, 1000), marks=pytest.mark.long)], ids=str)
+def test_generated_programs_get_the_verdict_of_plain_asyncio(seeds, killed, caplog):
+    caplog.set_level(logging.CRITICAL, "groupkit")
+    verdicts = {seed: judge(seed, killed) for seed in seeds}
+    assert not {seed: verdict for seed, verdict in verdicts.items() if verdict not in ("right", "wrong")}
+    assert min(Counter(verdicts.values())[kind] for kind in ("right", "wrong")) >= len(seeds) / 20
+
+
+def with_app(body, end=lambda cluster: None):
+    """Runs ``body(cluster)`` as an app for five seconds, and then calls ``end(cluster)``."""
+
+    async def main():
+        cluster = Cluster(1, app_time="virtual")
+
+        @cluster.on_each_peer
+        async def app(group):
+            kept = await body(cluster)
+            await asyncio.sleep(100)
+            return kept
+
+        await cluster.clock.sleep(5)
+        end(cluster)
+        await cluster.clock.sleep(1)
+
+    run(main)
+
+
+async def waits_and_cancels(error, cluster):
+    task = asyncio.create_task(fails(cluster, error))
+    await asyncio.wait([task, cluster.clock.sleep(50)], return_when=asyncio.FIRST_COMPLETED)
+    task.cancel()
+    return task
+
+
+def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():
+    def kill(cluster):
+        cluster.kill("a")
+
+    with pytest.warns(AppFailureWarning, match=r"a task of app on a raised KeyError: .* at 1\.000 s"):
+        with_app(partial(waits_and_cancels, KeyError))
+    with warnings.catch_warnings(action="error"), pytest.raises(AppFailureWarning):
+        with_app(partial(waits_and_cancels, KeyError))
+    with_app(partial(waits_and_cancels, KeyError), kill)
+    for end in (kill, id):
+        for error in (AssertionError, pytest.fail.Exception):
+            with pytest.raises(AppFailed, match="has not read it"):
+                with_app(partial(waits_and_cancels, error), end)
+
+
+def test_a_gather_that_a_timeout_cancels_drops_no_assert():
+    async def body(error, cluster):
+        with suppress(TimeoutError):
+            await asyncio.wait_for(asyncio.gather(fails(cluster, error), asyncio.sleep(9), return_exceptions=True), 2)
+
+    with_app(partial(body, KeyError))
+    with pytest.raises(AppFailed, match="AssertionError"):
+        with_app(partial(body, AssertionError))
+
+
+def test_a_forgotten_task_that_times_out_fails_at_once():
+    async def waits():
+        async with asyncio.timeout(1):
+            await asyncio.sleep(2)
+
+    async def body(cluster):
+        await forgotten(waits())
+
+    with pytest.raises(AppFailed, match=r"at 1\.000 s: it raised TimeoutError"):
+        with_app(body)
+
+
+@pytest.mark.parametrize("collects", [False, True])
+def test_the_garbage_collector_changes_no_verdict(collects):
+    async def body(cluster):
+        cycle = [asyncio.create_task(fails(cluster, KeyError))]
+        cycle.append(cycle)
+        await asyncio.sleep(2)
+        del cycle
+        if collects:
+            gc.collect()
+
+    with pytest.warns(AppFailureWarning):
+        with_app(body)
+
+
+async def exits():
+    sys.exit(3)
+
+
+@pytest.mark.parametrize("app_time", ["real", "virtual"])
+@pytest.mark.parametrize("where", ["app", "task", "call_soon", "call_later", "done_callback"])
+@virtual
+async def test_sys_exit_is_a_failure_of_the_app(where, app_time):
+    cluster = Cluster(1, app_time=app_time)
+
+    @cluster.on_each_peer
+    async def app(group):
+        loop = asyncio.get_running_loop()
+        match where:
+            case "app":
+                await exits()
+            case "task":
+                await asyncio.gather(exits(), return_exceptions=True)
+            case "call_soon":
+                loop.call_soon(sys.exit, 3)
+            case "call_later":
+                loop.call_later(0, sys.exit, 3)
+            case "done_callback":
+                cluster.clock.sleep(1).add_done_callback(lambda _: sys.exit(3))
+
+    with pytest.raises(AppFailed, match="it raised SystemExit: 3"):
+        for _ in range(5):  # a timer of the wall clock is late at pace inf
+            await cluster.clock.sleep(1)
+
+
+def test_create_task_refuses_a_future_as_it_does_outside():
+    async def body(cluster):
+        await asyncio.create_task(cluster["a"].group.execute(1))
+
+    with pytest.raises(AppFailed, match="TypeError: a coroutine was expected, got <Wait for execute"):
+        with_app(body)
+
+
+NESTED = """
+import nest_asyncio2
+from tests.cluster.app_programs import judge
+
+nest_asyncio2.apply()
+print(*sorted({judge(seed) for seed in range(60)}))
+"""
+NEVER_CLOSED = """
+import asyncio, groupkit
+
+cluster = groupkit.Cluster(1)
+
+async def fails():
+    assert False, "it is lost"
+
+@cluster.on_each_peer
+async def app(group):
+    task = asyncio.create_task(fails())
+    await cluster.clock.sleep(100)
+
+groupkit.run_sync(cluster.clock.sleep(1))
+"""
+
+
+@pytest.mark.slow
+def test_the_rule_holds_with_nest_asyncio_and_with_run_sync(pytestconfig):
+    def python(code):
+        return subprocess.run([sys.executable, "-c", code], cwd=pytestconfig.rootpath, capture_output=True, text=True)
+
+    assert python(NESTED).stdout == "right wrong\n"
+    assert "app has ended on a at 1.000 s: it raised AssertionError: it is lost" in python(NEVER_CLOSED).stderr
+
+
+CELL = """
+@cluster.on_each_peer
+async def app(group):
+    task = asyncio.create_task(work())
+    await cluster.clock.sleep(100)
+"""
+
+
+@pytest.mark.slow
+def test_a_notebook_shows_an_unread_exception_and_survives_sys_exit(tmp_path):
+    with front_end(tmp_path) as page:
+        page.run("import asyncio, sys, functools, groupkit; cluster = groupkit.Cluster(1, pace=float('inf'))")
+        page.run("async def work(): raise KeyError('lost')")
+        cell = page.finish(page.start(CELL))
+        page.run("await cluster.clock.advance(2)")
+        page.wait_text(cell, "KeyError: 'lost'")
+        assert "app on a has not read this exception" in page.text(cell) and "tasks.py" not in page.text(cell)
+        page.run("app.stop()\nasync def work(): sys.exit()")
+        page.wait_text(page.finish(page.start(CELL)), "it raised SystemExit")
+        page.run("async def client(key, group): pass")
+        start = "_ = cluster.on_each_peer(functools.partial(client, key))"
+        assert [page.run(f"key = {key}; {start}") for key in (1, 2)] == ["", ""]
+        assert "AppReplacedWarning" in page.run(f"for key in (3, 4): {start}")

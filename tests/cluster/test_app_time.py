@@ -1,8 +1,11 @@
-"""``app_time="virtual"``: asyncio's timers inside apps follow the clock of the peer."""
+"""``app_time="virtual"``: asyncio's timers, ``time`` and ``random`` inside apps are those of the peer."""
 
 import asyncio
+import logging
 import math
+import random
 import threading
+import time
 from contextlib import suppress
 from random import Random
 
@@ -10,8 +13,8 @@ import anyio
 import pytest
 import tenacity
 
-from groupkit import AppFailed, Cluster, CommandError, Counter, replay
-from groupkit.runtime import timers
+from groupkit import AppFailed, Cluster, CommandError, Counter, replay, run
+from groupkit.runtime import time_and_random, timers
 from tests.fake_time import in_wall_time
 from tests.helpers import INC, virtual
 
@@ -182,3 +185,92 @@ async def test_a_very_short_sleep_takes_some_time(delay):
 
     await cluster.clock.sleep(2)
     assert len(set(times)) == 10 and times[-1] == pytest.approx(1 + 10 * timers.SHORTEST, abs=1e-9)
+
+
+def in_an_app(body, seed=0, peers=1):
+    """What ``body()`` returns on each peer."""
+
+    async def main():
+        cluster, results = Cluster(peers, app_time="virtual"), []
+
+        @cluster.on_each_peer
+        async def app(group):
+            results.append(await body())
+
+        await cluster.clock.sleep(1000)
+        return results
+
+    return run(main, seed=seed)
+
+
+@pytest.mark.parametrize(("name", "second"), [("time", 1), ("monotonic", 1), ("time_ns", 1e9), ("monotonic_ns", 1e9)])
+@pytest.mark.parametrize("seed", range(3))
+@virtual
+async def test_the_module_time_follows_drift_freeze_and_restart(name, second, seed):
+    cluster, draws, readings = Cluster(1, app_time="virtual"), Random(seed), []
+
+    @cluster.on_each_peer
+    async def app(group):
+        while True:
+            readings.append((asyncio.get_running_loop().time(), getattr(time, name)() / second))
+            await asyncio.sleep(0.7)
+
+    before = getattr(time, name)() / second
+    for _ in range(10):
+        await cluster.clock.sleep(1)
+        cluster.drift("a", draws.choice([0.5, 3]))
+        fault, repair = draws.choice([(cluster.freeze, cluster.thaw), (cluster.kill, cluster.restart)])
+        fault("a"), await cluster.clock.sleep(1), repair("a")
+    (_, first), (last, _) = readings[0], readings[-1]
+    assert before <= first < before + 60 and last > 10
+    assert [shown - first for _, shown in readings] == pytest.approx([own for own, _ in readings], abs=1e-3)
+
+
+def test_random_numbers_come_from_the_seed_and_the_peer():
+    async def draws():
+        await asyncio.sleep(random.uniform(0, 1))
+        return random.random(), random.choice(range(10**6)), time.time() % 1
+
+    functions, state = (dict(vars(random)), dict(vars(time))), random.getstate()
+    first = in_an_app(draws, 1, peers=2)
+    assert first == in_an_app(draws, 1, peers=2) != in_an_app(draws, 2, peers=2) and first[0] != first[1]
+    assert (vars(random), vars(time)) == functions and random.getstate() == state
+
+
+def test_logging_threads_and_perf_counter_keep_the_real_clock(caplog):
+    async def body():
+        await asyncio.sleep(900)
+        logging.getLogger("jobs").warning("late")
+        return time.time(), await asyncio.to_thread(lambda: time.time()), time.perf_counter()
+
+    ((own, of_thread, counted),) = in_an_app(body)
+    assert max(of_thread, caplog.records[0].created) < own - 800 and counted <= time.perf_counter()
+
+
+@pytest.mark.parametrize("turn", ["nothing", "time.sleep", "yield", "slow work"])
+def test_a_busy_wait_ends(turn, monkeypatch):
+    monkeypatch.setattr(time_and_random, "MANY_READINGS", 1000 if turn == "nothing" else math.inf)
+    monkeypatch.setattr(time_and_random, "LONG_STEP", 0 if turn == "slow work" else math.inf)
+
+    async def body():
+        end, turns = time.monotonic() + (2 if turn == "nothing" else 0.002), 0
+        while time.monotonic() < end:
+            turns += 1
+            if turn == "yield":
+                await asyncio.sleep(0)
+            elif turn == "time.sleep":
+                time.sleep(0.001)
+            elif turn == "slow work":
+                sum(range(30_000))
+        return turns
+
+    (turns,) = in_an_app(body)
+    assert 0 < turns < {"nothing": 3100, "time.sleep": 3, "yield": 2100, "slow work": 500}[turn]
+
+
+def test_a_mock_of_the_user_stays(monkeypatch):
+    async def body():
+        return random.random()
+
+    monkeypatch.setattr(random, "random", lambda: 0.25)
+    assert in_an_app(body) == [0.25]

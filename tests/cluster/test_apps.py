@@ -1,6 +1,7 @@
 """``on_each_peer`` and ``on_leader``: code that lives and dies with its server."""
 
 import asyncio
+import logging
 from contextlib import suppress
 from random import Random
 
@@ -116,6 +117,24 @@ def test_runs_repeat_and_are_saved_and_replayed_with_what_apps_print(tmp_path):
         return loaded.digest()
 
     assert run(main) == run(main)
+
+
+@virtual
+async def test_what_an_app_logs_is_in_the_timeline_as_what_it_prints(caplog):
+    cluster, log = Cluster(1), logging.getLogger("jobs")
+
+    @cluster.on_each_peer
+    async def app(group):
+        print("first", end="")
+        log.debug("below its level")
+        log.warning("%d left", 3, exc_info=KeyError("x"))
+        asyncio.get_running_loop().call_soon(log.error, "last")
+
+    await cluster.clock.sleep(1)
+    log.warning("no app")
+    lines = [line for _, kind, _, *details in cluster.recorder.rows if kind == "print" for line in details]
+    assert lines == ["first", "WARNING jobs: 3 left (KeyError('x'))", "ERROR jobs: last"]
+    assert caplog.messages == ["3 left", "last", "no app"]
 
 
 def test_apps_let_no_time_pass_at_pace_inf_and_follow_any_other_pace():

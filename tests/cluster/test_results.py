@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, Register, StateMachine
+from groupkit import Cluster, ConsensusConfig, Counter, OutcomeUnknown, Register, StateMachine
 from tests.helpers import INC, led, others, virtual
 
 
@@ -63,5 +63,6 @@ async def test_behind_a_snapshot_the_result_is_not_known() -> None:
     index = await waiting
     with pytest.raises(
         LookupError, match=r"received a snapshot instead of the command: ask the machine with group\.query"
-    ):
+    ) as raised:
         index.result
+    assert isinstance(raised.value, OutcomeUnknown)

@@ -174,7 +174,7 @@ def test_no_failure_is_hidden(tmp_path: Path) -> None:
     assert ".FFs.F....E" in printed and "2 warnings" in printed
     assert 'again: pytest "test_own.py::test_hidden[a skip]" --groupkit-seed 3\n' in printed
     assert re.search(r"test_last_step - seed 0: \S*SafetyViolated: all_up", printed)
-    assert "UserWarning: seed 0: all_up violated" in printed and "UserWarning: all_up violated" in printed
+    assert "OversightWarning: seed 0: all_up violated" in printed and "OversightWarning: all_up violated" in printed
     assert "ERROR test_own.py::test_teardown - OSError: cannot close" in printed
     assert ".E." in pytest_in(tmp_path, "-k", "unread", "-W", "error")
 
@@ -311,3 +311,71 @@ async def test_it(how):
 def test_an_assert_in_a_gather_or_a_callback_fails_the_test(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(IN_THE_BACKGROUND, encoding="utf-8")
     assert "FFF." in pytest_in(tmp_path)
+
+
+OTHER_RUNNERS = """
+import asyncio, unittest, pytest
+from groupkit import Cluster, run_sync
+
+@pytest.fixture(scope="module")
+def anyio_backend():
+    return "asyncio"
+
+@pytest.fixture(scope="module")
+async def service(anyio_backend):
+    yield
+
+def note(name):
+    with open(name, "a", encoding="utf-8") as file:
+        print(Cluster(1).seed, file=file, end=" ")
+
+def with_app():
+    cluster = Cluster(1)
+
+    async def work():
+        assert False
+
+    @cluster.on_each_peer
+    async def app(group):
+        task = asyncio.create_task(work())
+        await cluster.clock.sleep(100)
+
+    return cluster
+
+@pytest.mark.anyio
+@pytest.mark.seeds(3)
+async def test_anyio(service):
+    note("anyio")
+
+@pytest.mark.anyio
+@pytest.mark.seeds(3)
+async def test_hidden(service, seed):
+    cluster = Cluster(3, strict=True, invariants=[lambda nodes: len(nodes) == 3 or seed != 2])
+    cluster.kill("a")
+    await asyncio.gather(cluster.clock.sleep(1), return_exceptions=True)
+
+class TestCase(unittest.IsolatedAsyncioTestCase):
+    @pytest.mark.seeds(3)
+    async def test_isolated(self):
+        note("isolated")
+
+def test_sync():
+    run_sync(with_app().clock.sleep(1))
+
+def test_asyncio_run():
+    async def main():
+        await with_app().clock.sleep(1)
+
+    asyncio.run(main())
+"""
+
+
+@pytest.mark.slow
+def test_seeds_and_failures_reach_tests_that_others_run(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(OTHER_RUNNERS, encoding="utf-8")
+    printed = pytest_in(tmp_path, "-p", "anyio.pytest_plugin")
+    assert "3 failed, 2 passed" in printed and "test_hidden - seed 2: " in printed
+    assert "test_sync - groupkit.cluster.apps.AppFailed" in printed
+    assert "test_asyncio_run - groupkit.cluster.apps.AppFailed" in printed
+    pytest_in(tmp_path, "-p", "anyio.pytest_plugin", "--groupkit-seed", "17", "-k", "test_anyio or isolated")
+    assert [(tmp_path / name).read_text(encoding="utf-8") for name in ("anyio", "isolated")] == ["0 1 2 17 "] * 2

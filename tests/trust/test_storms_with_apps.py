@@ -3,9 +3,15 @@
 import asyncio
 import logging
 import random
+import sys
 import time
+import timeit
 import uuid
+from contextlib import suppress
+from datetime import datetime
 from functools import partial
+from random import uniform
+from time import monotonic
 
 import pytest
 import tenacity
@@ -75,9 +81,14 @@ async def keeps(group):
         (lambda cluster: lambda: True, "has started no app"),
         (each_second(keeps), "has changed KEPT"),
         (checked_by(lambda cluster: {}.get("done")), "returned None, and has no assert"),
-        (each_second(lambda group: asyncio.sleep(random.random())), "does not repeat"),
+        (each_second(lambda group: asyncio.sleep(uniform(0, 1))), "does not repeat"),
         (each_second(lambda group: asyncio.sleep(random.Random().random())), "does not repeat"),
-        (each_second(lambda group: asyncio.sleep(0, time.monotonic())), r"uses time\.monotonic"),
+        (each_second(lambda group: asyncio.sleep(0, monotonic())), r"uses time\.monotonic"),
+        (each_second(lambda group: asyncio.sleep(0, datetime.now())), r"uses datetime\.now"),
+        (each_second(lambda group: asyncio.sleep(0, time.strftime("%H"))), r"uses time\.strftime"),
+        (each_second(lambda group: asyncio.sleep(0, time.sleep(0))), r"test_storms_with_apps uses time\.sleep"),
+        (each_second(lambda group: asyncio.sleep(0, timeit.timeit(number=1))), r"in timeit uses time\.perf_counter"),
+        (checked_by(lambda cluster: time.time() > 0), r"uses time\.time"),
     ],
 )
 def test_a_setup_that_says_little_is_named(setup, text):
@@ -88,7 +99,9 @@ def test_a_setup_that_says_little_is_named(setup, text):
 @tenacity.retry(wait=tenacity.wait_fixed(1), retry=tenacity.retry_if_exception_type(Exception))
 async def usual(group):
     log.info("it writes")
-    await asyncio.sleep(random.Random(1).random())
+    log.warning("at %s, %s", time.strftime("%H", time.gmtime(time.time())), datetime.fromtimestamp(time.time()))
+    await asyncio.sleep(random.Random(1).random() + random.random())
+    await asyncio.to_thread(time.time)
     await group.execute(KeyValue.Put("request", uuid.uuid4()))
 
 
@@ -243,3 +256,81 @@ def test_two_asserts_of_one_function_are_two_failures():
         return culprit_of("check", caught.value)
 
     assert culprit(0) == culprit(0) != culprit(1)
+
+
+async def raises_soon():
+    await asyncio.sleep(0.1)
+    raise KeyError("lost")
+
+
+def never_reads(cluster):
+    @cluster.on_each_peer
+    async def app(group):
+        task = asyncio.create_task(raises_soon())
+        await asyncio.wait([task])
+        task.cancel()
+        await asyncio.sleep(1000)
+
+
+def test_an_exception_that_is_unread_at_the_end_fails_the_storm_and_its_script():
+    found = storm(0, setup=never_reads, peers=1, seconds=1, faults=["drift"])
+    assert "KeyError: 'lost'" in found.harm and "has not read it" in found.harm
+    with pytest.raises(AppFailed, match="has not read it"):
+        exec(found.script, {})
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_an_app_that_is_about_to_read_one_holds(seed):
+    async def reads_late(group):
+        task = asyncio.create_task(raises_soon())
+        await asyncio.sleep(7)
+        with suppress(KeyError):
+            await task
+
+    assert storm(seed, setup=each_second(reads_late), peers=3, seconds=3)
+
+
+async def exits(group=None):
+    sys.exit(0)
+
+
+@pytest.mark.parametrize("setup", [each_second(exits), checked_by(sys.exit), checked_by(exits)])
+def test_sys_exit_fails_the_storm(setup):
+    assert "SystemExit" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("setup", "status"), [("each_second(exits)", 1), ("lambda cluster: sys.exit()", 2)])
+def test_sys_exit_does_not_end_the_command_in_silence(setup, status, tmp_path, capsys):
+    text = f"import sys\nfrom tests.trust.test_storms_with_apps import each_second, exits\nsetup = {setup}"
+    (file := tmp_path / f"exits_{status}.py").write_text(text, encoding="utf-8")
+    assert main([str(file), "--seeds", "1", "--seconds", "1"]) == status
+    assert "SystemExit" in "".join(capsys.readouterr())
+
+
+def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
+    def setup(cluster):
+        @cluster.on_leader
+        async def hello(group):
+            log.warning("leads in term %d", group.term())
+
+        return jobs.reports(cluster)
+
+    given = {"setup": setup, "peers": 3, "faults": ["frozen leader"]}
+    seed = next(seed for seed in range(9) if not storm(seed, shrink=False, **given))
+    caplog.clear()
+    found = storm(seed, **given)
+    assert found.events == found.shrunk().events and "the faults of the shrunk run" in str(found)
+    assert len(caplog.messages) == sum(row[1] == "print" for row in found.cluster.recorder.rows) > 1
+    assert sum("was frozen" in line for line in found.events) == found.cell.count("freeze") == 1
+    assert all(("frozen" in line or "goes on" in line or "WARNING jobs: leads" in line) for line in found.events)
+
+
+def test_apply_that_formats_the_real_time_is_named():
+    class Stamps(StateMachine):
+        def apply(self, command, ctx):
+            time.strftime("%Y") if command else time.strftime("%Y", time.gmtime(0))
+
+    assert storm(0, machine=Stamps, commands=lambda random: 0, peers=1, seconds=1)
+    with pytest.warns(RuntimeWarning, match=r"Stamps\.apply calls time\.strftime"):
+        storm(0, machine=Stamps, commands=lambda random: 1, peers=1, seconds=1)
