@@ -31,7 +31,7 @@ def _plan(
     """Stands in for the method ``name``, whose argument at ``place`` is the callback."""
     app = current_app.get() if context is None else context.get(current_app)
     if app is not None and app.loop is loop and len(given) > place and _is_of_app(given[place]):
-        given = (*given[:place], app.call, partial(*given[place:]))
+        given = (*given[:place], app.call, partial(given[place], *given[place + 1 :]))
     if own is not None:
         return own(*given, context=context, **named)
     return getattr(type(loop), name)(loop, *given, context=context, **named)  # nest-asyncio may change the class later
