@@ -229,7 +229,15 @@ class AppTasks:
         if is_first or isinstance(error, SystemExit | EndlessLoop):
             task.add_done_callback(keep_from_log)
             self.fail(error)
-            return
+        else:
+            self._expect_reading(task, error)
+
+    def thread_finished(self, future: asyncio.Future[Any]) -> None:
+        """The future of a ``run_in_executor`` is done. Its exception counts as that of a task."""
+        if not future.cancelled() and (error := internals.exception_of(future)) is not None:
+            self._expect_reading(future, error)
+
+    def _expect_reading(self, task: asyncio.Future[Any], error: BaseException) -> None:
         raised = TaskError(task, error, self.pump.world.now, self._dropped)
         self._raised = [*[earlier for earlier in self.unread if earlier.error is not error], raised]
         if self.ended:

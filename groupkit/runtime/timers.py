@@ -102,7 +102,9 @@ class Timers:
         work = (executor or concurrent.futures.ThreadPoolExecutor(1)).submit(func, *arguments)
         if concurrent.futures.wait([work], THREAD_WAIT).not_done:
             self._app.pump.hints.app_waits_outside(f"a thread that takes more than {THREAD_WAIT:g} s")
-        return asyncio.wrap_future(work)
+        future = asyncio.wrap_future(work)
+        future.add_done_callback(self._app.thread_finished)
+        return future
 
     def run_until_complete(self, future: Any) -> Any:
         """A nested loop needs the wall clock."""

@@ -317,6 +317,20 @@ def test_a_gather_that_a_timeout_cancels_drops_no_assert():
         with_app(partial(body, AssertionError))
 
 
+@pytest.mark.parametrize("awaits", [False, True])
+def test_the_work_of_a_thread_counts_as_a_task(awaits):
+    def work():
+        raise AssertionError("in a thread")
+
+    async def body(cluster):
+        future = asyncio.get_running_loop().run_in_executor(None, work)
+        with suppress(AssertionError):
+            await (future if awaits else asyncio.wait([future]))
+
+    with nullcontext() if awaits else pytest.raises(AppFailed, match="in a thread"):
+        with_app(body)
+
+
 def test_a_forgotten_task_that_times_out_fails_at_once():
     async def waits():
         async with asyncio.timeout(1):

@@ -1,6 +1,7 @@
 """``storm(setup=)`` finds the mistakes of apps, and what it prints repeats them."""
 
 import asyncio
+import gc
 import logging
 import random
 import sys
@@ -324,6 +325,14 @@ def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
     assert len(caplog.messages) == sum(row[1] == "print" for row in found.cluster.recorder.rows) > 1
     assert sum("was frozen" in line for line in found.events) == found.cell.count("freeze") == 1
     assert all(("frozen" in line or "goes on" in line or "WARNING jobs: leads" in line) for line in found.events)
+
+
+def test_a_callback_of_the_garbage_collector_may_read_the_real_clock():
+    gc.callbacks.append(lambda phase, details: time.perf_counter())  # as that of Hypothesis does
+    try:
+        assert storm(0, setup=each_second(lambda group: asyncio.sleep(0, gc.collect(0))), peers=1, seconds=1)
+    finally:
+        gc.callbacks.pop()
 
 
 def test_apply_that_formats_the_real_time_is_named():

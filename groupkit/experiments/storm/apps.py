@@ -36,7 +36,8 @@ NO_APP: Final = "setup has started no app: write @cluster.on_leader or @cluster.
 CANNOT_FAIL: Final = "the check of setup returned None, and has no assert: let it return True or False"
 DIFFERS: Final = (
     "setup does not repeat: a second run of the same storm went another way. Make all state inside setup, draw from "
-    "random.Random(cluster.seed) or inside an app from the module random, and read no real clock"
+    "random.Random(cluster.seed) or inside an app from the module random, read no real clock, and do not depend on "
+    "the order of a set, such as those of asyncio.wait and as_completed"
 )
 OF_CHANCE: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
 LONGEST_CHECK: Final = 600  # virtual seconds

@@ -6,6 +6,7 @@ and in any library."""
 from __future__ import annotations
 
 import dis
+import gc
 import random
 import sys
 import time
@@ -99,12 +100,13 @@ _SHARED: Final = random.random.__self__  # type: ignore[attr-defined]  # the gen
 
 
 def _is_for_user(caller: FrameType) -> bool:
-    """False for the calls of groupkit and asyncio, and inside logging, imports and finalizers."""
+    """False for the calls of groupkit and asyncio, and inside logging, imports and the garbage collector."""
     if _package(caller) in ("groupkit", "groupkit_widgets", "asyncio"):
         return False
+    of_collector = [getattr(callback, "__code__", None) for callback in gc.callbacks]
     frame: FrameType | None = caller
     while frame is not None and _package(frame) != "groupkit":
-        if _package(frame) in FOR_THEMSELVES or frame.f_code.co_name == "__del__":
+        if _package(frame) in FOR_THEMSELVES or frame.f_code.co_name == "__del__" or frame.f_code in of_collector:
             return False
         frame = frame.f_back
     return True
@@ -121,7 +123,10 @@ def used_by_apps(calls: RealCalls) -> list[str]:
 
 
 def _app_warning(call: RealCall) -> str:
-    way_out = "this storm has not tested what depends on it. An app gets its peer's clock by 'import time; time.time()'"
+    way_out = (
+        "this storm has not tested what depends on it. In an app, write 'import time' and call time.time(); in the "
+        "check of setup, read cluster.clock.now"
+    )
     if call.function == SLEEP:
         way_out = "no virtual time passes meanwhile. Use await asyncio.sleep(seconds)"
     return f"{call.caller} in {call.module} uses {call.function}(), which is not simulated: {way_out}"
