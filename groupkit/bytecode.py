@@ -133,9 +133,9 @@ def may_return_none(code: CodeType) -> bool:
     return any(value is None for value in _returned(code))
 
 
-def only_asserts(code: CodeType) -> bool:
-    """Whether a function has a ``raise`` or an ``assert``, and returns nothing."""
-    return raises(code) and all(value is None for value in _returned(code))
+def returns_nothing(code: CodeType) -> bool:
+    """Whether every ``return`` of a function gives None."""
+    return all(value is None for value in _returned(code))
 
 
 def does_nothing(code: CodeType) -> bool:

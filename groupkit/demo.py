@@ -23,6 +23,7 @@ from rich.text import Text
 from groupkit import Cluster, CommandLost, Counter, Group, IndexRange, PeerId, Timeline, run
 from groupkit.timeline.colours import term_colour
 from groupkit.timeline.periods import history_of
+from groupkit.whole_files import replacing
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -250,7 +251,8 @@ def draw(timeline: Timeline, png: Path) -> None:
     from groupkit import plot
 
     figure: Any = plot.committed(timeline).figure
-    figure.savefig(png, dpi=150, format="png")
+    with replacing(png) as partial:
+        figure.savefig(partial, dpi=150, format="png")
 
 
 async def play(console: Console, seed: int) -> tuple[Timeline, list[Moment]]:
@@ -279,7 +281,10 @@ def main(words: Sequence[str] | None = None) -> int:
     console.width = min(console.width, WIDEST)
     timeline, moments = run(lambda: play(console, given.seed))
     console.print(leadership_table(timeline.leadership()), committed_table(timeline.committed(), moments))
-    draw(timeline, given.png)
+    try:
+        draw(timeline, given.png)
+    except OSError as error:
+        parser.exit(2, f"{given.png} cannot be written ({error.strerror}): name another file with --png\n")
     console.print(f"The commit plot: {given.png}", soft_wrap=True, markup=False)
     return 0
 

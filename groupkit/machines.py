@@ -9,7 +9,7 @@ from typing import Any
 
 from groupkit.arguments import is_number, is_whole
 from groupkit.plain import short_repr
-from groupkit.raft.fingerprints import same
+from groupkit.plain.sameness import same_value
 from groupkit.raft.machine import Context, StateMachine
 
 
@@ -94,7 +94,7 @@ class Register(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class CompareAndSet:
-        """Set the register to ``new`` if it is ``old``."""
+        """Set the register to ``new`` if it equals ``old``. A list is no tuple, and True is not 1."""
 
         old: Any
         new: Any
@@ -114,7 +114,7 @@ class Register(StateMachine):
             self.value = command.value
             return None
         if isinstance(command, Register.CompareAndSet):
-            swapped = same(self.value, command.old)
+            swapped = _is_expected(self.value, command.old)
             if swapped:
                 self.value = command.new
             return swapped
@@ -207,6 +207,14 @@ class KeyValue(StateMachine):
         if isinstance(query, KeyValue.Items):
             return dict(self.items)
         raise _unknown(self, "query", query, "Get(k) and Items()")
+
+
+def _is_expected(value: Any, old: Any) -> bool:
+    """Compares as ``check.RegisterModel`` does. A copy counts too, also of an object without an ``==``, since a peer
+    that has restored a snapshot must decide as the others do."""
+    from groupkit.check.models import same  # the checker would be a tenth of the time to import Cluster
+
+    return same(value, old) or same_value(value, old)
 
 
 def _unknown(machine: StateMachine, what: str, value: Any, known: str) -> TypeError:

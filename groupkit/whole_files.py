@@ -1,6 +1,4 @@
-"""Writes a file whole or not at all: a full disk or an interrupt leaves the earlier file as it was.
-
-``lessons.py`` runs this file before anything is installed, so it uses only the standard library."""
+"""Writes a file whole or not at all: a full disk or an interrupt leaves the earlier file as it was."""
 
 import errno
 import os

@@ -3,9 +3,13 @@
 import errno
 import os
 import stat
+import subprocess
+import sys
+from xml.etree import ElementTree
 
 import pytest
 
+from groupkit.plain.text import svg_text
 from groupkit.whole_files import replacing, write_whole
 
 posix = pytest.mark.skipif(os.name != "posix", reason="needs links, pipes and permissions")
@@ -44,3 +48,38 @@ def test_a_pipe_is_written_to(tmp_path):
     write_whole(pipe, "text")
     assert os.read(reader, 10) == b"text" and pipe.is_fifo()
     os.close(reader)
+
+
+FULL_DISK = """
+import resource, signal, sys
+from groupkit import exercises
+from groupkit.exercises import __main__ as command, class_grading, file_grading
+
+def grade_all(wanted, found):
+    signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (20, 20))  # no file can grow beyond so many bytes from now on
+    return [class_grading.Mark(file_grading.ungraded(exercises.disk, "why"), {})]
+
+class_grading.grade_all = grade_all
+sys.exit(command.main(["class", "disk", "class"]))
+"""
+
+
+@posix
+@pytest.mark.slow
+def test_a_full_disk_leaves_the_earlier_grades(tmp_path):
+    (tmp_path / "class").mkdir()
+    write_whole(tmp_path / "class" / "ann.py", "x = 1")
+    write_whole(tmp_path / "grades.csv", "earlier")
+    done = subprocess.run([sys.executable, "-c", FULL_DISK], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 2 and "Make room on the disk" in done.stderr and "Traceback" not in done.stderr
+    assert (tmp_path / "grades.csv").read_bytes() == b"earlier" and sorted(os.listdir(tmp_path)) == [
+        "class",
+        "grades.csv",
+    ]
+
+
+def test_no_character_makes_an_svg_malformed():
+    text = "".join(map(chr, [*range(0x300), 0xD800, 0xDFFF, 0xFFFE, 0xFFFF, 0x1F600]))
+    assert ElementTree.fromstring(f'<text id="{svg_text(text)}">{svg_text(text)}</text>').text.endswith("\U0001f600")
+    assert svg_text("\x1b[1;31m<red>\x1b[0m") == "&lt;red&gt;"

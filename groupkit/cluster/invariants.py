@@ -19,6 +19,7 @@ from groupkit.sim import links
 from groupkit.warning_types import InvariantWarning
 
 if TYPE_CHECKING:
+    from groupkit.check.checker import ContinuedCheck
     from groupkit.cluster.nodes import NodeProtocol
     from groupkit.cluster.raft_cluster import RaftCluster
     from groupkit.cluster.run import Run
@@ -131,6 +132,7 @@ class Observer:
         self._invariants: Sequence[Invariant] = ()
         self._broken: set[int] = set()  # invariants that do not hold at the moment
         self._answers: dict[int, int] = {}  # of clients, when the invariant was checked last
+        self._checks: dict[int, ContinuedCheck] = {}  # for each ``Linearizable``
         self._waits: list[tuple[weakref.ref[Wait[None]], Callable[[Any], Any]]] = []
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
@@ -165,6 +167,7 @@ class Observer:
             self._answers[place] = self._protocol.answers()
             if self._answers[place] == before:
                 return
+            check, wanted = self._continued(place, check, wanted)
         more: dict[str, Any] = {}
         if "messages" in wanted:
             on_their_way = links.in_flight(self._run.world)
@@ -183,6 +186,16 @@ class Observer:
             self._run.invariant_broken(name_of(check), why)
         elif not why:
             self._broken.discard(place)
+
+    def _continued(self, place: int, check: Any, wanted: frozenset[str]) -> Invariant:
+        """For ``Linearizable``, the check that continues from its last call in this run. Others stay as they are."""
+        from groupkit.check.checker import ContinuedCheck, Linearizable  # a tenth of the time to import Cluster
+
+        if type(check).__call__ is not Linearizable.__call__:
+            return check, wanted
+        if place not in self._checks:
+            self._checks[place] = ContinuedCheck(check, self._protocol.growing_history())
+        return self._checks[place], frozenset()
 
 
 def _fallen_during_writes(check: Any, nodes: Nodes, more: dict[str, Any], world: World) -> str:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 from groupkit.arguments import seconds
 from groupkit.cluster import obstacles, summary
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
+from groupkit.cluster.operations import NodeHistory, operation_of
 from groupkit.cluster.peer import checked_peers
 from groupkit.cluster.when import LED
 from groupkit.nodes.host import NodeHost, Shared, kept_copy
@@ -210,12 +211,11 @@ class NodeProtocol:
 
     def history(self, *, weak: bool = True) -> list[Operation]:
         """The requests of all clients with their answers. Requests that were only refused are left out."""
-        from groupkit.check import Operation  # the checker would be a tenth of the time to import Cluster
+        return list(map(operation_of, self._shared.history()))
 
-        return [
-            Operation(one.client, one.call, one.ret, kept_copy(one.value), kept_copy(one.output))
-            for one in self._shared.history()
-        ]
+    def growing_history(self) -> NodeHistory:
+        """The history for a check that continues from its last call."""
+        return NodeHistory(self._shared)
 
     def answers(self) -> int:
         """How many requests were answered so far."""

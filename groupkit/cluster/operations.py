@@ -9,11 +9,14 @@ from itertools import count, repeat
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.machines import Counter, KeyValue, Register
+from groupkit.nodes.host import kept_copy
 from groupkit.plain import opened
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.sim.recorder import Row
+    from groupkit.nodes.requests import Operation as Asked
+    from groupkit.nodes.requests import Requests
+    from groupkit.sim.recorder import Recorder, Row
 
 STEP: Final = 1e-9  # seconds between two events of the same instant: no two times are equal, and the order is kept
 LEFT_OUT: Final = object()
@@ -42,25 +45,92 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
     single key, and with ``weak=False`` weak queries. A peer that received a snapshot instead of a command does not know
     its result: the command counts as not answered, unless its ready-made model needs no result.
     """
-    calls: dict[int, _Call] = {}
-    now, log = 0.0, _Log()
-    for row in rows:
-        if row[1] in ("log", "committed"):
-            log.learn(row)
-        if row[1] not in ("command", "query", "answer"):
-            continue
-        now = max(row[0], now + STEP)
-        number, what = row[3], row[4]
-        if row[1] == "query":
-            calls[number] = _Call(row[2], now, (row[5],), happened=False, weak=what == "weak")
-        elif what == "submitted":
-            calls[number] = _Call(row[2], now, row[5][1], happened=True, weak=False)
-        elif number in calls:  # its first row may have been trimmed
-            calls[number].learn(row, now, results.get(number, ()), log)
-    found = [one for call in calls.values() if weak or not call.weak for one in call.operations()]
-    history = History(one.operation for one in found)
-    history.likely_order = log.order(found)
-    return history
+    reader = HistoryReader(results)
+    reader.read(rows)
+    return reader.history(weak=weak)
+
+
+class HistoryReader:
+    """Makes operations of the rows of a run, which it may get a few at a time."""
+
+    def __init__(self, results: Mapping[int, Sequence[Any]]) -> None:
+        self._results = results
+        self._calls: dict[int, _Call] = {}
+        self._now, self._log = 0.0, _Log()
+
+    def read(self, rows: Iterable[Row]) -> list[_Call]:
+        """Take over the next rows. Returns the calls that they begin or change."""
+        calls, changed = self._calls, {}
+        for row in rows:
+            if row[1] in ("log", "committed"):
+                self._log.learn(row)
+            if row[1] not in ("command", "query", "answer"):
+                continue
+            now = self._now = max(row[0], self._now + STEP)
+            number, what = row[3], row[4]
+            if row[1] == "query":
+                calls[number] = _Call(row[2], now, (row[5],), happened=False, weak=what == "weak")
+            elif what == "submitted":
+                calls[number] = _Call(row[2], now, row[5][1], happened=True, weak=False)
+            elif number in calls:
+                calls[number].learn(row, now, self._results.get(number, ()), self._log)
+            else:  # its first row was trimmed
+                continue
+            changed[number] = calls[number]
+        for call in changed.values():
+            call.former, call.placed = call.placed, list(call.operations())
+        return list(changed.values())
+
+    def history(self, *, weak: bool = True) -> History:
+        """The operations of all rows so far."""
+        placed = [one for call in self._calls.values() if weak or not call.weak for one in call.placed]
+        history = History(one.operation for one in placed)
+        history.likely_order = self._log.order(placed)
+        return history
+
+
+class RaftHistory:
+    """The ``GrowingHistory`` of a run of groupkit's own Raft."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self._recorder, self._read = recorder, 0
+        self._reader = HistoryReader(recorder.results)
+        self.history = self._reader.history
+
+    def changes(self) -> tuple[list[Operation], list[Operation]]:
+        """See ``GrowingHistory``."""
+        self._read, rows = self._recorder.since(self._read)
+        calls = self._reader.read(rows)
+        gone = [one.operation for call in calls for one in call.former]
+        return gone, [one.operation for call in calls for one in call.placed]
+
+
+class NodeHistory:
+    """The ``GrowingHistory`` of the requests to users' nodes."""
+
+    def __init__(self, requests: Requests) -> None:
+        self._requests = requests
+        self._changed = requests.follow()
+        self._operations: dict[Asked, Operation] = {}
+
+    def changes(self) -> tuple[list[Operation], list[Operation]]:
+        """See ``GrowingHistory``."""
+        gone = [self._operations.pop(asked) for asked in self._changed if asked in self._operations]
+        new = {asked: operation_of(asked) for asked in self._changed if asked.counts}
+        self._operations |= new
+        self._changed.clear()
+        return gone, list(new.values())
+
+    def history(self) -> list[Operation]:
+        """See ``GrowingHistory``."""
+        return [self._operations[asked] for asked in self._requests.history()]
+
+
+def operation_of(asked: Asked) -> Operation:
+    """A request to a node, with copies of its value and its answer."""
+    from groupkit.check import Operation  # the checker would be a tenth of the time to import Cluster
+
+    return Operation(asked.client, asked.call, asked.ret, kept_copy(asked.value), kept_copy(asked.output))
 
 
 class _Placed(NamedTuple):
@@ -112,6 +182,8 @@ class _Call:
     ret: float | None = None
     outputs: Sequence[Any] = ()
     place: float | None = None
+    placed: Sequence[_Placed] = ()  # its operations
+    former: Sequence[_Placed] = ()  # the same, before its last change
 
     def learn(self, row: Row, now: float, results: Sequence[Any], log: _Log) -> None:
         """Take over the outcome from a later row."""

@@ -14,7 +14,7 @@ from groupkit.cluster.group import Group
 from groupkit.cluster.group_builder import GroupBuilder
 from groupkit.cluster.invariants import OF_RAFT
 from groupkit.cluster.member import Member
-from groupkit.cluster.operations import operations
+from groupkit.cluster.operations import RaftHistory, operations
 from groupkit.plain.objects import copy_to_read
 from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.raft.host import RaftHost, Spec
@@ -161,6 +161,10 @@ class RaftProtocol:
         """All commands and queries with their results."""
         recorder = self.run.timeline().recorder
         return operations(recorder.rows, recorder.results, weak=weak)
+
+    def growing_history(self) -> RaftHistory:
+        """The history for a check that continues from its last call."""
+        return RaftHistory(self.run.timeline().recorder)
 
     def answers(self) -> int:
         """How many commands and queries had their results so far."""

@@ -29,6 +29,7 @@ from groupkit.exercises.catalogue import ALL, Entry, look_up
 from groupkit.exercises.file_grading import LIMIT, grade_file
 from groupkit.exercises.handed_out import classes_in
 from groupkit.exercises.layouts import LAYOUTS, UnclearLayout
+from groupkit.whole_files import write_whole
 
 PROGRAM = "groupkit exercises"
 EXERCISES = f"{', '.join(ALL)}; or one of your own: my.py:lock"
@@ -38,10 +39,16 @@ def main(arguments: list[str] | None = None) -> int:
     """Run the command line. Returns the exit status."""
     print_any_text()
     given = sys.argv[1:] if arguments is None else arguments
-    if given[:1] == ["new"]:
-        return _new(given[1:])
-    if given[:1] == ["class"]:
-        return _class(given[1:])
+    try:
+        if given[:1] == ["new"]:
+            return _new(given[1:])
+        return _class(given[1:]) if given[:1] == ["class"] else _grade(given)
+    except OSError as error:  # of a result or of a temporary file, as a rule because the disk is full
+        print(f"{PROGRAM}: {error}. Make room on the disk, or use another folder", file=sys.stderr)
+        return 2
+
+
+def _grade(given: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=PROGRAM,
         description="Grade a solution of an exercise.",
@@ -96,7 +103,7 @@ def _split(solution: str) -> tuple[str, str]:
 
 def _write(parser: argparse.ArgumentParser, path: Path, data: object) -> None:
     try:
-        path.write_text(json.dumps(data, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
+        write_whole(path, json.dumps(data, indent=1, ensure_ascii=False) + "\n")
     except OSError as error:
         parser.error(f"{path} cannot be written ({error.strerror}): close it in other programs, or name another file")
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import errno
 import itertools
 import os
 import sys
@@ -12,8 +13,10 @@ from pathlib import Path
 from groupkit.exercises.class_grading import Mark
 from groupkit.exercises.results import Result
 from groupkit.exercises.submissions import Course
+from groupkit.whole_files import replacing
 
 Rows = list[list[str]]
+ERRORS = "backslashreplace"  # for the names of files that are no Unicode
 
 
 def grades(course: Course, marks: list[Mark], points: float) -> Rows:
@@ -51,25 +54,32 @@ def first_mistake(result: Result) -> str:
 
 
 def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
-    """Write the table, to a new file if ``path`` cannot be written: Excel locks what it shows. Returns the file."""
+    """Write the table, to a new file if ``path`` cannot be written: Excel locks what it shows. Returns the file.
+
+    ``OSError`` if no file can be written."""
     try:
         _write(path, rows, encoding)
         return path
     except OSError as error:
-        print(f"{path} cannot be written ({error.strerror}). Is it open in another program?", file=sys.stderr)
+        hint = "" if error.errno == errno.ENOSPC else " Is it open in another program?"
+        print(f"{path} cannot be written ({error.strerror}), and stays as it was.{hint}", file=sys.stderr)
     numbered = (path.with_stem(f"{path.stem}-{number}") for number in itertools.count(2))
     other = next(one for one in numbered if not os.path.lexists(one))
     try:
         _write(other, rows, encoding)
     except OSError:  # the whole folder cannot be written
         other = Path(tempfile.mkdtemp(prefix="groupkit-"), path.name)
-        _write(other, rows, encoding)
+        try:
+            _write(other, rows, encoding)
+        except OSError:
+            other.parent.rmdir()
+            raise
     print(f"The table is in {other} instead.", file=sys.stderr)
     return other
 
 
 def _write(path: Path, rows: Rows, encoding: str) -> None:
-    with open(path, "w", newline="", encoding=encoding, errors="backslashreplace") as file:
+    with replacing(path) as partial, open(partial, "w", newline="", encoding=encoding, errors=ERRORS) as file:
         csv.writer(file).writerows([map(as_text, row) for row in rows])
 
 

@@ -5,22 +5,27 @@ from __future__ import annotations
 import builtins
 import inspect
 import re
+import sys
 import textwrap
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from importlib import import_module
 from types import CodeType, FunctionType, ModuleType
-from typing import Any
+from typing import Any, Final
 
 from groupkit.bytecode import globals_read
-from groupkit.cluster.as_python import definitions_in, written
+from groupkit.cluster.source_writer import SourceWriter, lambda_source
 from groupkit.experiments.find_source import ANNOTATIONS, LAZY, Main, compiled
 from groupkit.experiments.import_paths import import_line, path_lines
+from groupkit.plain import class_name, short_repr
+
+STRING: Final = r"""'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*\""""  # a literal in one line
 
 
 class Preamble:
     """What ``written(value)`` needs for each of ``values``. A cell knows what its notebook has defined; for a script
-    that is taken from ``main``. What was defined inside a function is defined again in both."""
+    that is taken from ``main``. What was defined inside a function is defined again in both. What cannot be defined
+    is named in a comment. Lines that use the values have to pass ``adapted``."""
 
     def __init__(self, values: Iterable[Any], main: Main | None = None) -> None:
         self._main = main
@@ -29,33 +34,75 @@ class Preamble:
         self._texts: dict[tuple[float, str], str] = {}  # by their places in ``main``
         self._missing: list[str] = []
         self._locals: dict[str, Any] = {}
+        self._variables: list[tuple[float, str]] = []  # the keys of those ``_texts`` that a writer has made
+        self._writer = SourceWriter()
+        self._meanings: dict[str, Any] = {}  # what the names of the values' classes and functions stand for
         self.names: set[str] = set()
         for value in values:
             self._need(value)
         if self.names.difference(*self._imports.values()):
             self._global("__main__", "*")
+        modules = sorted({path.partition(".")[0] for path in self._writer.paths})
+        self._aliases = {module: self._free_name(module) for module in modules}
+        self._texts |= {key: self.adapted(self._texts[key]) for key in self._variables}
+
+    def _free_name(self, module: str) -> str:
+        """A name for the module: ``datetime_`` if the user has written ``from datetime import datetime``."""
+        name, variables = module, vars(sys.modules["__main__"]) | self._locals
+        while variables.get(name, None if name in self.names else sys.modules[module]) is not sys.modules[module]:
+            name += "_"
+        return name
+
+    def adapted(self, line: str) -> str:
+        """The line with the names under which this preamble imports modules."""
+
+        def renamed(match: re.Match[str]) -> str:
+            module, _, rest = match[0].partition(".")
+            return f"{self._aliases[module]}.{rest}" if match[0] in self._writer.paths else match[0]
+
+        return re.sub(rf"{STRING}|(?<![\w.])\w+\.\w+", renamed, line)
 
     def lines(self, first_imports: Iterable[str]) -> list[str]:
         """All of it. Definitions end with an empty line."""
         texts = [self._texts[key] for key in sorted(self._texts, key=lambda key: key[0])]
         own = re.sub(r"\n{3,}", "\n\n\n", "\n".join(texts)).strip("\n")
+        first = list(first_imports)
+        modules = [f"import {module}" + f" as {name}" * (name != module) for module, name in self._aliases.items()]
+        unwritten = dict.fromkeys(short_repr(value, 60).replace("\n", " ") for value in self._writer.unwritten)
         return [
             *([ANNOTATIONS] if self._lazy and own else []),
             *(path_lines(self._imports) if self._main else []),
-            *first_imports,
-            *[import_line(module, list(names)) for module, names in self._imports.items()],
+            *[line for line in modules if line not in texts],
+            *first,
+            *self._import_lines(first),
             *([f"# define here: {', '.join(dict.fromkeys(self._missing))}"] if self._missing else []),
+            *[f"# fill in below, since it cannot be written as Python: {text}" for text in unwritten],
             *([own, ""] if own else []),
         ]
 
+    def _import_lines(self, first: list[str]) -> Iterator[str]:
+        """The imports of the values' classes and functions, without those that ``first`` has."""
+        for module, names in self._imports.items():
+            start = f"from {module} import "
+            done = [name for line in first if line.startswith(start) for name in line.removeprefix(start).split(", ")]
+            if rest := [name for name in names if name not in done]:
+                yield import_line(module, rest)
+
     def _need(self, value: Any) -> None:
-        for one in definitions_in(value):
-            if one.__name__ == "<lambda>":
-                self._used_by(compiled(written(one), lazy=False), [one])
-            elif "<locals>" in one.__qualname__:
-                self._local(one.__name__, one)
-            else:  # a class inside another comes with that
-                self._global(one.__module__, one.__qualname__.partition(".")[0])
+        known = len(self._writer.definitions)
+        self._writer.write(value)
+        for definition in dict.fromkeys(self._writer.definitions[known:]):
+            name = class_name(definition).partition(".")[0]  # a class inside another comes with that
+            if name == "<lambda>":
+                self._used_by(compiled(lambda_source(definition), lazy=False), [definition])
+            elif self._meanings.setdefault(class_name(definition), definition) is not definition:
+                self._missing.append(f"{name} of {definition.__module__} under another name")
+            elif "<locals>" in definition.__qualname__:
+                self._local(definition.__name__, definition)
+            elif hasattr(sys.modules.get(definition.__module__), name):
+                self._global(definition.__module__, name)
+            else:  # such as a class that namedtuple() has made inside a function
+                self._missing.append(name)
 
     def _global(self, module: str, name: str) -> None:
         self.names.add(name)
@@ -84,7 +131,9 @@ class Preamble:
             return
         self._locals[name] = value
         try:
-            self._texts[place, name] = self._definition(name, value)
+            self._texts[place, name] = text = self._definition(name, value)
+            if text.startswith(f"{name} = "):
+                self._variables.append((place, name))
         except (OSError, SyntaxError, TypeError):  # its source is not known, or sets variables of a function around it
             self._missing.append(name)
 
@@ -99,7 +148,7 @@ class Preamble:
             self._lazy |= any(one.__code__.co_flags & LAZY for one in functions)
             self._used_by(compiled(text, self._lazy), functions, value)
             return f"\n\n{text}\n\n"
-        text = written(value, "?")
+        text = SourceWriter("?").write(value)
         compiled(text, lazy=False)
         self._need(value)
         return "" if text == name else f"{name} = {text}"

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
+from copy import deepcopy
 from typing import Any, Final
 
 from groupkit.nodes.node import Node
 from groupkit.plain import PLAIN, plain_copy
+from groupkit.plain.copies import is_immutable
+from groupkit.plain.sameness import is_copy, same_value
 from groupkit.plain.states import States
 
 PICKLE: Final = "(pickle)"
@@ -17,10 +20,12 @@ class Durable:
     """The attributes ``names`` of ``node``, which is new. ``TypeError`` if one cannot be written.
 
     A disk is a dict. It has a copy of each attribute while all are plain data, which is fast. Otherwise it has one
-    pickle of all, so that an object remains one object if two attributes hold it."""
+    pickle of all, so that an object remains one object if two attributes hold it. Values on a disk are
+    replaced, and never changed."""
 
     def __init__(self, node: Node, names: tuple[str, ...]) -> None:
         self._names = names
+        self._flat: dict[str, Any] = {}  # copies on the disk that are lists, dicts or sets of immutable values
         self._states = States(node, [getattr(node, name) for name in names])
         self.save(node, {})
 
@@ -32,18 +37,29 @@ class Durable:
         try:
             for name in self._names:
                 value = getattr(node, name)
-                kind = type(value)
-                if kind in PLAIN:
+                if type(value) in PLAIN:
                     disk[name] = value
-                elif (
-                    name not in disk
-                    or type(disk[name]) is not kind
-                    or disk[name] != value
-                    or (kind is dict and list(disk[name]) != list(value))  # only their order has changed
-                ):
-                    disk[name] = _updated(disk.get(name), value)
+                else:
+                    disk[name] = self._copy(name, value, disk.get(name))
         except Exception:  # it is no plain data
             self._save_pickle(node, disk)
+
+    def _copy(self, name: str, value: Any, old: Any) -> Any:
+        """A copy of ``value`` for the disk, which has ``old``. Only what is new costs a deep copy."""
+        if type(old) is type(value) and self._flat.get(name) is old:
+            flat = _shallow_copy(value, old)
+            if flat is not None:
+                self._flat[name] = flat
+                return flat
+        if type(old) is list and type(value) is list and is_copy(old, value[: len(old)]):
+            copy = old + plain_copy(value[len(old) :])
+        elif is_copy(old, value):
+            return old
+        else:
+            copy = plain_copy(value)
+        if _is_flat(copy):
+            self._flat[name] = copy
+        return copy
 
     def _save_pickle(self, node: Node, disk: dict[str, Any]) -> None:
         values = {name: getattr(node, name) for name in self._names}
@@ -65,7 +81,7 @@ class Durable:
         To look for that at each write would take too long."""
         with suppress(Exception):  # the handler that has crashed may have left anything
             values = {name: getattr(node, name) for name in self._names}
-            if _shares(list(values.values())) and values == disk:
+            if _shares(list(values.values())) and same_value(values, disk):
                 self._save_pickle(node, disk)
 
     def load(self, node: Node, disk: dict[str, Any], copy: Callable[[Any], Any]) -> None:
@@ -73,7 +89,7 @@ class Durable:
         if PICKLE in disk:
             values = self._states.load(disk[PICKLE], node)
         else:
-            values = {name: copy(value) for name, value in disk.items()}
+            values = {name: _loaded(value, copy) for name, value in disk.items()}
         for name, value in values.items():
             object.__setattr__(node, name, value)
         if PICKLE in disk:  # a copy may have another pickle, which must not count as a write
@@ -92,9 +108,32 @@ def _shares(values: list[Any]) -> bool:
     return False
 
 
-def _updated(old: Any, value: Any) -> Any:
-    """A copy of ``value`` for the disk. If a list has only grown, its former copy ``old`` is used again."""
-    if type(value) is list and type(old) is list and len(old) < len(value) and value[: len(old)] == old:
-        old += plain_copy(value[len(old) :])
-        return old
-    return plain_copy(value)
+def _is_flat(value: Any) -> bool:
+    """Whether it is a list, dict or set of immutable values, such as a log of tuples."""
+    if type(value) is dict:
+        return all(map(is_immutable, value.values()))
+    return type(value) is set or (type(value) is list and all(map(is_immutable, value)))
+
+
+def _shallow_copy(value: Any, old: Any) -> Any:
+    """A shallow copy of ``value`` if it is flat as ``old`` is, because it is equal or has only grown; else None.
+
+    ``==`` does not decide whether to write, since it overlooks some changes. It only saves a look at each element,
+    which would take ten times as long as the copy."""
+    copy = value.copy()
+    added = []
+    if type(copy) is list:
+        added = copy[len(old) :]
+        del copy[len(old) :]
+    if copy != old or not all(map(is_immutable, added)):
+        return None
+    if added:
+        copy += added
+    return copy
+
+
+def _loaded(value: Any, copy: Callable[[Any], Any]) -> Any:
+    try:
+        return copy(value)
+    except TypeError:  # a shallow copy has taken along an object in a field that == ignores
+        return deepcopy(value)

@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from groupkit.plain.sameness import same_value
 from groupkit.sim.disks import WriteQueue, lose_writes
 
 if TYPE_CHECKING:
@@ -22,7 +23,7 @@ class FaultyDisk:
         self._queue = WriteQueue(host.world, host.process, self._written, self._resume)
         self._began = 0.0  # the time of the last write
         self._resuming = False
-        self._acknowledged = _copy(host.disk)
+        self._acknowledged = dict(host.disk)
         self._unsynced: deque[tuple[float, dict[str, Any]]] = deque()  # when a write syncs, and the disk before it
 
     def changed(self) -> None:
@@ -43,8 +44,8 @@ class FaultyDisk:
         """A handler has ended. Returns whether what it sent has to wait for a write."""
         host = self._host
         if not self._queue.writing:
-            if host.disk == self._acknowledged:
-                self._acknowledged = _copy(host.disk)  # equal dicts may have another order
+            if same_value(host.disk, self._acknowledged):
+                self._acknowledged = dict(host.disk)  # the next comparison is quick where both share their values
             elif host.process.write_time:
                 self._began = host.world.now
                 self._queue.write()
@@ -68,7 +69,7 @@ class FaultyDisk:
     def _acknowledge(self) -> None:
         host = self._host
         self._unsynced.append((host.world.now + host.process.sync_delay, self._acknowledged))
-        self._acknowledged = _copy(host.disk)
+        self._acknowledged = dict(host.disk)
         self._sync()
 
     def _sync(self) -> None:
@@ -88,8 +89,3 @@ class FaultyDisk:
         action(*arguments)
         self._resuming = False
         self._queue.resume_next()
-
-
-def _copy(disk: dict[str, Any]) -> dict[str, Any]:
-    """The host extends the lists on its disk in place, and replaces all other values."""
-    return {name: list(value) if type(value) is list else value for name, value in disk.items()}

@@ -58,6 +58,11 @@ class Operation:
     ret: float | None = None
     output: Any = None
 
+    @property
+    def counts(self) -> bool:
+        """Whether it belongs to the history: it does not if it was only refused."""
+        return self.answered or bool(self.held) or not self.refused
+
 
 class Requests:
     """The requests of all clients of one cluster."""
@@ -68,6 +73,16 @@ class Requests:
         self.tried = 0  # how many there were
         self.answers = 0  # that reached their clients
         self._last_call = self._last_answer = -1.0  # their times in the history
+        self._followers: list[dict[Operation, None]] = []
+
+    def follow(self) -> dict[Operation, None]:
+        """A dict with all operations as keys. The caller may clear it; each operation that changes is added again."""
+        self._followers.append(dict.fromkeys(self.operations.values()))
+        return self._followers[-1]
+
+    def _changed(self, operation: Operation) -> None:
+        for changed in self._followers:
+            changed[operation] = None
 
     def called(self, outside: bool, client: str, key: Any, value: Any, now: float) -> None:
         """A client tries a request, perhaps again."""
@@ -76,12 +91,14 @@ class Requests:
             # equal times would mean that the request overlaps with one that was answered before it
             self._last_call = max(now, self._last_answer + 1e-9)
             self.operations[name] = Operation(client, value, self._last_call)
+            self._changed(self.operations[name])
 
     def received(self, request: Request) -> None:
         """A node has received the request."""
         operation = self._operation(request)
         if operation is not None:
             operation.held += 1
+            self._changed(operation)
 
     def passed(self, request: Request, refused: bool) -> None:
         """A node has refused the request, or forwarded it: so it has done nothing for it."""
@@ -90,6 +107,7 @@ class Requests:
             request.open = False
             operation.held -= 1
             operation.refused |= refused
+            self._changed(operation)
 
     def _operation(self, request: Request) -> Operation | None:
         return self.operations.get((request.attempt > 0, request.client, request.key))
@@ -101,10 +119,11 @@ class Requests:
             self._last_answer = max(now, self._last_call)
             operation.answered, operation.ret, operation.output = True, self._last_answer, value
             self.answers += 1
+            self._changed(operation)
 
     def history(self) -> list[Operation]:
         """What clients have asked for, without what was only refused."""
-        return [one for one in self.operations.values() if one.answered or one.held or not one.refused]
+        return [one for one in self.operations.values() if one.counts]
 
     def finish(self, number: int, outcome: str, value: Any) -> None:
         """The end of an attempt from outside. What comes after it is too late."""

@@ -55,12 +55,15 @@ def opened(command: Any) -> Any:
 
 def copied(result: Any) -> Any:
     """``result`` if it is immutable plain data, else a deep copy."""
+    return result if type(result) in FIXED or is_immutable(result) else copy.deepcopy(result)
+
+
+def is_immutable(value: Any) -> bool:
+    """Whether ``value`` is plain data in which nothing can change."""
     try:
-        if type(result) in FIXED or _scan(result, lambda: "the result"):
-            return result
+        return _scan(value, lambda: "the value")
     except TypeError:
-        pass
-    return copy.deepcopy(result)
+        return False
 
 
 def _scan(value: Any, where: Callable[[], str]) -> bool:

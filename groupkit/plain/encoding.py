@@ -25,7 +25,7 @@ from typing import Any
 
 from groupkit.plain.names import Names, Stamp
 from groupkit.plain.pickles import Packed
-from groupkit.plain.text import plain_type, stable_repr
+from groupkit.plain.text import is_named_tuple, plain_type, stable_repr
 
 DEEPEST = 100  # levels of a value in a file: functions call themselves for each
 LONG = 2000  # bits; Python's limit for decimal digits can be as low as 640
@@ -94,11 +94,6 @@ def _encode_object(value: Any) -> dict[str, Any]:
     elif is_named_tuple(kind):
         form["fields"] = dict(zip(kind._fields, map(encode, value)))
     return form
-
-
-def is_named_tuple(kind: type) -> bool:
-    """Whether this class was made with ``NamedTuple`` or ``namedtuple``."""
-    return issubclass(kind, tuple) and hasattr(kind, "_fields")
 
 
 def _home(kind: type) -> str:

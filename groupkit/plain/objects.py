@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import copyreg
 from collections import OrderedDict, deque
 from collections.abc import Mapping
 from contextlib import suppress
 from copy import deepcopy
-from functools import lru_cache
-from types import MemberDescriptorType
-from typing import Any, Final
+from functools import cached_property, lru_cache
+from types import CellType, FunctionType, MemberDescriptorType
+from typing import Any, Final, NamedTuple
 
 ITEMS: Final = "(items)"  # in a state, beside the names of attributes
 CONTAINERS: Final[tuple[Any, ...]] = (OrderedDict, dict, list, set, deque)
@@ -88,6 +89,47 @@ def copy_to_read(value: Any) -> Any:
             state[name] = deepcopy(part, {id(value): copy})
     set_state(copy, state)
     return copy
+
+
+def without_caches(owner: Any, state: Any) -> Any:
+    """The attributes in ``state`` without cached properties, which a mere look at ``owner`` sets."""
+    cached = _cached(owner.__class__)
+    if cached and type(state) is dict:
+        return {name: value for name, value in state.items() if name not in cached}
+    return state
+
+
+@lru_cache(256)
+def _cached(kind: Any) -> set[str]:
+    return {name for base in kind.__mro__ for name, value in vars(base).items() if isinstance(value, cached_property)}
+
+
+class Reduced(NamedTuple):
+    """An object as pickle takes it apart: ``make(*arguments)``, its attributes, and what it holds as a container."""
+
+    make: Any
+    arguments: Any
+    state: Any
+    items: Any
+    pairs: Any
+
+
+def taken_apart(value: Any) -> tuple[Any, ...]:
+    """The parts of any object, to compare it: as a rule a ``Reduced``. Of a lock or a file, only its type."""
+    kind = type(value)
+    try:
+        if kind is FunctionType:  # its variables are state
+            return (value.__qualname__, *(value.__closure__ or ()))
+        if kind is CellType:
+            return (value.cell_contents,)
+        reduce = copyreg.dispatch_table.get(kind)
+        found = reduce(value) if reduce is not None else value.__reduce_ex__(4)
+        if isinstance(found, str):
+            return (kind, found)
+        make, arguments, state, items, pairs = (*found, None, None, None)[:5]
+        return Reduced(make, arguments, without_caches(value, state), list(items or ()), list(pairs or ()))
+    except Exception:
+        return (kind,)
 
 
 def _container(value: Any) -> Any:

@@ -19,8 +19,9 @@ from typing import Any, Final
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
-from groupkit.plain.encoding import Shown, decode, is_named_tuple
+from groupkit.plain.encoding import Shown, decode
 from groupkit.plain.pickles import of_groupkit
+from groupkit.plain.text import is_named_tuple
 
 VALUES: Final[dict[str, Any]] = {  # by the names in their ``repr``
     **{kind.__name__: kind for kind in (Decimal, UUID, Counter, OrderedDict)},

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import enum
+import html
 import re
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterator
 from dataclasses import fields, is_dataclass
 from fractions import Fraction
-from numbers import Integral, Real
+from numbers import Integral, Number, Real
 from typing import Any, Final
 
 from groupkit.plain.names import Stamp
@@ -15,6 +17,7 @@ from groupkit.plain.pickles import Packed
 
 MOST: Final = 200  # characters of a value in a sentence
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")  # differs from run to run
+_NOT_IN_XML: Final = re.compile(r"\x1b\[[0-9;]*m|[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 PLAIN = frozenset({type(None), bool, int, str, float, bytes, range})  # types whose ``repr`` is stable
 
 
@@ -41,6 +44,16 @@ def short_str(error: BaseException) -> str:
     return cut(text or type(error).__name__, MOST)
 
 
+def svg_text(text: str) -> str:
+    """``text`` for an element or an attribute of an SVG."""
+    return html.escape(valid_xml(text))
+
+
+def valid_xml(text: str) -> str:
+    """``text`` without the colour codes of terminals, and without the other characters that XML forbids."""
+    return _NOT_IN_XML.sub("", text)
+
+
 def cut(text: str, most: int) -> str:
     """``text`` of at most ``most`` characters; "…" stands for the rest."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
@@ -59,7 +72,50 @@ def stable_repr(value: Any) -> str:
         inside = ", ".join(f"{f.name}={stable_repr(getattr(value, f.name))}" for f in fields(value) if f.repr)
         return f"{kind.__qualname__}({inside})"
     base = plain_type(value)
-    return full_repr(value) if base is None else full_repr(base(value))
+    return _repr_with_sorted_sets(value) if base is None else full_repr(base(value))
+
+
+def _repr_with_sorted_sets(value: Any) -> str:
+    """The ``repr`` of a named tuple, an ``OrderedDict`` or any other class, with the sets inside it sorted.
+
+    A set of numbers keeps its order: it is the same in every process, and stored runs have it."""
+    text = full_repr(value)
+    for elements in _sets_in(value) if "{" in text else ():
+        if not all(map(_is_numeric, elements)):
+            unsorted, ordered = map(full_repr, elements), sorted(map(_repr_with_sorted_sets, elements))
+            text = text.replace(f"{{{', '.join(unsorted)}}}", f"{{{', '.join(ordered)}}}")
+    return text
+
+
+def _sets_in(value: Any) -> Iterator[set[Any] | frozenset[Any]]:
+    """The outermost sets in containers and dataclasses."""
+    parts, seen = [value], set()
+    for part in parts:  # grows while it is read
+        if id(part) in seen:
+            continue
+        seen.add(id(part))
+        if isinstance(part, set | frozenset):
+            yield part
+        elif isinstance(part, dict):
+            parts += [*part, *part.values()]
+        elif isinstance(part, tuple | list | deque):
+            parts += part
+        elif is_dataclass(type(part)):
+            parts += [getattr(part, field.name, None) for field in fields(part)]
+
+
+def _is_numeric(value: Any) -> bool:
+    """Whether it is made of numbers only, whose hashes are the same in every process."""
+    if isinstance(value, tuple | frozenset):
+        return all(map(_is_numeric, value))
+    if is_dataclass(type(value)):
+        return all(_is_numeric(getattr(value, field.name, None)) for field in fields(value) if field.compare)
+    return isinstance(value, Number) and value == value
+
+
+def is_named_tuple(kind: type) -> bool:
+    """Whether this class was made with ``NamedTuple`` or ``namedtuple``."""
+    return issubclass(kind, tuple) and hasattr(kind, "_fields")
 
 
 def container_text(value: Any, text_of: Callable[[Any], str]) -> str:

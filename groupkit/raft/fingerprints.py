@@ -6,12 +6,12 @@ count: which equal values are one object, and in which order a set or a dict was
 
 from __future__ import annotations
 
-import copyreg
 from collections import OrderedDict
-from collections.abc import Callable, Iterable
-from functools import cached_property, lru_cache
-from types import BuiltinFunctionType, CellType, FunctionType
+from collections.abc import Callable
+from types import BuiltinFunctionType, FunctionType
 from typing import Any, Final
+
+from groupkit.plain.objects import Reduced, taken_apart
 
 LEVELS: Final = 6  # so deep may plain data be nested to be compared as text
 ROUNDS: Final = 32  # so many levels deep the places of equal values are told apart; the values themselves always are
@@ -45,19 +45,6 @@ def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
     except ValueError:
         return _of_objects(value, owner)
     return hash(text), len(text)
-
-
-def without_caches(owner: Any, state: Any) -> Any:
-    """The attributes in ``state`` without cached properties, which a query sets on one peer only."""
-    cached = _cached(owner.__class__)
-    if cached and type(state) is dict:
-        return {name: value for name, value in state.items() if name not in cached}
-    return state
-
-
-@lru_cache(256)
-def _cached(kind: Any) -> set[str]:
-    return {name for base in kind.__mro__ for name, value in vars(base).items() if isinstance(value, cached_property)}
 
 
 def _text(value: Any, levels: int) -> str:
@@ -143,25 +130,9 @@ def _content(value: Any, part: Callable[[Any], Part]) -> list[tuple[Part, ...]]:
         return [("list", *[part(held) for held in value])]
     if isinstance(value, set | frozenset):
         return [("set",), *[(part(held),) for held in value]]
-    if kind is FunctionType and "<" in value.__qualname__:  # its variables are state
-        return [(value.__qualname__, *map(part, value.__closure__ or ()))]
-    if isinstance(value, _BY_NAME):
+    if isinstance(value, _BY_NAME) and not (kind is FunctionType and "<" in value.__qualname__):
         return [(f"{value.__module__}.{value.__qualname__}",)]
-    return [tuple(map(part, _taken_apart(value)))]
-
-
-def _taken_apart(value: Any) -> Iterable[Any]:
-    """An object as pickle takes it apart: how it is made, its attributes, and what it holds."""
-    kind = type(value)
-    try:
-        if kind is CellType:
-            return (value.cell_contents,)
-        reduce = copyreg.dispatch_table.get(kind)
-        found = reduce(value) if reduce is not None else value.__reduce_ex__(4)
-        if isinstance(found, str):
-            return (kind, found)
-        make, arguments, state, items, pairs = (*found, None, None, None)[:5]
-        held = None if pairs is None else list(pairs) if isinstance(value, OrderedDict) else dict(pairs)
-        return (make, arguments, without_caches(value, state), None if items is None else list(items), held)
-    except Exception:  # it cannot be taken apart, so only its type can be compared
-        return (kind,)
+    parts = taken_apart(value)
+    if isinstance(parts, Reduced) and not isinstance(value, OrderedDict):
+        parts = parts._replace(pairs=dict(parts.pairs))  # their order does not count
+    return [tuple(map(part, parts))]

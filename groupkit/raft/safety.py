@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from groupkit.plain import short_repr
 from groupkit.raft.fingerprints import same
 from groupkit.raft.log import Entry, Ident
-from groupkit.raft.machine_prints import MachinePrint, print_of
+from groupkit.raft.machine_prints import MachinePrint, difference, print_of, with_data
 from groupkit.raft.protocol import LEADER, Raft
 from groupkit.sim.disks import with_cause
 from groupkit.sim.recorder import BrokenProperty
@@ -155,6 +155,8 @@ class Watchdog:
         index = host.replica.applied
         known = self._fingerprints.get(index)
         found = print_of(host.replica, known[1] if known else None)
+        if known is None:
+            found = with_data(found, host.replica)  # this machine will have moved on when another one differs
         while found.size > CHEAP * self._stride:
             self._stride *= 2
         self.every = self._stride if index < EACH else STRIDE * self._stride
@@ -165,7 +167,8 @@ class Watchdog:
         if theirs is not found:
             self.every = NEVER  # reported once: what follows from it differs as well
             machine = type(host.replica.machine).__name__
-            self._add(host, "Machines Equal", (host.id, other), index, "machines_differ", index, other, machine)
+            values = (index, other, machine, *difference(host.replica, theirs))
+            self._add(host, "Machines Equal", (host.id, other), index, "machines_differ", *values)
 
     def wrote(self, host: Watched) -> None:
         """``host`` wrote its term and vote."""

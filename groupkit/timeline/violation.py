@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, fields
 from html import escape
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.colours import LIGHT
 from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code, reason_text, sentence
@@ -31,6 +32,11 @@ class Event(NamedTuple):
 
 
 MESSAGES = 150  # before the violation in its plot, at most
+WHAT_DIFFERS = (
+    "{} has another machine at index {} than {}, after the same commands: {}. A query may have changed it, as reading "
+    "a defaultdict does; or {}.apply depends on more than its command; or snapshot() and restore() lose a part of the "
+    "state"
+)
 
 
 @dataclass(frozen=True, repr=False)
@@ -47,14 +53,27 @@ class Violation(BrokenProperty):
     @property
     def text(self) -> str:
         """What did not hold, as a sentence."""
-        if reason_code(self.reason) == "machines_differ" and len(self.reason) == 5 and self.recorder is not None:
-            rows = self.recorder.rows
-            before = {reason_code(row[4]) for row in rows[: self._place(rows)] if row[1] == "violation"}
-            if "committed_other_entry" in before:
-                return AFTER_OTHER_COMMANDS.format(*self.reason[1:])
-            if before <= {"invariant"} and not self.recorder.dropped_rows:
-                return AFTER_SAME_COMMANDS.format(*self.reason[1:])
+        match self.reason:
+            case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
+                difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
+                cause = self._why_machines_differ()
+                if cause is AFTER_SAME_COMMANDS:
+                    return WHAT_DIFFERS.format(peer, index, other, difference, machine)
+                return f"{cause.format(peer, index, other) or reason_text(self.reason)}. {difference}"
+            case ("machines_differ", peer, index, other, machine):  # the values are not known, as in earlier versions
+                return self._why_machines_differ().format(peer, index, other, machine) or reason_text(self.reason)
         return reason_text(self.reason)
+
+    def _why_machines_differ(self) -> str:
+        """The sentence for the cause that the earlier rows show; "" if they show none."""
+        if self.recorder is None:
+            return ""
+        rows = self.recorder.rows
+        before = {reason_code(row[4]) for row in rows[: self._place(rows)] if row[1] == "violation"}
+        if "committed_other_entry" in before:
+            return AFTER_OTHER_COMMANDS
+        is_complete = not self.recorder.dropped_rows and AFTER_LOST_WRITES not in self.reason
+        return AFTER_SAME_COMMANDS if is_complete and before <= {"invariant"} else ""
 
     def __str__(self) -> str:
         by = f" by {' and '.join(self.peers)}" if self.peers else ""

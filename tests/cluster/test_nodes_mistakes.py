@@ -5,13 +5,14 @@ from __future__ import annotations
 import random
 import time
 from collections.abc import Callable
-from datetime import datetime
+from datetime import datetime, timedelta
 from random import choice
 from typing import Any
 
 import pytest
 
-from groupkit import Cluster, Counter, Node, NodeFailed, Rules, UnknownPeer, run
+from groupkit import Cluster, Counter, Node, NodeFailed, NodeWarning, RepeatabilityWarning, Rules, UnknownPeer, run
+from groupkit.nodes.mistakes import check_class
 from tests.helpers import virtual
 
 
@@ -237,23 +238,6 @@ MISTAKES: list[tuple[Callable[[], Any], str]] = [
     (a_yield, "Wrong.on_vote has a yield in it, so it would not run: write a plain function"),
     (no_self, "Wrong.on_vote has no self: write def on_vote(self, sender, yes)"),
     (no_parameters, "Wrong.reset has no self: write def reset(self)"),
-    (a_method_without_self, "Wrong.on_start uses beat without self: write self.beat"),
-    (an_attribute_without_self, "Wrong.on_vote uses votes without self: write self.votes"),
-    (id_without_self, "Wrong.on_vote uses id without self: write self.id"),
-    (wall_time, f"Wrong.on_start uses time, {REPEATED}now for the time, and self.after(seconds, self.method) to wait"),
-    (
-        wall_time_imported_inside,
-        f"Wrong.on_start uses time, {REPEATED}now for the time, and self.after(seconds, self.method) to wait",
-    ),
-    (
-        wall_date,
-        f"Wrong.on_start uses datetime, {REPEATED}now for the time, and self.after(seconds, self.method) to wait",
-    ),
-    (random_module, f"Wrong.on_start uses random, {REPEATED}random, which is the same in each run with the same seed"),
-    (
-        random_function,
-        f"Wrong.on_start uses choice, {REPEATED}random, which is the same in each run with the same seed",
-    ),
     (missing_durable, "Wrong.durable names 'vote', which __init__ does not set: add self.vote = ... there"),
     (
         durable_without_quotes,
@@ -263,7 +247,6 @@ MISTAKES: list[tuple[Callable[[], Any], str]] = [
     (a_timer_early, f"setting a timer {EARLY}"),
     (a_hidden_method, "groupkit gives self.answer to every node: choose another name for your attribute"),
     (a_hidden_value, "groupkit gives self.peers to every node: choose another name for your attribute"),
-    (a_method_with_a_given_name, "groupkit gives self.cancel to every node: choose another name for Wrong.cancel"),
     (a_constant_with_a_given_name, "groupkit gives self.latency to every node: choose another name for Wrong.latency"),
     (
         a_node_inside,
@@ -283,6 +266,54 @@ def test_a_mistake_in_the_class_is_refused_at_once(make: Callable[[], Any], text
     with pytest.raises(TypeError) as caught:
         Cluster(3, node=make())
     assert str(caught.value) == text
+
+
+LIKELY_MISTAKES: list[tuple[Callable[[], Any], str]] = [
+    (a_method_without_self, "Wrong.on_start uses beat without self: write self.beat"),
+    (an_attribute_without_self, "Wrong.on_vote uses votes without self: write self.votes"),
+    (id_without_self, "Wrong.on_vote uses id without self: write self.id"),
+    (wall_time, f"Wrong.on_start uses time, {REPEATED}now for the time, and self.after(seconds, self.method) to wait"),
+    (
+        wall_time_imported_inside,
+        f"Wrong.on_start uses time, {REPEATED}now for the time, and self.after(seconds, self.method) to wait",
+    ),
+    (
+        wall_date,
+        f"Wrong.on_start uses datetime, {REPEATED}now for the time, and self.after(seconds, self.method) to wait",
+    ),
+    (random_module, f"Wrong.on_start uses random, {REPEATED}random, which is the same in each run with the same seed"),
+    (
+        random_function,
+        f"Wrong.on_start uses choice, {REPEATED}random, which is the same in each run with the same seed",
+    ),
+    (a_method_with_a_given_name, "groupkit gives self.cancel to every node: choose another name for Wrong.cancel"),
+]
+
+
+@pytest.mark.parametrize("make, text", LIKELY_MISTAKES, ids=[make.__name__ for make, _ in LIKELY_MISTAKES])
+def test_what_only_the_names_in_a_method_suggest_is_a_warning_at_that_method(
+    make: Callable[[], Any], text: str
+) -> None:
+    with pytest.warns(RepeatabilityWarning if REPEATED in text else NodeWarning) as caught:
+        check_class(make())
+    assert [(str(one.message), one.filename) for one in caught] == [(text, __file__)]
+
+
+def test_a_handler_may_compute_with_durations_and_name_a_clock_that_it_never_reads() -> None:
+    class Lease(Node):
+        def on_start(self) -> None:
+            self.until = self.now + timedelta(minutes=1).total_seconds()
+
+    class Debugs(Lease):
+        def debug(self) -> None:
+            print(time.time())
+
+    async def main() -> None:
+        assert Cluster(1, node=Lease)["a"].node.until == 60
+        with pytest.warns(RepeatabilityWarning, match="Debugs.debug uses time"):
+            assert Cluster(1, node=Debugs)["a"].node.until == 60
+
+    run(main)
 
 
 def test_a_node_made_by_hand() -> None:

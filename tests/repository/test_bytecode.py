@@ -31,7 +31,7 @@ def test_names_are_found_also_in_inner_functions():
 def test_what_a_function_returns(body, may_fail, empty):
     assert (bytecode.raises(code(body)) or bytecode.may_return_false(code(body))) == may_fail
     assert bytecode.does_nothing(code(body)) == empty
-    assert bytecode.only_asserts(code(body)) == body.startswith("assert")
+    assert bytecode.returns_nothing(code(body)) != body.startswith("return")
 
 
 def test_functions_differ_by_their_constants():

@@ -9,7 +9,7 @@ from functools import cache, partial
 import numpy as np
 import pytest
 
-from groupkit import Node, explore
+from groupkit import ExploreWarning, Node, explore
 from groupkit.experiments.explore.can_fail import can_fail
 
 LIBRARY = """
@@ -140,3 +140,21 @@ def test_an_invariant_that_calls_a_method_with_an_assert_gets_no_note():
 
     notes = " ".join(explore(Account, 2, invariants=[verified, forgets_return], progress=False).notes)
     assert "forgets_return cannot fail" in notes and "verified" not in notes
+
+
+def test_a_goal_may_call_a_method_with_an_assert():
+    class Paid(Account):
+        def verify(self):
+            assert self.balance == 1
+
+    def verified(nodes):
+        for node in nodes:
+            node.verify()
+
+    def forgets_return(nodes):
+        all(node.is_rich() for node in nodes)
+
+    assert explore(Paid, 2, settled=verified, progress=False)
+    assert explore(Paid, 2, settled=verified, losses=1, progress=False).verdict == "broken"
+    with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
+        explore(Paid, 2, settled=forgets_return, progress=False)

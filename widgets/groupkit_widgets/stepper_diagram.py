@@ -15,6 +15,7 @@ from uuid import uuid4
 
 from groupkit.experiments.explore.model import Action
 from groupkit.experiments.explore.position import Position
+from groupkit.plain.text import valid_xml
 from groupkit.timeline.colours import LIGHT, Theme, ink_on_term
 from groupkit_widgets.stepper_signs import Signs, signs
 
@@ -26,7 +27,7 @@ CROWN: Final = "M-1 0l-.1-.95.65.53.45-.73.45.73.65-.53-.1.95z"
 
 def escape(text: str) -> str:
     """Text for SVG, which allows no control characters."""
-    return html.escape("".join(one if one.isprintable() else " " for one in text))
+    return html.escape("".join(one if one.isprintable() else " " for one in valid_xml(text)))
 
 
 def term_class(term: int | None) -> str:

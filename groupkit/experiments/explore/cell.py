@@ -15,14 +15,15 @@ from groupkit.experiments.preamble import Preamble
 def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
     """For the notebook that has defined the protocol, or for a file of tests."""
     arguments = _arguments(board)
+    preamble = Preamble(arguments.values())
     return "\n".join(
         [
-            *Preamble(arguments.values()).lines(["from groupkit import Stepping"]),
+            *preamble.lines(["from groupkit import Stepping"]),
             "",
             "",
             "def test_steps():",
             "    play = Stepping(",
-            *[f"        {name}={written(value)}," for name, value in arguments.items()],
+            *[f"        {name}={preamble.adapted(written(value))}," for name, value in arguments.items()],
             "    )",
             *[f"    play.take({step!r})" for step in steps],
             f"    assert play.violation == {violation!r}" if violation else "    assert not play.violation",

@@ -8,7 +8,7 @@ from contextlib import suppress
 from inspect import signature
 from typing import Any
 
-from groupkit.bytecode import only_asserts
+from groupkit.bytecode import returns_nothing
 from groupkit.cluster.invariants import check_condition, name_of
 from groupkit.experiments.explore.outside import Outside
 from groupkit.nodes.node import NodeDown, Nodes
@@ -17,7 +17,8 @@ from groupkit.plain import short_repr
 
 class Goal:
     """A user's function of the nodes. ``wanted``: what it asks for besides them. ``excused``: whether it has asked for
-    a peer that is down, which counts as true, as it does for an invariant."""
+    a peer that is down, which counts as true, as it does for an invariant. ``asserts``: whether it returns nothing, so
+    that it is true unless an ``assert`` fails."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.wanted: frozenset[str] = frozenset()
@@ -28,7 +29,7 @@ class Goal:
         self.excused = False
         self._function = function
         self._outside = Outside([], {self.name: function})
-        self._asserts = hasattr(function, "__code__") and only_asserts(function.__code__) and not sys.flags.optimize
+        self.asserts = hasattr(function, "__code__") and returns_nothing(function.__code__) and not sys.flags.optimize
 
     def is_reached(self, nodes: Nodes, more: Mapping[str, Any]) -> bool:
         """Whether it is true of these nodes."""
@@ -45,7 +46,7 @@ class Goal:
             result = self._function(nodes, **more)
         except AssertionError:
             return False
-        if self._asserts:
+        if self.asserts:
             return True
         if type(result).__name__ not in ("bool", "bool_"):  # None and 0 may mean "no" as well as "nobody waits"
             raise TypeError(

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from inspect import isfunction
 from math import inf
 from typing import Final, NamedTuple
 
+from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.model import Action, Model
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import LONGEST
@@ -68,6 +70,9 @@ def doubts(search: Search, used_random: bool) -> Iterator[str]:
         yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
     if search.goal is not None and search.goal.excused:
         yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
+    handlers = filter(isfunction, search.model.shared.values())
+    if search.goal is not None and search.goal.asserts and not can_fail(limits.settled, *handlers):
+        yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Let it return True or False"
     shortest = min((most for timers in search.model.seconds.values() for _, most in timers.values()), default=inf)
     if search.goal is not None and 0 < shortest < 2 * USUAL[1]:
         yield (

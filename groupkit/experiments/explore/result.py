@@ -13,6 +13,7 @@ from groupkit.experiments.explore.live import STEP, run_live
 from groupkit.experiments.explore.model import Limits
 from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.search import Search, Subject, new_judge
+from groupkit.plain.text import valid_xml
 from groupkit.timeline.timeline import Timeline
 
 
@@ -100,7 +101,7 @@ class Exploration:
         self.plot(ax=figure.subplots())
         file = io.BytesIO()
         figure.savefig(file, format="svg", metadata={"Date": None})
-        data = b64encode(file.getvalue()).decode()
+        data = b64encode(valid_xml(file.getvalue().decode()).encode()).decode()
         return f'<img alt="space-time diagram of the steps" src="data:image/svg+xml;base64,{data}">'
 
 

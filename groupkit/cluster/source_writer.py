@@ -1,0 +1,256 @@
+"""Writes values as Python source, and notes what that source needs.
+
+Text and imports come from one walk through the value, so a script cannot name something that it does not import.
+Classes of the standard library and of numpy are written with their module, ``collections.Counter(...)``, because users
+have classes with the same names.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import datetime
+import linecache
+import math
+import sys
+from collections import defaultdict, deque
+from contextlib import suppress
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from functools import partial
+from inspect import Parameter, signature
+from types import CodeType, MethodType
+from typing import Any, Final
+
+from groupkit.bytecode import globals_read, same_instructions
+from groupkit.plain import PLAIN, class_name, container_text, full_repr
+from groupkit.plain.text import is_named_tuple
+from groupkit.plain.user_code import is_library, package_of
+from groupkit.raft.config import Rules
+
+Arguments = list[tuple[str, Any]]  # of a call; positional ones have the name ""
+CONTAINERS: Final[tuple[Any, ...]] = (list, tuple, set, frozenset, dict)
+
+
+def written(value: Any, placeholder: str = "...") -> str:
+    """Python source that makes the same value. Parts that cannot be written become the ``placeholder``."""
+    return SourceWriter(placeholder).write(value)
+
+
+class SourceWriter:
+    """``write(value)`` returns source, and adds to these attributes what it needs.
+
+    ``definitions``: the classes and functions that it names. ``paths``: its names that begin with a module, such as
+    "datetime.date". ``unwritten``: the values for which it has the ``placeholder``."""
+
+    def __init__(self, placeholder: str = "...") -> None:
+        self._placeholder = placeholder
+        self._inside: set[int] = set()  # ids of the values that are being written
+        self.definitions: list[Any] = []
+        self.paths: set[str] = set()
+        self.unwritten: list[Any] = []
+
+    def write(self, value: Any) -> str:
+        """The source of ``value``."""
+        if id(value) in self._inside:  # it contains itself
+            return self._give_up(value)
+        self._inside.add(id(value))
+        try:
+            return self._source(value)
+        finally:
+            self._inside.discard(id(value))
+
+    def _source(self, value: Any) -> str:
+        kind = type(value)
+        if kind is float and not math.isfinite(value):
+            return f"float('{value}')"
+        if kind in PLAIN or kind is bytearray or value is ...:
+            return full_repr(value)
+        if kind is complex:
+            return self._call(complex, _positional(value.real, value.imag))
+        if kind in CONTAINERS:
+            return container_text(value, self.write)
+        if isinstance(value, Enum):
+            return self._member(value)
+        if isinstance(value, MethodType):
+            return f"{self.write(value.__self__)}.{value.__name__}"
+        if hasattr(value, "__qualname__"):  # a class or a function
+            return self._name(value)
+        if kind is Rules:
+            off = ", ".join(f'"{name}"' for name in value.off())
+            return self._call(Rules, []) + (f".without({off})" if off else "")
+        if (arguments := _record_arguments(value)) is not None:
+            return self._call(kind, arguments)
+        if package_of(kind) == "numpy":
+            return self._of_numpy(value)
+        return self._of_python(value) if _is_standard(kind) else self._object(value)
+
+    def _name(self, definition: Any) -> str:
+        name = class_name(definition)
+        if name == "<lambda>":
+            name = lambda_source(definition)
+            if not name:
+                return self._give_up(definition)
+        elif _is_standard(definition) and definition.__module__ != "builtins" and definition is not partial:
+            module = package_of(definition)  # pathlib, and not pathlib._local
+            if getattr(sys.modules[module], name, None) is definition:
+                return self._path(f"{module}.{name}")
+        self.definitions.append(definition)
+        return name
+
+    def _path(self, path: str) -> str:
+        self.paths.add(path)
+        return path
+
+    def _call(self, kind: type, arguments: Arguments) -> str:
+        return f"{self._name(kind)}({self._listed(arguments)})"
+
+    def _listed(self, arguments: Arguments) -> str:
+        return ", ".join([f"{name}={self.write(part)}" if name else self.write(part) for name, part in arguments])
+
+    def _give_up(self, value: Any) -> str:
+        self.unwritten.append(value)
+        return self._placeholder
+
+    def _member(self, member: Enum) -> str:
+        kind = type(member)
+        if member.name in kind.__members__ and _is_python(f"kind.{member.name}") and member.name.isidentifier():
+            return f"{self._name(kind)}.{member.name}"
+        return self._call(kind, _positional(member.value))  # several flags have no single name
+
+    def _of_numpy(self, value: Any) -> str:
+        """Its ``repr`` has no module in numpy 1, and that of a large array lacks elements."""
+        dtype = getattr(value, "dtype", None)
+        if dtype is None or dtype.kind not in "biufcUS" or dtype.char in "gG":  # Python has no such values
+            return self._give_up(value)
+        if type(value).__name__ == "ndarray":
+            return f"{self._path('numpy.array')}({self.write(value.tolist())}, dtype='{dtype}')"
+        if value.shape:
+            return self._give_up(value)
+        return f"{self._path(f'numpy.{type(value).__name__}')}({self.write(value.item())})"
+
+    def _of_python(self, value: Any) -> str:
+        """An object of the standard library."""
+        kind = type(value)
+        if value is datetime.UTC:
+            return self._path("datetime.timezone") + ".utc"
+        if kind is datetime.timezone:
+            return self._call(kind, _positional(*value.__getinitargs__()))
+        if kind in (datetime.datetime, datetime.time) and value.tzinfo is not None:
+            return f"{self._of_python(value.replace(tzinfo=None))[:-1]}, tzinfo={self.write(value.tzinfo)})"
+        if isinstance(value, partial):
+            return self._call(kind, [*_positional(value.func, *value.args), *value.keywords.items()])
+        if (arguments := _base_arguments(value)) is not None:
+            return self._call(kind, arguments)
+        callee, _, rest = full_repr(value).partition("(")
+        if callee.rpartition(".")[2] == kind.__name__ and _names_in(f"callee({rest}") == {"callee"}:
+            return f"{self._name(kind)}({rest}"  # such as Decimal('1.5')
+        return self._give_up(value)
+
+    def _object(self, value: Any) -> str:
+        """An object of any other class: its ``repr`` if that can run, or else the call that has probably made it."""
+        kind, text = type(value), full_repr(value)
+        arguments = _base_arguments(value) or _guessed_arguments(value)
+        inside = SourceWriter()
+        inside._inside = self._inside
+        inside._listed(arguments or [])
+        known = {class_name(definition).partition(".")[0]: definition for definition in (*inside.definitions, kind)}
+        names = _names_in(text)
+        is_inherited = (callee := text.partition("(")[0]).isidentifier() and callee != kind.__name__
+        if names and not is_inherited and all(name in known or hasattr(builtins, name) for name in names):
+            self.definitions += [definition for name, definition in known.items() if name in names]
+            return text
+        return self._give_up(value) if arguments is None else self._call(kind, arguments)
+
+
+def _is_standard(definition: Any) -> bool:
+    return package_of(definition) in sys.stdlib_module_names - {"__main__"} and is_library(definition.__module__)
+
+
+def _positional(*values: Any) -> Arguments:
+    return [("", value) for value in values]
+
+
+def _record_arguments(value: Any) -> Arguments | None:
+    """The fields of a named tuple or a dataclass, if its class takes them."""
+    kind = type(value)
+    if is_named_tuple(kind):
+        names = list(value._fields)
+    elif is_dataclass(kind):
+        names = [field.name for field in fields(kind) if field.init]
+        try:
+            signature(kind).bind(**dict.fromkeys(names))
+        except TypeError:  # it has an InitVar, or an __init__ of its own
+            return None
+    else:
+        return None
+    is_ours = package_of(kind) == "groupkit"  # ``KeyValue.Put('x', 1)`` is clear without names
+    return [("" if is_ours else name, getattr(value, name)) for name in names]
+
+
+def _base_arguments(value: Any) -> Arguments | None:
+    """The content of an object whose class extends a container, a number or text, and is called as that is."""
+    kind = type(value)
+    if isinstance(value, deque):
+        return [("", list(value)), *([] if value.maxlen is None else [("maxlen", value.maxlen)])]
+    if isinstance(value, defaultdict):
+        return _positional(value.default_factory, dict(value))
+    makers = [owner for owner in kind.__mro__ if "__init__" in vars(owner) or "__new__" in vars(owner)]
+    if not all(map(_is_standard, makers)):
+        return None
+    for base in (*CONTAINERS, int, float, bytes):
+        if isinstance(value, base):
+            return _positional(base(value))
+    return _positional(str.__str__(value)) if isinstance(value, str) else None
+
+
+def _guessed_arguments(value: Any) -> Arguments | None:
+    """The attributes with the names of its class's parameters. None if one without a default has no attribute."""
+    arguments: Arguments = []
+    try:
+        parameters = signature(type(value)).parameters.values()
+    except (TypeError, ValueError):
+        return None
+    in_order = True
+    for parameter in parameters:
+        if parameter.kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
+            continue
+        names = [name for name in (parameter.name, f"_{parameter.name}") if hasattr(value, name)]
+        if names:
+            by_name = parameter.kind is Parameter.KEYWORD_ONLY or not in_order
+            arguments.append((parameter.name if by_name else "", getattr(value, names[0])))
+        elif parameter.default is Parameter.empty:
+            return None
+        else:
+            in_order = False
+    return arguments
+
+
+def _names_in(text: str) -> set[str]:
+    """The global names in an expression; none if it is not Python."""
+    return set(globals_read(compile(text, "", "eval"))) if _is_python(text) else set()
+
+
+def _is_python(text: str) -> bool:
+    try:
+        compile(text, "", "eval")
+    except (SyntaxError, ValueError):
+        return False
+    return True
+
+
+def lambda_source(function: Any) -> str:
+    """The source of a lambda; "" if it is not known."""
+    code = function.__code__
+    with suppress(SyntaxError, ValueError):
+        for node in ast.walk(ast.parse("".join(linecache.getlines(code.co_filename)))):
+            if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno:
+                text = ast.unparse(node)
+                around = _first_function(compile(f"lambda {', '.join(code.co_freevars)}: {text}", "", "eval"))
+                if same_instructions(_first_function(around), code):  # there may be several in this line
+                    return text
+    return ""
+
+
+def _first_function(code: CodeType) -> CodeType:
+    return next(constant for constant in code.co_consts if isinstance(constant, CodeType))

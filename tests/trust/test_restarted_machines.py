@@ -1,0 +1,116 @@
+"""What a machine is after a restart, and what "Machines Equal" says of two that differ."""
+
+from collections import defaultdict
+from functools import partial
+
+import numpy as np
+import pytest
+
+from groupkit import Cluster, Counter, StateMachine, Timeline, run
+
+
+class Hall(StateMachine):
+    """Each way of counting is tied to another attribute, in a way that a deep copy cuts."""
+
+    def __init__(self, seats=4):
+        self.hall = np.zeros((2, seats), dtype=int)
+        self.row = self.hall[0]
+        self.memory = bytearray(seats)
+        self.view = np.frombuffer(self.memory, dtype="uint8")
+        self.book = self.take
+
+    def take(self, seat):
+        self.row[seat] = self.view[seat] = 1
+
+    def apply(self, seat, ctx):
+        self.book(seat)
+
+    def query(self, query):
+        return int(self.hall.sum()), sum(self.memory)
+
+
+async def restart_all(cluster, commands):
+    for peer, command in zip("abcabc", commands):
+        await cluster[peer].group.execute(command)
+        cluster.kill(peer)
+        cluster.restart(peer)
+        await cluster.clock.advance(10)
+
+
+@pytest.mark.parametrize("machine", [Hall, partial(Hall, 5), lambda: Hall(6)])
+def test_attributes_remain_tied(machine):
+    async def main():
+        async with Cluster(3, machine=machine, seed=1) as cluster:
+            await restart_all(cluster, range(4))
+            assert [(await peer.group.query(None)).result for peer in cluster] == [(4, 4)] * 3
+            assert not cluster.violations
+
+    run(main)
+
+
+class Named(Counter):
+    def __init__(self, name=""):
+        self.value, self.name = 0, name
+
+    def snapshot(self):
+        return self.value
+
+    def restore(self, data):
+        self.value = data
+
+
+@pytest.mark.parametrize("count", [3, 30])
+def test_a_function_that_hands_out_different_machines_leaves_each_peer_its_own(count):
+    async def main():
+        machines = [Named(str(number)) for number in range(count)]
+        async with Cluster(3, machine=partial(next, iter(machines)), seed=1) as cluster:
+            await restart_all(cluster, [Counter.Increment()] * 4)
+            assert [peer.node.machine.name for peer in cluster] == ["0", "1", "2"]
+            assert [machine.value for machine in machines[:3]] == [4, 4, 4]
+
+    run(main)
+
+
+def test_machines_that_a_function_has_kept_still_show_their_peers():
+    made = []
+
+    async def main():
+        async with Cluster(3, machine=lambda: made.append(Counter()) or made[-1], seed=1) as cluster:
+            await restart_all(cluster, [Counter.Increment()] * 5)
+
+    run(main)
+    assert [machine.value for machine in made] == [5] * 8
+
+
+class Stock(StateMachine):
+    def __init__(self):
+        self.shop, self.counts = "corner", defaultdict(int)
+
+    def apply(self, item, ctx):
+        self.counts[item] += 1
+
+    def query(self, item):
+        return self.counts[item]
+
+
+@pytest.mark.parametrize(
+    ("items", "said"),
+    [
+        (1, ["Stock.counts is {'item 0': 1, ", "'pear': 0", "} on b"]),
+        (20, ["Stock.counts['pear'] is", "0 on b", "missing on "]),
+    ],
+)
+def test_machines_equal_names_the_attribute_both_values_and_the_query(items, said, tmp_path):
+    async def main():
+        async with Cluster(3, machine=Stock, seed=1, strict=False) as cluster:
+            await cluster["a"].group.execute_many([f"item {number}" for number in range(items)])
+            await cluster["b"].group.query("pear")
+            for _ in range(16):  # larger machines are compared less often
+                await cluster["a"].group.execute("fig")
+            await cluster.when().converged()
+            cluster.timeline.save(tmp_path / "run")
+            return cluster.violations
+
+    (violation,) = run(main)
+    assert all(part in violation.text for part in [*said, "A query may have changed it"]), violation.text
+    assert Timeline.load(tmp_path / "run").violations[0].text == violation.text
