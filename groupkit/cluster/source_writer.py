@@ -198,7 +198,8 @@ def _base_arguments(value: Any) -> Arguments | None:
     makers = [owner for owner in kind.__mro__ if "__init__" in vars(owner) or "__new__" in vars(owner)]
     if not all(map(_is_standard, makers)):
         return None
-    for base in (*CONTAINERS, int, float, bytes):
+    bases: tuple[Any, ...] = (*CONTAINERS, int, float, bytes)
+    for base in bases:
         if isinstance(value, base):
             return _positional(base(value))
     return _positional(str.__str__(value)) if isinstance(value, str) else None

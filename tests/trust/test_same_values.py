@@ -224,4 +224,4 @@ print(storm(1, machine=Store, commands=commands, invariants=[few], faults=["cras
 def test_the_script_of_a_failed_storm_runs(tmp_path, imports, now):
     (tmp_path / "own.py").write_text(STORM.format(imports=imports, now=now), encoding="utf-8")
     (tmp_path / "printed.py").write_text(python("own.py", cwd=tmp_path), encoding="utf-8")
-    assert python("printed.py", cwd=tmp_path).startswith("([<few violated at ")
+    assert python("printed.py", cwd=tmp_path).startswith("[<few violated at ")
