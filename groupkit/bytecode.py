@@ -123,11 +123,6 @@ def returns_false(code: CodeType) -> bool:
     return any(value is False for value in _returned(code))
 
 
-def raises_or_returns_false(code: CodeType) -> bool:
-    """Whether a function has a ``raise``, an ``assert`` or a ``return False``."""
-    return raises(code) or returns_false(code)
-
-
 def may_return_none(code: CodeType) -> bool:
     """Whether a function can end without a result."""
     return any(value is None for value in _returned(code))

@@ -154,7 +154,7 @@ class SourceWriter:
         inside = SourceWriter()
         inside._inside = self._inside
         inside._listed(arguments or [])
-        known = {class_name(definition).partition(".")[0]: definition for definition in (*inside.definitions, kind)}
+        known = {class_name(definition).partition(".")[0]: definition for definition in (kind, *inside.definitions)}
         names = _names_in(text)
         is_inherited = (callee := text.partition("(")[0]).isidentifier() and callee != kind.__name__
         if names and not is_inherited and all(name in known or hasattr(builtins, name) for name in names):

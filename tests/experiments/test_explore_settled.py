@@ -167,7 +167,7 @@ def test_a_goal_about_a_peer_that_is_down_is_named():
         ({"settled": [a_leader]}, "settled takes one function of the nodes"),
         ({"settled": True}, "settled takes one function of the nodes"),
         ({"settled": lambda: True}, "settled takes one function of the nodes"),
-        ({"settled": lambda nodes: None}, "must return True or False, not None"),
+        ({"settled": lambda nodes: {}.get("done")}, "must return True or False, not None"),
         ({"settled": lambda nodes: (node.leads for node in nodes)}, "must return True or False, not <gen"),
         ({"settled": lambda nodes, seen=[]: not seen.append(1)}, "a goal must only read"),
         ({"settled": lambda nodes: not setattr(nodes[0], "leads", 5)}, "the goal has changed a node"),

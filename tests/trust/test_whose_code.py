@@ -107,6 +107,7 @@ FAILING = [
 ]  # fmt: skip
 IDLE = [
     "node.balance >= 0", "node.is_rich()", "compares(node)", "np.sum([node.balance]) >= 0", "{}.get(node.balance)",
+    "node is None and node.failed",
     "list(itertools.combinations([node], 2))",
 ]  # fmt: skip
 FORMS = [

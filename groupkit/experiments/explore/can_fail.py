@@ -5,6 +5,7 @@ of ``node`` in ``node.verify()`` is unknown, so each of the user's methods with 
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterable, Iterator
 from functools import partial
@@ -17,7 +18,7 @@ from groupkit.experiments.explore.copies import in_cell
 from groupkit.experiments.explore.outside import functions_of
 from groupkit.plain.user_code import UserCode, module_of, package_of, under_test
 
-ASSERTING: Final = ("assert", "fail", "raise", "validate")  # how libraries name what raises: self.assertEqual
+ASSERTING: Final = re.compile(r"assert.*|fail|raises|validate")  # how libraries name what raises: self.assertEqual
 
 
 def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
@@ -46,7 +47,7 @@ def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
         names, used = set(attributes_read(code)), list(_values_used(function))
         methods = [method for method in known if method.__name__ in names]
         unknown = names - {method.__name__ for method in methods} | {getattr(one, "__name__", "") for one in used}
-        if any(str(name).startswith(ASSERTING) for name in unknown):
+        if any(ASSERTING.fullmatch(str(name)) for name in unknown):
             return True
         reached += [called for called in dict.fromkeys([*methods, *_called(used, user_code)]) if called not in reached]
     return False
