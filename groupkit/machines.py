@@ -10,6 +10,7 @@ from typing import Any
 from groupkit.arguments import is_number, is_whole
 from groupkit.plain import short_repr
 from groupkit.plain.sameness import same_value
+from groupkit.raft.fingerprints import same as same  # earlier releases have this name here
 from groupkit.raft.machine import Context, StateMachine
 
 
@@ -212,9 +213,9 @@ class KeyValue(StateMachine):
 def _is_expected(value: Any, old: Any) -> bool:
     """Compares as ``check.RegisterModel`` does. A copy counts too, also of an object without an ``==``, since a peer
     that has restored a snapshot must decide as the others do."""
-    from groupkit.check.models import same  # the checker would be a tenth of the time to import Cluster
+    from groupkit.check import models  # the checker would be a tenth of the time to import Cluster
 
-    return same(value, old) or same_value(value, old)
+    return models.same(value, old) or same_value(value, old)
 
 
 def _unknown(machine: StateMachine, what: str, value: Any, known: str) -> TypeError:
