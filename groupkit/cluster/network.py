@@ -22,7 +22,7 @@ from groupkit.runtime.cells import close_former
 from groupkit.runtime.clock import Clock, checked_pace
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
-from groupkit.runtime.loop import default_pace, inside_run, reopening
+from groupkit.runtime.loop import default_pace, default_seed, reopening
 from groupkit.runtime.unnoticed import unread_violations
 from groupkit.sim import faults, links
 from groupkit.sim.links import USUAL
@@ -195,7 +195,7 @@ class Network(HelpfulHandle):
         check_switch(record, "record")
         check_switch(strict, "strict")
         reopened = reopening.get()
-        self._world = World((inside_run.get() or 0) if seed is None else seed)
+        self._world = World(default_seed() if seed is None else seed)
         self._world.built = self._world.latency = built
         pace = checked_pace(default_pace() if pace is None else pace)
         self._run = Run(self._world, pace, record=record or reopened is not None, strict=strict)

@@ -11,6 +11,7 @@ from functools import lru_cache, total_ordering
 from typing import Any, Self
 
 from groupkit.arguments import LARGEST, is_whole, whole
+from groupkit.raft.errors import ResultUnknown
 
 
 class GroupId(str):
@@ -159,7 +160,7 @@ class Index(_Count):
 
 def _results(found: Sequence[Any], count: int) -> Sequence[Any]:
     if len(found) < count:
-        raise LookupError(
+        raise ResultUnknown(
             "the result is not known at this peer, since it received a snapshot instead of the command: "
             "ask the machine with group.query(...)"
         )

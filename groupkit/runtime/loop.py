@@ -13,7 +13,7 @@ from contextvars import Context, ContextVar, copy_context
 from functools import partial
 from typing import Any, Final, Generic, TypeVar
 
-from groupkit.runtime import browser, internals, interrupts, nesting
+from groupkit.runtime import browser, internals, interrupts, nesting, testing
 from groupkit.runtime.interrupts import CHECK_EVERY, catch_interrupts
 from groupkit.runtime.oversights import oversights
 from groupkit.runtime.unnoticed import main_tasks, pending_errors, raise_first
@@ -26,7 +26,14 @@ reopening: ContextVar[list[Any] | None] = ContextVar("groupkit_reopening", defau
 
 def in_script() -> bool:
     """Whether this code runs to its end without a user in between: outside a notebook, or in ``groupkit.run``."""
-    return inside_run.get() is not None or not interrupts.in_notebook()
+    return inside_run.get() is not None or testing.running is not None or not interrupts.in_notebook()
+
+
+def default_seed() -> int:
+    """The seed of the ``run`` around this call, or else that of the running test, or else 0."""
+    if (seed := inside_run.get()) is not None:
+        return seed
+    return 0 if testing.running is None else testing.running.seed
 
 
 def default_pace() -> float:
@@ -62,7 +69,7 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
     nesting.show_tasks()
     with _less_garbage_collection(), pending_errors() as errors:
         context = copy_context()
-        context.run(inside_run.set, (inside_run.get() or 0) if seed is None else seed)
+        context.run(inside_run.set, default_seed() if seed is None else seed)
         result = _run_on_thread(main, context) if needs_thread() else run_here(main, context)
     raise_first(errors)
     return result

@@ -18,9 +18,10 @@ from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, spans, wide
 from groupkit.timeline.faults import faults as recorded_faults
+from groupkit.timeline.majority import event_texts
 from groupkit.timeline.periods import ELECTION_OUTCOMES, Election, Leadership, history_of
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
-from groupkit.timeline.sentences import SAY, reason_code, reason_text, sentence, split
+from groupkit.timeline.sentences import SAY, reason_code, reason_text, split
 from groupkit.timeline.state import Steps, committed_steps, log_steps
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ def events(run: Recording) -> pd.DataFrame:
             "time": floats([row[0] for row in rows]),
             "kind": category([row[1] for row in rows], tuple(SAY)),
             "peer": category([row[2] for row in rows], run.peers),
-            "text": texts([sentence(row) for row in rows]),
+            "text": texts(event_texts(run)),
         }
     )
 

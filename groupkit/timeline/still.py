@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from html import escape
 from itertools import combinations
 
+from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.colours import DARK, LIGHT, Theme
 from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import short_name

@@ -89,6 +89,22 @@ def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():
     run(main)
 
 
+@pytest.mark.parametrize("padding", [0, 40])  # a long list is compared before it is copied
+def test_a_status_differs_exactly_if_a_value_does(padding):
+    async def main():
+        async with Cluster(1, node=Keeper) as cluster:
+            for seed in range(80):
+                one, other = values.twins(Random(seed))
+                statuses = []
+                for value in (one, other, other):
+                    await cluster["a"].request(("keep", [value, *range(padding)]))
+                    statuses.append(cluster.status())
+                assert statuses[0] != statuses[1] == statuses[2]
+                assert described(statuses[1]["a"].value[0]) == described(other)
+
+    run(main)
+
+
 def test_timers_with_names_of_peers_and_with_objects_that_change():
     class Task:
         def __init__(self, steps):

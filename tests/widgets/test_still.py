@@ -5,8 +5,9 @@ from xml.etree import ElementTree
 
 import pytest
 
-from groupkit import Cluster, Counter, Rules, run
+from groupkit import Cluster, Counter, Node, Rules, run
 from groupkit.timeline.still import HEIGHT, RING
+from groupkit.timeline.still import still as still_of
 from groupkit_widgets import still
 
 ALL = ("controls", "topology", "timeline", "logs", "feed")
@@ -33,6 +34,19 @@ def test_it_is_well_formed_at_any_size_and_any_moment(count):
         assert still.text(cluster).startswith("1 peer at" if count == 1 else f"{count} peers at")
 
     run(main, seed=1)
+
+
+def test_a_colour_code_in_a_shown_value_leaves_it_well_formed():
+    class Red(Node):
+        shows = ("colour",)
+        colour, role = "\x1b[31mred\x1b[0m\x00", "\x1b[1mbold"
+
+    async def main():
+        async with Cluster(2, node=Red) as cluster:
+            await cluster.clock.advance(1)
+            return still_of(cluster.timeline, ring=True)
+
+    assert "red" in "".join(ElementTree.fromstring(run(main)).itertext())
 
 
 def test_names_are_escaped():

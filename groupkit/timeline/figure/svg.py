@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import unicodedata
 from collections.abc import Iterable
-from html import escape
 
+from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.colours import Theme
 from groupkit.timeline.figure.shapes import Area, Label, Line, Point, Ring, Shape, palette
 
