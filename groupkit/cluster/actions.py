@@ -7,6 +7,7 @@ An action is a verb with its arguments, as a recording has them (docs/recording.
 - ``("add_peer", name)`` and ``("leave", peer)``;
 - ``("link", a, b, "loss", 0.3)``, and all fault verbs, such as ``("kill", peer)``.
 
+A submission, a request and a change of the voters may end with their timeout.
 In a fault, ``LEADER`` stands for the leader of that moment, if there is one, and ``EVERYBODY`` for each peer.
 """
 
@@ -32,6 +33,7 @@ class Someone(Enum):
 
 LEADER: Final = Someone.LEADER
 EVERYBODY: Final = Someone.EVERYBODY
+BEFORE_TIMEOUT: Final = {"submit": 2, "request": 2, "administer": 3}  # how many arguments, after the peer
 
 
 def do(cluster: Network, verb: str, *arguments: Any) -> Any:
@@ -54,6 +56,9 @@ def do(cluster: Network, verb: str, *arguments: Any) -> Any:
 
 def call_of_peer(verb: str, given: Sequence[Any]) -> tuple[str, Sequence[Any], dict[str, Any]] | None:
     """The method of a ``Peer``, and its arguments; None if ``verb`` is not for one peer's clients."""
+    if verb in BEFORE_TIMEOUT and len(given) > BEFORE_TIMEOUT[verb] and (call := call_of_peer(verb, given[:-1])):
+        method, positional, named = call
+        return method, positional, {**named, "timeout": given[-1]}
     if verb == "submit":
         how, commands = given
         if any(type(command) is Packed for command in commands):  # as the recorder keeps what could change

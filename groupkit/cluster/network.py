@@ -474,7 +474,8 @@ class Network(HelpfulHandle):
     def __repr__(self) -> str:
         count = len(self._world.processes)
         state = f"ended at {self._world.now:.3f} s: {self._run.ended}" if self._run.ended else repr(self._run.clock)
-        return f"<{type(self).__name__} of {count} peer{'s'[: count != 1]}, seed {self.seed}, {state}>"
+        origin = self._run.origin and f". {self._run.origin}"
+        return f"<{type(self).__name__} of {count} peer{'s'[: count != 1]}, seed {self.seed}, {state}{origin}>"
 
 
 def run_of(network: Network) -> Run:

@@ -111,7 +111,7 @@ class NodeProtocol:
         run.pump.check_caller(what)
         if not hasattr(host.node, "on_client_request"):
             raise TypeError(f"{host.protocol} takes no requests: define on_client_request(self, request, value)")
-        run.journal("request", peer, plain_copy(value), key)
+        run.journal_request("request", peer, plain_copy(value), key, timeout=after)
         wait: Wait[Any] = Wait(run.pump, what)
         wait.obstacle = lambda: "" if run.changes_later() else obstacles.stopped(host.process)
         if host.failure is not None:

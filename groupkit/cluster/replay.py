@@ -1,33 +1,28 @@
-"""Plays a recorded run again, to any moment, and on from there."""
+"""``replay``: plays a recorded run again, to any moment. ``fork.py`` builds on it."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from groupkit.arguments import seconds
 from groupkit.cluster import nodes, raft_cluster
-from groupkit.cluster.actions import do
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariants import copied_invariants
-from groupkit.cluster.member import Member
-from groupkit.cluster.network import nodes_of, raft_of, run_of
-from groupkit.cluster.run import VERBS
-from groupkit.plain.revival import revived
+from groupkit.cluster.network import run_of
+from groupkit.cluster.playback import Playback, add_origin, calls_of, check_repeatable
 from groupkit.runtime.clock import checked_pace
 from groupkit.runtime.loop import default_pace
 from groupkit.runtime.unnoticed import unread_violations
 from groupkit.sim.places import Latencies
+from groupkit.sim.world import SAME
 from groupkit.timeline.compare import Difference, difference
 from groupkit.timeline.timeline import Timeline
 
 if TYPE_CHECKING:
     from groupkit.raft.machine import StateMachine
-    from groupkit.sim.world import World
-
-
-CALLS: Final = ("submit", "query", "administer", "add_peer", "request", "leave", "at")  # besides faults
+    from groupkit.sim.recorder import Recorder
 
 
 class ReplayDiverged(Exception):
@@ -50,83 +45,113 @@ def replay(
     invariants: Iterable[Callable[..., Any]] | None = None,
     pace: float | None = None,
 ) -> Cluster:
-    """Run a recorded cluster again, up to ``until`` (virtual seconds; default: the end of the recording).
-
-    Returns the live cluster. Its clock is paused: resume or advance it before you await anything else. Without new
-    faults or commands it continues as the recording did.
+    """Run a recorded cluster again, and return it live, with a paused clock.
 
     The run is repeated from its seed and the recorded calls, and compared with the recording: ``ReplayDiverged`` names
-    the first difference. What nodes print is not compared, so you may add a ``print``. If the recording comes from a
-    file, give what was yours in it: ``machine``, the class of the state machine; ``node``, the class of a protocol, or
-    the function or dict that ``Cluster`` was given; ``invariants``. ``pace`` is that of the new clock. A run with a
-    drop rule cannot be replayed, since its predicate is code.
+    the first difference. What nodes print is not compared, so you may add a ``print``. A run with a drop rule cannot be
+    replayed, since its predicate is code.
 
+    Resume or advance the clock before you await anything else. The faults and commands that were called after ``until``
+    do not come; with ``fork`` they do.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The recorded run, of a ``Cluster``.
+    until : float, optional
+        The virtual time at which the replay stands. The default is the end of the recording.
+    machine : class, optional
+        The state machine, if the recording comes from a file and the machine is your own.
+    node : class, optional
+        Likewise your protocol: its class, or the function or dict that ``Cluster`` was given.
+    invariants : list of functions, optional
+        As for ``Cluster``. The default is those of the recording; a file has none.
+    pace : float, optional
+        The pace of the new clock.
+
+    Examples
+    --------
     >>> cluster = Cluster(3, seed=7)
     >>> await cluster.clock.advance(10)
     >>> again = replay(cluster.timeline, until=1.5)
     >>> again.clock.now, again.leader()
     (1.5, None)
     """
-    if not isinstance(timeline, Timeline):
-        raise TypeError(f"replay takes a Timeline, such as cluster.timeline or Timeline.load(path), not {timeline!r}")
-    recorder = timeline.recorder
-    end = recorder.now()
-    stop = end if until is None else seconds(until, "until", zero=True)
-    if stop > end:
-        raise ValueError(
-            f"until={stop:g} s is after the end of the recording, {end:.6g} s: replay to its end and advance"
+    check_timeline(timeline, "replay")
+    recording = timeline.recorder
+    stop = timeline.end if until is None else moment_in(timeline, until, "until")
+    calls = [call for call in calls_of(recording.inputs) if call.time <= stop]
+    check_repeatable(calls)
+    cluster = rebuilt(timeline, machine, node, invariants, pace)
+    events = recording.events() if until is None else -1  # -1: not known, as in a run that was cut short
+    Playback(cluster, recording, calls).play_all(stop, events if events >= 0 else None)
+    forget_known_errors(cluster)
+    compare(recording, cluster, stop)
+    if left_out := len(recording.inputs) - len(calls):
+        later = (
+            "1 later call of the recording is" if left_out == 1 else f"{left_out:,} later calls of the recording are"
         )
-    if not timeline.meta.get("cluster"):
-        raise ValueError(
-            "this run was not made by Cluster(...), whose peers all join at the start: it cannot be played again"
-        )
-    checked = checked_pace(default_pace() if pace is None else pace)
-    checks = copied_invariants(recorder.invariants if invariants is None else invariants)
-    protocol = nodes if "protocol" in timeline.meta else raft_cluster
-    added = {entry[3] for entry in recorder.inputs if entry[2] == "add_peer"}
-    peers = [peer for peer in timeline.meta["peers"] if peer not in added]
-    arguments = protocol.arguments_of(timeline, peers, machine, node)
-    links = Latencies.of_run(timeline.meta).as_arguments(peers)
-    # at any other pace, time would flow before the clock stands still
-    cluster = Cluster(**arguments, **links, seed=timeline.meta["seed"], pace=math.inf, invariants=checks)
-    run = run_of(cluster)
-    world = run.world
-    cluster.clock.pause()
-    run.pump.set_pace(checked)
-    inputs = [entry for entry in recorder.inputs if entry[1] <= stop]
-    for events, time, verb, *given in inputs:
-        _run_to(world, events)
-        world.now = max(world.now, time)
-        _apply(cluster, verb, revived(tuple(given), cluster.machine))
-    if until is None and recorder.events() >= 0:  # of a run cut short nobody knows how many there were
-        _run_to(world, recorder.events())
-    else:
-        while world.run(stop, 10_000):
-            pass
-    world.now = max(world.now, stop)
-    run.pump.forget_interrupts()  # who recorded the run knows of the exceptions in its handlers
-    unread_violations.read(run.violations)  # and of its violations
-    found = difference(recorder, cluster.recorder, until=stop)
-    if found:
-        raise ReplayDiverged(found)
+        add_origin(cluster.recorder, f"A replay until {stop:.4g} s: {later} left out; fork() keeps them.")
+        if timeline.meta.get("apps"):
+            add_origin(cluster.recorder, f"{apps_sentence(timeline)}.")
     return cluster
 
 
-def _run_to(world: World, events: int) -> None:
-    while world.events < events and world.run(math.inf, events - world.events):
-        pass
-
-
-def _apply(cluster: Cluster, verb: str, arguments: tuple[Any, ...]) -> None:
-    if verb == "withdraw":
-        Member(run_of(cluster), raft_of(cluster).host(arguments[0])).withdraw(*arguments[1:])
-    elif verb == "give_up":
-        nodes_of(cluster).give_up(*arguments)
-    elif verb in ("drop", "undrop") or (verb == "at" and arguments[1] == "drop"):
-        raise ValueError("this run had a drop rule: its predicate is code, which a recording does not hold")
-    elif verb in VERBS or verb in CALLS:
-        do(cluster, verb, *arguments)
-    else:
+def check_timeline(timeline: Timeline, call: str) -> None:
+    """Refuse what is not the recording of a cluster."""
+    if not isinstance(timeline, Timeline):
+        raise TypeError(f"{call} takes a Timeline, such as cluster.timeline or Timeline.load(path), not {timeline!r}")
+    if "cluster" not in timeline.meta:
         raise ValueError(
-            f"the recording has an input {verb!r} that this groupkit does not know: use the one that wrote it"
+            "this run was not made by Cluster(...), whose peers all join at the start: it cannot be played again"
         )
+    if not timeline.meta["cluster"]:
+        raise ValueError(
+            "this run began with disks that were not empty, or explore has made its steps: it cannot be played again"
+        )
+
+
+def moment_in(timeline: Timeline, time: float, argument: str) -> float:
+    """``time``, checked to be a virtual time within the recording."""
+    time = seconds(time, argument, zero=True)
+    if time > timeline.end + SAME:
+        raise ValueError(
+            f"{argument}={time:g} s is after the end of the recording, {timeline.end:.6g} s: go to its end and advance"
+        )
+    return min(time, timeline.end)
+
+
+def rebuilt(timeline: Timeline, machine: Any, node: Any, invariants: Any, pace: float | None, **other: Any) -> Cluster:
+    """The recorded cluster at its beginning, with a paused clock. ``other``: arguments of ``Cluster`` that differ."""
+    recording, meta = timeline.recorder, timeline.meta
+    checked = checked_pace(default_pace() if pace is None else pace)
+    checks = copied_invariants(recording.invariants if invariants is None else invariants)
+    protocol = nodes if "protocol" in meta else raft_cluster
+    added = {call[3] for call in recording.inputs if call[2] == "add_peer"}
+    peers = [peer for peer in meta["peers"] if peer not in added]
+    arguments = {**protocol.arguments_of(timeline, peers, machine, node), **other}
+    links = Latencies.of_run(meta).as_arguments(peers)
+    # at any other pace, time would flow before the clock stands still
+    cluster = Cluster(**arguments, **links, seed=meta["seed"], pace=math.inf, invariants=checks)
+    cluster.clock.pause()
+    run_of(cluster).pump.set_pace(checked)
+    cluster.recorder.meta.update({key: meta[key] for key in ("apps", "origin") if key in meta})
+    return cluster
+
+
+def forget_known_errors(cluster: Cluster) -> None:
+    """Who recorded the run knows of its violations, and of the exceptions in its handlers."""
+    run = run_of(cluster)
+    run.pump.forget_interrupts()
+    unread_violations.read(run.violations)
+
+
+def compare(recording: Recorder, cluster: Cluster, until: float) -> None:
+    """Raise ``ReplayDiverged`` unless the cluster has done the same as the recording up to ``until``."""
+    if first := difference(recording, cluster.recorder, until=until):
+        raise ReplayDiverged(first)
+
+
+def apps_sentence(timeline: Timeline) -> str:
+    """The beginning of a sentence that names the apps of a run."""
+    return f"Apps do not run again ({', '.join(timeline.meta['apps'])})"

@@ -40,6 +40,10 @@ class RandomFaults:
         done = [end() for end in lasting]
         return [ended for ended in done if ended is not None]
 
+    def keep(self) -> None:
+        """The faults that last now will not be ended."""
+        self._lasting.clear()
+
     def _next(self) -> None:
         world, random = self._world, self._random
         if world.random_faults is not self:
@@ -47,7 +51,7 @@ class RandomFaults:
         fault = random.choice((self._kill, self._freeze, self._isolate, self._cut))
         names = random.sample(sorted(world.processes), min(2, len(world.processes)))
         lasts, pause = random.uniform(*LASTS), random.uniform(*BETWEEN)
-        end = fault(names)
+        end = None if world.now in world.skipped_faults else fault(names)
         if end is not None:
             number = next(self._numbers)
             self._lasting[number] = end
@@ -56,7 +60,7 @@ class RandomFaults:
 
     def _end_one(self, number: int) -> None:
         end = self._lasting.pop(number, None)
-        if end is not None:
+        if end is not None and self._world.now not in self._world.skipped_faults:
             end()
 
     # -- the kinds of faults: each returns how to end it, or None if there was nothing to do ---------------------------

@@ -35,17 +35,24 @@ class Seeds:
             raise TypeError(f"seed is a whole number, not {seed!r} ({type(seed).__name__})")
         self.seed = int(seed)  # of an integer of numpy's, Python's own
         self._streams: dict[str, Random] = {}
+        self._root = f"groupkit/{self.seed}"
+
+    def branch(self, label: str) -> None:
+        """From now on all streams give other numbers, which depend on ``label``."""
+        self._root += f"+{label}"
+        for name, stream in self._streams.items():
+            stream.seed(f"{self._root}/{name}")
 
     def stream(self, name: str) -> Random:
         """The stream of this name, made at its first mention."""
         stream = self._streams.get(name)
         if stream is None:
-            stream = self._streams[name] = Random(f"groupkit/{self.seed}/{name}")
+            stream = self._streams[name] = Random(f"{self._root}/{name}")
         return stream
 
     def of_peer(self, peer: str, life: int) -> PeerRandom:
         """The random numbers of a user's node in one life of its peer."""
-        return PeerRandom(f"groupkit/{self.seed}/node {peer} {life}")
+        return PeerRandom(f"{self._root}/node {peer} {life}")
 
 
 class PeerRandom(Random):
@@ -92,6 +99,16 @@ class Watcher(Protocol):
         """The simulation is about to end. ``error`` is for code that waits."""
 
 
+class Playback(Protocol):
+    """Recorded calls that are still to come. Each has a place between two events."""
+
+    def next_time(self) -> float:
+        """When the next call is due."""
+
+    def run(self, until: float, most: int) -> int:
+        """As ``World.run``: it runs the events with ``run_events``, and makes its calls in between."""
+
+
 class World:
     """The simulation: virtual clock, event queue, processes and links.
 
@@ -125,6 +142,8 @@ class World:
         self.links: dict[tuple[str, str], Link] = {}
         self.rules: list[DropRule] = []
         self.random_faults: RandomFaults | None = None  # while they last
+        self.skipped_faults: set[float] = set()  # the times at which random faults do nothing, in a fork
+        self.playback: Playback | None = None  # in a replay or a fork
         self.recorders: list[Any] = []  # one for each group, see ``Recorder``
         self.history: list[tuple[Any, ...]] = []  # rows of no single group, for the recorders of later groups
         self.latency_random = self.seeds.stream("latency").random
@@ -151,8 +170,10 @@ class World:
         return self._moments.setdefault(_nanoseconds(time), time)
 
     def next_time(self) -> float:
-        """When the next event or alarm is due; ``math.inf`` if there is none."""
+        """When the next event, alarm or recorded call is due; ``math.inf`` if there is none."""
         event = self.heap[0][0] if self.heap else math.inf
+        if self.playback is not None:
+            event = min(event, self.playback.next_time())
         return min(event, self.alarms[0][2]) if self.alarms else event
 
     def run(self, until: float, most: int) -> int:
@@ -160,6 +181,12 @@ class World:
 
         Returns how many ran. The clock stays at the last event: the caller moves it on to ``until``.
         """
+        if self.playback is not None:
+            return self.playback.run(until, most)
+        return self.run_events(until, most)
+
+    def run_events(self, until: float, most: int) -> int:
+        """As ``run``, without the calls of a playback."""
         heap, alarms, left, before = self.heap, self.alarms, most, self.events
         until += SAME
         self.woken = False
@@ -202,6 +229,18 @@ class World:
                     recorder.trim()
         return most - left
 
+    def ring_alarm(self, until: float) -> bool:
+        """Run the next alarm alone, if it is due by ``until``. Returns whether it was."""
+        if not self.alarms or self.alarms[0][2] > until + SAME:
+            return False
+        _, _, time, alarm = heappop(self.alarms)
+        self.now, self.busy = max(self.now, time), True
+        try:
+            alarm()
+        finally:
+            self.busy = False
+        return True
+
     def call_watchers(self) -> None:
         """Something may have changed."""
         for watcher in list(self.watchers):
@@ -220,7 +259,7 @@ class World:
         self.alarms.clear()
         self.rules.clear()
         self.recorders.clear()
-        self.random_faults = None
+        self.random_faults = self.playback = None
         for process in self.processes.values():
             process.hosts.clear()
             process.held.clear()

@@ -130,7 +130,8 @@ Step = tuple[float, str, Any]  # (time, canonical text, what to make a sentence 
 
 def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf) -> Difference:
     """The first difference up to and at ``until`` (virtual seconds). Rows about wall time are ignored, and so are what
-    nodes print, users' invariants, and what the recorders have dropped. So are the states of machines, which
+    nodes print, users' invariants, what ``close`` ends, and what the recorders have dropped.
+    So are the states of machines, which
     follow from the commands: their pickles differ between processes, and "Machines Equal" between versions."""
     rows = _first(_rows(ours, until), _rows(theirs, until), sentence)
     messages = _first(_messages(ours, until), _messages(theirs, until), str)
@@ -148,12 +149,17 @@ def _first(ours: Iterable[Step], theirs: Iterable[Step], text: Callable[[Any], s
 def _rows(recorder: Recorder, until: float) -> Iterator[Step]:
     texts = Texts()
     for row in recorder.rows:
-        if row[0] <= until and row[1] not in UNCOMPARED and not _of_users_code(row):
+        if row[0] <= until and row[1] not in UNCOMPARED and not _of_users_code(row) and not _of_the_end(row):
             yield row[0], texts.row(row), row
 
 
 def _of_users_code(row: Row) -> bool:
     return row[1] == "violation" and bool(row[4][:1] == ("invariant",) or row[3] == "Machines Equal")
+
+
+def _of_the_end(row: Row) -> bool:
+    """Whether a command got its outcome because the cluster was closed. A replay is still open."""
+    return bool(row[1] == "command" and row[5] == ("closed",))
 
 
 def _messages(recorder: Recorder, until: float) -> Iterator[Step]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Iterator
 from heapq import merge
 from operator import itemgetter
 from typing import Any
@@ -20,8 +20,9 @@ class FeedWriter:
 
     def sentences(self, rows: Iterable[Row], inputs: Iterable[Input], most: int | None = None) -> list[list[Any]]:
         """The sentences about these rows, and about what cells have asked of users' nodes; the ``most`` newest."""
-        asked = ((entry[1], "request", entry[3], entry[4]) for entry in inputs if entry[2] == "request")
-        events = merge(asked, only_changes(rows, self._values), key=itemgetter(0))  # a request before its effects
+        events = merge(
+            requests_in(inputs), only_changes(rows, self._values), key=itemgetter(0)
+        )  # a request before its effects
         shown = [row for row in map(self._with_commands, events) if worth_saying(row)]
         return [_as_json(row) for row in (shown[-most:] if most else shown)]
 
@@ -59,3 +60,11 @@ def _as_json(row: Row) -> list[Any]:
     about, text, term = said(row)
     kind = "change" if row[1] == "fault" and row[3] == "add_peer" else row[1]
     return [round(row[0], 6), kind, about, text, term]
+
+
+def requests_in(inputs: Iterable[Input]) -> Iterator[Row]:
+    """``(time, "request", peer, value)`` for each request of a client to a user's node, also to one that was down."""
+    for call in inputs:
+        match call:
+            case (_, time, "request", peer, value, *_) | (_, time, "offline", "request", peer, value, *_):
+                yield time, "request", peer, value

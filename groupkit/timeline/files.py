@@ -2,7 +2,7 @@
 
 Line 1 is the header, an object::
 
-    {"format": "groupkit timeline", "version": 5, "groupkit": "0.1.0", "meta": {…}, "end": 12.5, "events": 1234,
+    {"format": "groupkit timeline", "version": 6, "groupkit": "0.1.0", "meta": {…}, "end": 12.5, "events": 1234,
      "dropped_rows": 0, "dropped_messages": 0}
 
 ``meta`` has the seed, peers, configuration and rules. ``end`` is the end of the run in virtual seconds, and ``events``
@@ -23,7 +23,8 @@ the number of events until then. The last two say how much the recorder had drop
 ``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
 list of a code and plain values, see ``REASONS`` in ``sentences.py``. The same run gives the same bytes.
 
-Version 4 differs only by fewer kinds of rows.
+Version 5 differs only by its inputs: they have no timeouts, no calls to Raft peers that are down, and nothing of forks.
+Version 4 also has fewer kinds of rows.
 
 Versions 1 to 3 are read too. Their rows of logs have the entries themselves. In versions 1 and 2 reasons are English
 text, and so are calls of ``partition``, see ``old_versions.py``. They end with
@@ -63,7 +64,7 @@ from groupkit.timeline.timers import election_timeouts
 from groupkit.whole_files import replacing as replacing
 
 FORMAT = "groupkit timeline"
-VERSION = 5
+VERSION = 6
 LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
 ENTRIES_A_LINE = 10_000

@@ -22,6 +22,7 @@ from groupkit.timeline.periods import ELECTION_OUTCOMES, Election, Leadership, h
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.sentences import SAY, reason_code, reason_text, sentence, split
 from groupkit.timeline.state import Steps, committed_steps, log_steps
+from groupkit.timeline.timers import TimerSetting, timer_settings
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording
@@ -114,6 +115,13 @@ def bonds(run: Recording) -> pd.DataFrame:
     return pd.DataFrame(
         {**named, **_span(start, end), "open": bools(still), "reason": reasons(reason), "code": codes(reason)}
     )
+
+
+def timers(run: Recording) -> pd.DataFrame:
+    time, peer, due, ran_out = columns(timer_settings(run.recorder), *TimerSetting._fields)
+    timeout = floats(due) - floats(time)
+    named = {"time": floats(time), "peer": category(peer, run.peers), "due": floats(due)}
+    return pd.DataFrame({**named, "timeout": timeout, "ran_out": bools(ran_out)})
 
 
 def faults(run: Recording) -> pd.DataFrame:

@@ -55,6 +55,11 @@ class Recording:
         return Dropped(self._recorder.dropped_rows, self._recorder.dropped_messages)
 
     @property
+    def origin(self) -> str:
+        """How this run differs from the one that it was forked or replayed from; empty for an ordinary run."""
+        return " ".join(self.meta.get("origin", ()))
+
+    @property
     def note(self) -> str:
         """A sentence about what the recorder has dropped; empty if nothing."""
         rows, messages = self.dropped

@@ -387,6 +387,8 @@ META: dict[str, Check] = {
     "latencies": several(fields(name, name, seconds, seconds)),
     "places": lambda places: [(name(place), names(peers)) for place, peers in _table(places).items()],
     "cluster": flag,
+    "apps": several(text),
+    "origin": several(text),
     "attributes": several(text),
     "protocol": text,
     "groups": lambda groups: [names(group) for group in _table(groups).values()],

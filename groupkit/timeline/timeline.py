@@ -122,6 +122,14 @@ class Timeline(Recording):
         """
         return self._frame("votes")
 
+    def timers(self) -> pd.DataFrame:
+        """A row for each time that an election timer was set: ``time`` (s), ``peer``, ``due`` (when it was to run out),
+        ``timeout`` (the seconds in between), and ``ran_out``: whether the peer then stood for election.
+
+        Each message of the leader sets the timer again. After a crash, the last row of each peer shows who was to stand
+        first. Empty for a protocol of your own."""
+        return self._frame("timers")
+
     def messages(self, details: bool = False) -> pd.DataFrame:
         """A row for each message: ``number``, ``sent``, ``arrived`` (s; NaN if it never did), ``src``, ``dst``,
         ``kind``, ``term``, ``entries`` (the number of log entries or forwarded commands in it) and ``fate``:
@@ -214,7 +222,7 @@ class Timeline(Recording):
         return f"Timeline({still.headline(self)})"
 
     def _repr_html_(self) -> str:
-        text = "".join(f"<div>{escape(line)}</div>" for line in (still.headline(self), self.note) if line)
+        text = "".join(f"<div>{escape(line)}</div>" for line in (still.headline(self), self.origin, self.note) if line)
         return f'<div class="groupkit-timeline"><strong>Timeline</strong>{text}{still.still(self)}</div>'
 
 

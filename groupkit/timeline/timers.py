@@ -1,11 +1,13 @@
-"""The election timers of a recorded run, as rows for pictures."""
+"""The election timers of a recorded run, for the frame ``timers()`` and as rows for pictures."""
 
 from __future__ import annotations
 
-from bisect import bisect_right
+import math
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from heapq import merge
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.state import PeerState, RunState
 
@@ -14,6 +16,7 @@ if TYPE_CHECKING:
 
 
 WITHOUT_TIMER = frozenset({"leader", "observer", "down"})  # roles
+TIMED_OUT = frozenset({"no_leader", "leader_silent", "no_winner"})  # reasons for an election
 
 
 def election_timeouts(meta: dict[str, Any]) -> list[float]:
@@ -22,6 +25,31 @@ def election_timeouts(meta: dict[str, Any]) -> list[float]:
         case {"election_timeout": shortest, "election_timeout_jitter": jitter}:
             return [shortest, shortest + jitter]
     return []
+
+
+class TimerSetting(NamedTuple):
+    """At ``time`` the election timer of ``peer`` was set to run out at ``due``. ``ran_out``: an election followed."""
+
+    time: float
+    peer: str
+    due: float
+    ran_out: bool
+
+
+def timer_settings(recorder: Recorder) -> list[TimerSetting]:
+    """Every recorded setting of an election timer, in order of time."""
+    elections = defaultdict(list)
+    for row in recorder.rows:
+        match row:
+            case (time, "election", peer, _, _, reason) if reason[0] in TIMED_OUT:
+                elections[peer].append(time)
+    settings = []
+    for peer, (_, times) in recorder.waits.items():
+        began, stood = times[::2], elections[peer]
+        for time, due, set_again in zip(began, times[1::2], [*began[1:], math.inf]):
+            place = bisect_left(stood, due)  # a frozen peer stands later than its timer was due
+            settings.append(TimerSetting(time, peer, due, place < len(stood) and stood[place] <= set_again))
+    return sorted(settings)
 
 
 class _Timer:
