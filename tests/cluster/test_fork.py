@@ -36,13 +36,15 @@ PROTOCOLS = pytest.mark.parametrize("node", [None, textbook.Raft], ids=["Raft", 
 
 
 def script(seed):
-    """Lines of a user's script. Times are round, so calls, planned faults and timeouts often share a moment."""
+    """Lines of a user's script. Times are round, so calls, planned faults and timeouts often share a moment.
+
+    Their sums are exact: otherwise a sleep could end a rounding error later in one of two runs."""
     random, lines = Random(seed), []
     for _ in range(40):
         a, b = random.sample(PEERS, 2)
         fault = random.choice(
             [("kill", a), ("restart", a), ("restart", b), ("freeze", a), ("thaw", a), ("cut", a, b), ("isolate", a),
-             ("partition", {a, b}), ("heal",), ("heal",), ("drift", a, 1.5), ("set_latency", random.choice([0.01, 0.1]))]
+             ("partition", {a, b}), ("heal",), ("heal",), ("drift", a, 1.5), ("set_latency", random.choice([1 / 64, 1 / 8]))]
         )  # fmt: skip
         lines.append(("sleep", random.choice([0.25, 0.5, 1.0])))
         lines += [
