@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
 # All other calls from outside may change the leader, and count as faults here: also a transfer of the leadership.
-CALLS_OF_CLIENTS: Final = frozenset({"submit", "query", "request", "withdraw", "give_up"})
+CALLS_OF_CLIENTS: Final = frozenset({"submit", "query", "request", "offline", "withdraw", "give_up"})
 Viewer = RaftHost | None  # whose leader is meant; None: that of the cluster
 
 
