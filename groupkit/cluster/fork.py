@@ -11,7 +11,16 @@ from groupkit.cluster import omissions
 from groupkit.cluster.actions import call_of_peer
 from groupkit.cluster.omissions import Omissions
 from groupkit.cluster.playback import GIVING_UP, Call, Playback, add_origin, calls_of, check_repeatable
-from groupkit.cluster.replay import apps_sentence, check_timeline, compare, forget_known_errors, moment_in, rebuilt
+from groupkit.cluster.replay import (
+    ReplayDiverged,
+    apps_sentence,
+    check_timeline,
+    compare,
+    forget_known_errors,
+    moment_in,
+    rebuilt,
+)
+from groupkit.cluster.source_writer import written
 from groupkit.plain.revival import revived
 from groupkit.sim.world import SAME, Seeds
 
@@ -63,9 +72,12 @@ def fork(
         The virtual time at which the fork stands. The default is where it begins to differ: just before the first fault
         in ``without``; at 0 with other ``rules`` or another ``config``; otherwise at the end of the recording.
     without : rows of ``timeline.faults()``, or "all", optional
-        The faults that do not come: one row, or a frame. "all" leaves out every fault and repair from ``at`` on.
+        The faults that do not come: one row, or a frame. A repair, such as a restart, has a row of its own. "all"
+        leaves out every fault and repair from ``at`` on.
     seed : int, optional
-        Other random numbers from ``at`` on. Timers that are set already, and messages on their way, stay.
+        Other random numbers from ``at`` on, also if it is the seed of the run. Timers that are set already stay, and
+        they decide the next election. So to ask whether a leader was luck, fork some heartbeats before the crash. For
+        the very first leader, build clusters with other seeds.
     rules : Rules, optional
         Other rules of Raft. They hold from the start of the run.
     config : ConsensusConfig, optional
@@ -108,7 +120,9 @@ def fork(
         else:
             playback.play_before(start)
         _check_past(timeline, cluster, start, same_past, machine, node)
-    except BaseException:
+    except BaseException as error:
+        if isinstance(error, ReplayDiverged):
+            error.add_note("To try changed code with the recorded faults and commands, fork with at=0.")
         forget_known_errors(cluster)
         cluster.close()
         raise
@@ -170,13 +184,21 @@ def _check_past(timeline: Timeline, cluster: Cluster, start: float, same_past: b
 
 
 def _sentences(
-    timeline: Timeline, calls: list[Call], start: float, left_out: Omissions, seed: int | None, settings: Iterable[str]
+    timeline: Timeline, calls: list[Call], start: float, left_out: Omissions, seed: int | None, settings: dict[str, Any]
 ) -> list[str]:
     """What the fork says about itself."""
-    changes = [f"without {left_out.text}"] if left_out.text else []
-    changes += [f"with seed {seed}"] if seed is not None else []
-    changes += [{"rules": "with other rules", "config": "with another config"}[name] for name in settings]
-    sentences = [", ".join([f"A fork at {start:.4g} s", *changes]) + "."]
+    changes = []
+    if left_out.text:
+        changes.append(f"without {left_out.text}")
+    if seed is not None:
+        changes.append(f"with seed {seed}")
+    if "rules" in settings:
+        changes.append(f"with {written(settings['rules'])} from the start")
+    if "config" in settings:
+        changes.append("with another config from the start")
+    sentences = [", ".join([f"A fork at {start:.4g} s", *(changes or ["with nothing changed"])]) + "."]
+    if seed is not None:
+        sentences.append("Timers that were set by then stay as they are.")
     if left_out.effects:
         sentences.append(f"No call has caused {left_out.effects}, so that may come again.")
     if timeline.meta.get("apps"):

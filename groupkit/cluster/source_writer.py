@@ -24,6 +24,7 @@ from typing import Any, Final
 
 from groupkit.bytecode import globals_read, same_instructions
 from groupkit.plain import PLAIN, class_name, container_text, full_repr
+from groupkit.plain.sameness import same_value
 from groupkit.plain.text import is_named_tuple
 from groupkit.plain.user_code import is_library, package_of
 from groupkit.raft.config import Rules
@@ -80,7 +81,7 @@ class SourceWriter:
             off = ", ".join(f'"{name}"' for name in value.off())
             return self._call(Rules, []) + (f".without({off})" if off else "")
         if (arguments := _record_arguments(value)) is not None:
-            return self._call(kind, arguments)
+            return self._call(kind, arguments) if _is_made_by(arguments, value) else self._give_up(value)
         if package_of(kind) == "numpy":
             return self._of_numpy(value)
         return self._of_python(value) if _is_standard(kind) else self._object(value)
@@ -156,8 +157,9 @@ class SourceWriter:
         inside._listed(arguments or [])
         known = {class_name(definition).partition(".")[0]: definition for definition in (kind, *inside.definitions)}
         names = _names_in(text)
-        is_inherited = (callee := text.partition("(")[0]).isidentifier() and callee != kind.__name__
-        if names and not is_inherited and all(name in known or hasattr(builtins, name) for name in names):
+        is_no_call = (callee := text.partition("(")[0]).isidentifier() and callee != kind.__name__
+        is_no_call |= is_dataclass(kind) and _record_arguments(value) is None  # its repr has fields, not arguments
+        if names and not is_no_call and all(name in known or hasattr(builtins, name) for name in names):
             self.definitions += [definition for name, definition in known.items() if name in names]
             return text
         return self._give_up(value) if arguments is None else self._call(kind, arguments)
@@ -186,6 +188,19 @@ def _record_arguments(value: Any) -> Arguments | None:
         return None
     is_ours = package_of(kind) == "groupkit"  # ``KeyValue.Put('x', 1)`` is clear without names
     return [("" if is_ours else name, getattr(value, name)) for name in names]
+
+
+def _is_made_by(arguments: Arguments, record: Any) -> bool:
+    """False for a frozen dataclass that computes fields, if a call with these arguments gives another value."""
+    kind = type(record)
+    if not is_dataclass(kind) or package_of(kind) == "groupkit" or not kind.__dataclass_params__.frozen:  # type: ignore[attr-defined]
+        return True
+    if not hasattr(kind, "__post_init__") and all(field.init for field in fields(kind)):
+        return True
+    try:
+        return same_value(kind(**dict(arguments)), record)
+    except Exception:
+        return False
 
 
 def _base_arguments(value: Any) -> Arguments | None:

@@ -128,12 +128,14 @@ SAME = Difference(math.inf, "", "")
 Step = tuple[float, str, Any]  # (time, canonical text, what to make a sentence of)
 
 
-def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf) -> Difference:
+def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf, ids: bool = True) -> Difference:
     """The first difference up to and at ``until`` (virtual seconds). Rows about wall time are ignored, and so are what
     nodes print, users' invariants, what ``close`` ends, and what the recorders have dropped.
     So are the states of machines, which
-    follow from the commands: their pickles differ between processes, and "Machines Equal" between versions."""
-    rows = _first(_rows(ours, until), _rows(theirs, until), sentence)
+    follow from the commands: their pickles differ between processes, and "Machines Equal" between versions.
+
+    ``ids``: whether the id of the group counts, which changes with any rule or setting."""
+    rows = _first(_rows(ours, until, ids), _rows(theirs, until, ids), sentence)
     messages = _first(_messages(ours, until), _messages(theirs, until), str)
     return min(rows, messages, key=lambda found: found.time)
 
@@ -146,11 +148,12 @@ def _first(ours: Iterable[Step], theirs: Iterable[Step], text: Callable[[Any], s
     return SAME
 
 
-def _rows(recorder: Recorder, until: float) -> Iterator[Step]:
+def _rows(recorder: Recorder, until: float, ids: bool) -> Iterator[Step]:
     texts = Texts()
     for row in recorder.rows:
         if row[0] <= until and row[1] not in UNCOMPARED and not _of_users_code(row) and not _of_the_end(row):
-            yield row[0], texts.row(row), row
+            time, kind, peer, *_ = row
+            yield time, texts.row(row if ids or kind != "join" else (time, kind, peer)), row
 
 
 def _of_users_code(row: Row) -> bool:

@@ -60,7 +60,8 @@ class Timeline(Recording):
         if not isinstance(other, Timeline):
             raise TypeError(f"diff takes another Timeline, not {other!r}")
 
-        return difference(self.recorder, other.recorder)
+        in_course = difference(self.recorder, other.recorder, ids=False)  # says where another rule first matters
+        return in_course or difference(self.recorder, other.recorder)
 
     @property
     def violations(self) -> list[Violation]:

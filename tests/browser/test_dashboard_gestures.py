@@ -304,9 +304,9 @@ def test_links_are_chosen_where_they_cross_and_a_write_that_waits_says_so(notebo
 
     nb.run_cell(1)
     nb.click("Write")
-    nb.wait_text(".gk-answer", "^(no leader|[de] reaches only 2 of 5): the write waits$")
+    nb.wait_text(".gk-obstacle span", "3 of 5 peers are down: no .* until one of them restarts; 1 write waits$")
     nb.click_on("[data-peer=a]")
-    nb.page.wait_for_function("() => document.querySelector('.gk-answer')?.textContent === ''")
+    nb.page.wait_for_function("() => document.querySelector('.gk-obstacle')?.textContent === ''")
 
 
 CROSSING = 0.382  # of the way from one peer of five to the next but one

@@ -94,7 +94,7 @@ def test_every_move_reaches_the_cluster_between_cells_and_while_one_awaits(noteb
 
 
 @pytest.mark.long
-def test_the_laboratory_of_lesson_13_gets_a_new_leader_by_mouse(notebook):
+def test_the_laboratory_of_lesson_13_loses_and_gets_a_leader_by_mouse(notebook):
     lesson = nbformat.read(ROOT / "notebooks" / "13_watch_a_group.ipynb", as_version=4)
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
     make, sliders, wait = [cell.source for cell in lesson.cells if cell.cell_type == "code"][-3:]
@@ -103,16 +103,15 @@ def test_the_laboratory_of_lesson_13_gets_a_new_leader_by_mouse(notebook):
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("localStorage.removeItem('groupkit.side')")
     nb.run_all(wait=False)
-    first = nb.wait_text(".widget-label", r"leader: .\.")
+    nb.wait_text(".widget-label", r"leader: .\.")
     nb.drag("latency", 0.1)
     plot = nb.locator(".gk-live-plot")
     plot.scroll_into_view_if_needed()
     for _ in range(4):  # more pictures than a plot draws without a page
         nb.locator(f'.gk-live-plot:not([src="{plot.get_attribute("src")}"])').wait_for()
-    while nb.wait_text(".widget-label", r"leader: .\.") == first:  # the same peer may win again
-        nb.drag("loss", 1)
-        nb.wait_text(".widget-label", f"(?!{first})leader: ")
-        nb.drag("loss", 0)
+    nb.drag("loss", 1)
+    nb.wait_output(4, "Now lower the loss")
+    nb.drag("loss", 0)
     nb.wait_output(4, "leads now")
     nb.screenshot("laboratory", ".jp-NotebookPanel")
 

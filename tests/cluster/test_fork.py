@@ -42,9 +42,10 @@ def script(seed):
     random, lines = Random(seed), []
     for _ in range(40):
         a, b = random.sample(PEERS, 2)
+        latency = random.choice([1 / 64, 1 / 8])
         fault = random.choice(
             [("kill", a), ("restart", a), ("restart", b), ("freeze", a), ("thaw", a), ("cut", a, b), ("isolate", a),
-             ("partition", {a, b}), ("heal",), ("heal",), ("drift", a, 1.5), ("set_latency", random.choice([1 / 64, 1 / 8]))]
+             ("partition", {a, b}), ("heal",), ("heal",), ("drift", a, 1.5), ("set_latency", latency)]
         )  # fmt: skip
         lines.append(("sleep", random.choice([0.25, 0.5, 1.0])))
         lines += [
@@ -370,10 +371,26 @@ async def test_timers_show_who_stands_first(seed):
     assert sorted(zip(timers.query("ran_out").due, timers.query("ran_out").peer)) == sorted(
         zip(stood.start, stood.peer)
     )
-    last = timers.query("time < @crash + 0.1 and peer != @leader").groupby("peer", observed=True).tail(1)
-    assert last.sort_values("due").peer.iloc[0] == stood.query("start > @crash").peer.iloc[0]
+    last = timers[(timers.time < crash + 0.1) & (timers.peer != leader)].groupby("peer", observed=True).tail(1)
+    assert last.sort_values("due").peer.iloc[0] == stood[stood.start > crash].peer.iloc[0]
     config = cluster[leader].group.config()
     assert timers.timeout.between(
         config.election_timeout, config.election_timeout + config.election_timeout_jitter
     ).all()
     assert Cluster(1, node=Coin).timeline.timers().dtypes.astype(str).equals(timers.dtypes.astype(str))
+
+
+@virtual
+async def test_diff_says_where_another_rule_first_matters():
+    recording = await finished(Cluster(3), 5)
+    other = await finished(fork(recording, rules=Rules().without("pre_vote")), 5)
+    assert other.origin == 'A fork at 0 s, with Rules().without("pre_vote") from the start.'
+    assert recording.diff(other).time == recording.elections().start.min() > 0
+
+
+@virtual
+async def test_a_run_that_was_closed_while_a_command_waited_can_be_replayed():
+    cluster = Cluster(3, machine=Counter)
+    cluster["a"].group.execute(INC(1))
+    recording = await finished(cluster, 0.1)
+    same(await finished(replay(recording), 0.1), recording)

@@ -9,6 +9,7 @@ from groupkit import Cluster, Counter, KeyValue, run
 from groupkit.timeline.data import ENTRIES_SENT
 from groupkit_widgets import updates
 from groupkit_widgets.updates import FrameWriter
+from tests.helpers import virtual
 from tests.page import Page
 
 
@@ -227,3 +228,21 @@ def test_the_feed_has_writes_and_commits_and_leaves_out_the_rest():
         )
 
     run(main, seed=1)
+
+
+@virtual
+async def test_frames_say_why_nothing_happens_for_as_long_as_it_is_true():
+    cluster = Cluster(5, machine=Counter)
+    writer = FrameWriter(cluster, says=True, messages=False)
+    leader = await cluster.when().leader_elected()
+    left, also_left, *down = sorted((peer.id for peer in cluster), key=lambda name: name != leader)
+    assert writer.full(cluster)["obstacle"] == ""
+    cluster.kill(*down)
+    cluster[left].group.execute(Counter.Increment(1))
+    assert writer.delta(cluster)["obstacle"].startswith(f"{leader} leads without a majority; 3 of 5 peers are down")
+    await cluster.clock.advance(20)
+    frame, why = writer.delta(cluster), "3 of 5 peers are down: no leader can be elected until one of them restarts"
+    elections = [text for _, kind, _, text, _ in frame["says"] if kind == "election"]
+    assert frame["obstacle"].startswith(why) and elections and all(text.endswith(f"; {why}") for text in elections)
+    cluster.restart(down[0])
+    assert writer.delta(cluster)["obstacle"] == "" and cluster[also_left].alive

@@ -4,8 +4,7 @@
 import {
   clamp, formatDuration, formatMs, formatPace, h, listNames, pairsOf, setAttribute, setText,
 } from "../../groupkit/timeline/js/drawing.js";
-import { isFrozen } from "../../groupkit/timeline/js/faults.js";
-import { cutDirections, latencyOf, usualLatency, usualSettings, votersOf } from "../../groupkit/timeline/js/state.js";
+import { latencyOf, usualLatency, usualSettings } from "../../groupkit/timeline/js/state.js";
 
 const PACES = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, Infinity];
 
@@ -58,9 +57,8 @@ export class ControlsPanel {
     const { store } = this;
     this.refused &&= store.viewTime !== null;
     if (this.refused) return "This is the past. Press Live first.";
-    if (!store.writing || store.ended) return "";
-    const reason = whyWritesWait(store.latest, store.meta);
-    return reason && `${reason}: the write waits`;
+    const elects = !store.ended && !store.obstacle && !store.latest.leader(); // an obstacle stands below the heading
+    return store.writing && elects ? "no leader yet: the write waits" : "";
   }
 
   splitOff() {
@@ -105,19 +103,6 @@ export class ControlsPanel {
 }
 
 export const highestCommitted = (cluster) => Math.max(0, ...[...cluster.peers.values()].map((peer) => peer.committed ?? 0));
-
-// Why no command can be committed now, or "".
-function whyWritesWait(cluster, meta) {
-  const leader = cluster.leader();
-  if (!leader) return "no leader";
-  const reaches = (name) => {
-    const { role, faults } = cluster.peers.get(name) ?? { role: "down" };
-    return role !== "down" && !isFrozen({ faults }) && (name === leader.name || !cutDirections(cluster, leader.name, name));
-  };
-  const majorities = votersOf(leader, meta).map((voters) => [voters.filter(reaches).length, voters.length]);
-  const missing = majorities.find(([reached, all]) => all && reached * 2 <= all);
-  return missing ? `${leader.name} reaches only ${missing.join(" of ")}` : "";
-}
 
 // What is needed less often: random faults, timings, and the user's actions as a cell.
 class Drawer {

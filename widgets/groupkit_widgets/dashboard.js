@@ -144,7 +144,7 @@ class View extends Picture {
     this.head.append(h("div", { class: "gk-switches", role: "group", "aria-label": "Panels" }, ...this.switches.values()));
     const stage = h("div", { class: "gk-stage" }, ring);
     const beside = h("div", { class: "gk-beside" }, this.legend.element, ...others);
-    return [controls, this.tour.element, this.head, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
+    return [controls, this.tour.element, this.head, this.caption.obstacleLine, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
   }
 
   // A dashboard may stand beside the text. `home`: where its cell shows it; `shownAt`: when the cell did so.
@@ -154,7 +154,7 @@ class View extends Picture {
   }
 
   layOutPart(name) {
-    return [this.head, this.panels[name].element, this.legend.element];
+    return [this.head, this.caption.obstacleLine, this.panels[name].element, this.legend.element];
   }
 
   // A click closes only a panel that can be seen. Any other one comes into view.
@@ -265,15 +265,20 @@ class Caption {
     this.note = h("span", { class: "gk-note" });
     const state = h("div", { class: "gk-state" }, this.badge, this.live, this.note);
     this.element = h("div", { class: "gk-caption" }, this.leader, this.clock, this.dot, state);
+    this.obstacle = h("span", { role: "status" });
+    this.obstacleLine = h("div", { class: "gk-obstacle" }, this.obstacle);
     this.stall = null; // the last time that the notebook was busy
   }
 
   draw() {
     const { store } = this;
     const cluster = store.cluster();
-    setText(this.leader, cluster.leaderText());
+    const present = store.viewTime === null;
+    const heading = cluster.leaderText(present && store.elected);
+    setText(this.leader, heading);
+    setText(this.obstacle, present ? store.obstacle : "");
     setAttribute(this.leader, "data-leader", cluster.leader()?.name);
-    setAttribute(this.leader, "title", cluster.leaderText());
+    setAttribute(this.leader, "title", heading);
     setText(this.clock, formatTime(store.clock()));
     const { state, text } = stateOf(store);
     this.dot.hidden = state !== "live";

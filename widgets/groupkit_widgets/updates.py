@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.network import run_of
+from groupkit.cluster.obstacles import NO_LEADER, not_yet_followed, why_no_progress
 from groupkit.sim.faults import repairs
 from groupkit.sim.places import Latencies
 from groupkit.timeline.data import (
@@ -36,7 +37,7 @@ ROWS_AT_START = 4000  # in a full frame
 TIMERS_AT_START = 4000  # likewise
 MESSAGES_AT_ONCE = 200
 SENTENCES_AT_START = 150
-FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing")  # a change of one of them is news
+FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle")  # a change of one is news
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
@@ -82,7 +83,7 @@ class FrameWriter:
         timed = newest_timers_from(recorder, view["now"], TIMERS_AT_START)
         timers = with_timers(kept, recorder, since, view["now"], base)
         rows = [row for row in timers if row[1] != "timer" or row[0] >= timed]
-        frame = self._frame(recorder, view, rows, self._newest(network), SENTENCES_AT_START)
+        frame = self._frame(network, view, rows, self._newest(network), SENTENCES_AT_START)
         start = since if kept and (first or recorder.dropped_rows) else 0.0
         newest = recorder.sent[-MESSAGES_AT_ONCE:]
         return {
@@ -110,7 +111,7 @@ class FrameWriter:
             self._broken = _is_broken(network)
         sent = recorder.sent[max(0, self._message_mark - recorder.dropped_messages) :]
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
-        frame = self._frame(recorder, view, rows, sent[-MESSAGES_AT_ONCE:])
+        frame = self._frame(network, view, rows, sent[-MESSAGES_AT_ONCE:])
         if len(sent) > MESSAGES_AT_ONCE:
             frame["mail"] = round(sent[-MESSAGES_AT_ONCE][1], 6)  # only from here on are the messages complete
         flags = tuple(frame[name] for name in FLAGS)
@@ -132,14 +133,17 @@ class FrameWriter:
         return [*(one for one in sent[oldest:first] if one[0] in flying), *sent[first:]]
 
     def _frame(
-        self, recorder: Recorder, view: Frame, rows: list[Row], sent: Iterable[Any], sentences: int | None = None
+        self, network: Network, view: Frame, rows: list[Row], sent: Iterable[Any], sentences: int | None = None
     ) -> Frame:
-        pace = view["pace"]
+        recorder, pace, obstacle = network.recorder, view["pace"], why_no_progress(network)
         inputs = recorder.inputs[self._input_mark :]
         self._input_mark = len(recorder.inputs)
         history = self._history = history_of(recorder)
         found = dict.fromkeys(history.changes[self._found_mark :])
         self._found_mark = len(history.changes)
+        says = self._feed.sentences(rows, inputs, sentences) if self._says else []
+        if NO_LEADER in obstacle:
+            _explain_elections(says, network, obstacle.partition("; ")[0])
         return {
             "k": "delta",
             "t": round(view["now"], 6),
@@ -149,12 +153,14 @@ class FrameWriter:
             "faults": view["random_faults"],
             "broken": self._broken,
             "writing": self._writing(),
+            "obstacle": obstacle,
+            "elected": bool(not_yet_followed(network)),
             "rows": [*self._rows.as_json(rows), *self._live_rows(view)],
             "found": [history.found[number].as_json(number) for number in found],
             "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._messages else [],
             "late": self._late(rows) if self._messages else [],
             "fates": self._fates(recorder, view["now"]),
-            "says": self._feed.sentences(rows, inputs, sentences) if self._says else [],
+            "says": says,
         }
 
     def _live_rows(self, view: Frame) -> list[Any]:
@@ -205,6 +211,16 @@ class FrameWriter:
                 del self._flying[number]
                 self._copies.discard(number)
         return found
+
+
+def _explain_elections(says: list[list[Any]], network: Network, obstacle: str) -> None:
+    """Add to the reason of each election since the last fault why nobody can win it."""
+    faults = (time for time, kind, *_ in reversed(run_of(network).world.history) if kind == "fault")
+    since = next(faults, 0.0)
+    for sentence in says:
+        time, kind, _, text, *_ = sentence
+        if kind == "election" and time >= since:
+            sentence[3] = f"{text}; {obstacle}"
 
 
 def _is_broken(network: Network) -> bool:

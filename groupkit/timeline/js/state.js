@@ -50,13 +50,14 @@ export class ClusterState {
   }
 
   // The leaders in a few words, those without a majority included.
-  leaderText() {
+  leaderText(elected = false) {
     if (!this.hasLeaders()) return "";
     const leader = this.leader();
     const others = [...this.peers.values()].filter((peer) => peer.role === "leader" && peer !== leader);
     const all = leader ? [leader, ...others] : others;
     if (!all.length) return "no leader";
     const text = all.map(({ name, term }) => (hasValue(term) ? `${name} · term ${term}` : name)).join(" and ");
+    if (elected && !leader) return `♛ ${text}, not yet followed by a majority`;
     return leader ? `♛ ${text}` : `♛ ${text}, without a majority`;
   }
 

@@ -43,6 +43,8 @@ export class Store {
     this.randomFaults = null; // their seed, while they are on
     this.broken = false; // whether any fault lasts
     this.writing = false; // whether a write that was clicked has no outcome yet
+    this.obstacle = ""; // why no leader can be elected now, or nothing can be committed
+    this.elected = false; // whether a peer is elected, but not yet followed by a majority
     this.error = null; // {text, time}
     this.original = null; // [[time, committed index]] of another run, for a faint line in the figure
     this.isLive = true; // the run may go on
@@ -126,6 +128,8 @@ export class Store {
     this.randomFaults = message.faults ?? null;
     this.broken = message.broken;
     this.writing = message.writing;
+    this.obstacle = message.obstacle ?? "";
+    this.elected = message.elected ?? false;
     this.heardAt = performance.now();
     this.menuPause?.update(message);
     this.trim();
