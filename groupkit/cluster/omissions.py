@@ -94,7 +94,7 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
         equal = places.get(_key(row))
         if not equal:
             raise ValueError(
-                f"this run has no {row.verb} like that at {row.time:.6g} s: take the row from the faults() of the whole run"
+                f"this run has no {row.verb} like that at {row.time:.6g} s: take the row from the whole run's faults()"
             )
         label = getattr(row, "name", getattr(row, "Index", None))  # tells equal rows of one moment apart
         chosen.update([label] if label in equal else equal)
