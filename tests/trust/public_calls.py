@@ -121,7 +121,7 @@ LEFT_OUT: dict[Any, str] = {
 # A welcome value for every parameter, by its name; where a name means several things, by "where.name".
 WELCOME: dict[str, Callable[[Bench], Any]] = {
     "peer": lambda b: "b", "a": lambda b: "a", "b": lambda b: "b", "sides": lambda b: ({"a", "b"},),
-    "writes": lambda b: 3, "function": lambda b: app,
+    "duration": lambda b: 0.1, "writes": lambda b: 3, "function": lambda b: app,
     "rate": lambda b: 1.0, "predicate": lambda b: never, "seconds_from_now": lambda b: 1.0, "verb": lambda b: "kill",
     "arguments": lambda b: ("b",), "by": lambda b: 0.1, "index": lambda b: 1, "command": lambda b: "more",
     "commands": lambda b: ["more"], "query": lambda b: "what", "key": lambda b: KEY, "machine": lambda b: NoOp(),

@@ -130,23 +130,23 @@ async def test_a_query_that_raises_fails_for_its_caller_only() -> None:
 async def test_a_machine_that_cannot_restore_stops_its_own_peer() -> None:
     class Stiff(Counter):
         signature = "Stiff"
-        broken: set[int] = set()
+        broken = False
 
         def restore(self, data: Any) -> None:
-            if id(self) in Stiff.broken and data:
+            if Stiff.broken and data:
                 raise ValueError("cannot go back")
             super().restore(data)
 
     cluster, leader = await led(machine=Stiff, config=ConsensusConfig(snapshot_every=2))
     victim = others(cluster, leader)[0]
-    Stiff.broken.add(id(cluster[victim].group._host.replica.machine))
+    Stiff.broken = True  # only the victim is going to need a snapshot
     cluster.isolate(victim)
     await cluster[leader].group.execute_many([INC()] * 10)
     cluster.heal()
     await cluster.clock.advance(20.0)
     assert not cluster[victim].alive, "its machine is not what was agreed on"
     assert await cluster[leader].group.execute(INC()) == 11 and not cluster.violations
-    Stiff.broken.clear()
+    Stiff.broken = False
     cluster.restart(victim)
     await cluster.when().converged(timeout=60.0)
     assert await cluster[victim].group.query(Counter.Value(), "weak") == 11
@@ -163,8 +163,9 @@ async def test_a_machine_that_cannot_restore_when_its_peer_starts_says_so() -> N
                 raise ValueError("cannot go back")
             super().restore(data)
 
-    cluster, leader = await led(machine=Stiff)
+    cluster, leader = await led(machine=Stiff, config=ConsensusConfig(snapshot_every=1))
     await cluster[leader].group.execute(INC())
+    await cluster.when().converged()
     victim = others(cluster, leader)[0]
     cluster.kill(victim)
     Stiff.broken = True
@@ -175,7 +176,7 @@ async def test_a_machine_that_cannot_restore_when_its_peer_starts_says_so() -> N
     )
     with pytest.raises(ApplyFailed, match=text) as failed:
         await cluster[victim].group.execute(INC())
-    assert failed.value.commands == () and (failed.value.peer, failed.value.index) == (victim, 0)
+    assert failed.value.commands == () and (failed.value.peer, failed.value.index) == (victim, 1)
     Stiff.broken = False
     cluster.restart(victim)
     await cluster.when().converged(timeout=60.0)

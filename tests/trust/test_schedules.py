@@ -33,7 +33,10 @@ def test_without_its_rule_a_schedule_does_harm(rule: str) -> None:
         assert not played and played.harm, f"{schedule} did no harm"
         assert played.cluster.timeline.meta["rules"] == {rule: False}
         for violation in played.cluster.violations:
-            assert violation.property != "Machines Equal" or violation.text.endswith("applied different commands")
+            assert (
+                violation.property != "Machines Equal"
+                or "applied different commands. Counter.value is " in violation.text
+            )
         if schedule.falls in SAFETY:
             assert played.cluster.violations[0].property == schedule.falls
             assert schedule.falls in played.harm
