@@ -87,6 +87,7 @@ docs/when
 docs/widgets
 docs/apps
 docs/guide
+docs/what-if
 docs/protocols
 docs/machines
 docs/[!ir]*

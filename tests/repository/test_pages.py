@@ -20,7 +20,10 @@ from groupkit import run
 from tests.repository.cells import check_text, run_cell
 
 ROOT = Path(__file__).parents[2]
-PAGES = ["apps.md", "disks.md", "guide.md", "histories.md", "machines.md", "members.md", "when.md", "widgets.md"]
+PAGES = [
+    f"{name}.md"
+    for name in ("apps", "disks", "guide", "histories", "machines", "members", "what-if", "when", "widgets")
+]
 TEXTS = {page: (ROOT / "docs" / page).read_text(encoding="utf-8") for page in [*PAGES, "tasks.md"]}
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
