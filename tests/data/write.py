@@ -10,6 +10,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+import groupkit
 from groupkit import Cluster, ConsensusConfig, Counter, Index, KeyValue, Rules, Timeline, run, storm
 from groupkit.check import Operation
 
@@ -93,6 +94,29 @@ async def own() -> Timeline:
         return c.timeline
 
 
+async def forked() -> Timeline:
+    """The inputs of format 6: a seed, random faults that are left out and ended, a timeout, a write to a dead peer."""
+    async with Cluster(3, machine=Counter, seed=3) as c:
+        await c.clock.advance(4)
+        c.kill("a")
+        with suppress(Exception):
+            await c["a"].group.execute(Counter.Increment(1))
+        c.restart("a")
+        c.isolate("b")
+        with suppress(Exception):
+            await c["b"].group.execute(Counter.Increment(2), timeout=0.3)
+        c.heal()
+        c.random_faults(4)
+        await c.clock.advance(12)
+    faults = c.timeline.faults()
+    first_random = faults.iloc[list(faults["verb"]).index("random_faults") + 1]
+    async with groupkit.fork(c.timeline, 2.0, without=first_random, seed=1) as other:
+        await other.clock.advance(12)
+    async with groupkit.fork(other.timeline, 12.0, without="all") as last:
+        await last.clock.advance(3)
+        return last.timeline
+
+
 async def values() -> list[Any]:
     """What a notebook may keep besides whole runs."""
     async with Cluster(3, machine=KeyValue, seed=2) as c:
@@ -113,7 +137,12 @@ def write(folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     facts: dict[str, Any] = {}
     stored: dict[str, Any] = {}
-    for make in (faults, bonded, own) if find_spec("groupkit.textbook") else (faults, bonded):  # 0.1.0 had only Raft
+    makers = [faults, bonded]
+    if find_spec("groupkit.textbook"):  # 0.1.0 had only Raft
+        makers.append(own)
+    if hasattr(groupkit, "fork"):
+        makers.append(forked)
+    for make in makers:
         name, timeline = make.__name__, run(make)
         timeline.save(folder / f"{name}.jsonl.gz")
         stored[name] = timeline

@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from groupkit import Timeline, replay, run, textbook
+from groupkit import Timeline, fork, replay, run, textbook
 from groupkit.experiments.storm import Plan
 from tests.data.write import facts_of
 
 DATA = Path(__file__).parents[1] / "data"
-RELEASES = ("2d80049", "30165a8", "0.2.0", "0.2.1", "0.3.0", "0.4.0")
+RELEASES = ("2d80049", "30165a8", "0.2.0", "0.2.1", "0.3.0", "0.4.0", "0.5.0")
 
 
 def facts(release: str) -> dict[str, Any]:
@@ -30,7 +30,7 @@ RUNS = [
     (release, name)
     for release in RELEASES
     for name in sorted(path.name for path in (DATA / release).glob("*.gz"))
-    if name.partition(".")[0] in ("faults", "bonded", "own", "loaded")
+    if name.partition(".")[0] in ("faults", "bonded", "own", "forked", "loaded")
 ]
 
 
@@ -45,6 +45,22 @@ def test_a_stored_run_has_its_frames_and_is_played_again(release: str, name: str
 
 async def replay_to_the_end(timeline: Timeline, node: Any) -> None:
     replay(timeline, node=node).close()
+
+
+@pytest.mark.parametrize("name", ["forked.jsonl.gz", "forked.pickle.gz"])
+def test_a_stored_fork_has_its_origin_and_its_inputs_and_is_forked_again(name: str) -> None:
+    timeline = opened("0.5.0", name)
+    assert "with seed 1" in timeline.origin
+    calls = [tuple(call[2:]) for call in timeline.recorder.inputs]
+    assert {"reseed", "skip_random_faults", "stop_random_faults", "offline"} <= {verb for verb, *_ in calls}
+    assert [arguments[-1] for verb, *arguments in calls if verb == "submit"] == [0.3]
+
+    async def outcomes_without_the_kill() -> list[str]:
+        async with fork(timeline, without=timeline.faults().iloc[0]) as other:
+            await other.clock.advance(1)
+            return list(other.timeline.commands()["outcome"])
+
+    assert run(outcomes_without_the_kill) == ["committed", "unknown"]
 
 
 @pytest.mark.parametrize("release", RELEASES)
