@@ -95,6 +95,16 @@ def callback_of(comm: Any) -> Iterator[Cell]:
         _callback.reset(token)
 
 
+@contextmanager
+def outside_cells() -> Iterator[None]:
+    """Simulations that begin inside belong to no cell: it does not end them that a cell runs again."""
+    token = _callback.set(Cell("", "", "", outside_apps(copy_context)))
+    try:
+        yield
+    finally:
+        _callback.reset(token)
+
+
 def close_former(run: Closable) -> None:
     """End the simulations that an earlier execution of the current cell began, and remember ``run`` as begun by it."""
     if jupyter_shell() is None or not (cell := current_cell()).id:

@@ -14,6 +14,7 @@ get frames with what is new. Times are virtual seconds.
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
 | ``says`` | the feed, see ``feed.py`` |
+| ``origin`` | how a fork or a replay differs from its recording, or "" |
 | ``t`` | the time of the run |
 """
 
@@ -84,6 +85,7 @@ def whole_run(timeline: Recording) -> Frame:
         "n": 0,
         "t": round(end, 6),
         "line": still.headline(timeline),
+        "origin": timeline.origin,
         "note": " ".join(notes),
         "meta": run_facts(recorder, peers),
         **beginning(state, recorder, start),

@@ -84,13 +84,15 @@ def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
     nb.click("Write")
     nb.wait_text(".gk-answer", "This is the past. Press Live first.")
     nb.click_on(peer)
-    nb.click("Continue from here")
-    nb.locator(".gk-script").wait_for()
+    nb.locator(".gk-menu button").filter(has_text="Try another future").click()
+    nb.wait_text(".gk-origin", "A fork at")
+    nb.click("More")
+    nb.click("Copy as cell")
     text = nb.locator(".gk-script").input_value()
-    assert "again = replay(group.timeline, until=" in text
+    assert "other = fork(group.timeline.until(" in text
     nb.page.evaluate(f"text => {PANEL}.content.widgets[1].model.sharedModel.setSource(text)", text)
     nb.run_cell(1)
     nb.locator(".gk").last.scroll_into_view_if_needed()
-    nb.locator(".gk[data-state=paused]").wait_for()
+    nb.wait_text(".gk[data-state=paused] .gk-origin", "A fork at")
     nb.run_cell(2)
     assert nb.outputs()[2] == "", "nobody was killed"

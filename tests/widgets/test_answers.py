@@ -86,9 +86,5 @@ def test_copied_cells_use_the_name_of_the_users_variable(monkeypatch):
             "west.drift('a', 0.5)"
         )
         assert "\nwest = Cluster(" in answers.recipe(cluster)
-        await cluster.clock.advance(5)
-        scope = {"west": cluster}
-        exec(answers.continuation(cluster, 2.0).rsplit("\n", 1)[0], scope)
-        assert scope["again"].clock.now == 2.0 and scope["again"].clock.paused
 
     run(main, seed=1)

@@ -15,6 +15,7 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.verbs import DESCRIPTIONS
 
 VERBS = frozenset(verb for verb, one in DESCRIPTIONS.items() if one.widget)
+OF_THE_CLOCK = frozenset({"pause", "resume", "step", "pace"})  # the actions that leave the group alone
 MACHINES = frozenset(machine.__name__ for machine in (Counter, KeyValue, NoOp, Register))  # with an example command
 
 
@@ -42,12 +43,15 @@ class Actions:
         """Carry out one action. Returns the lines of Python that do the same at the same virtual time."""
         self._name = name_of(network)
         now, paused = round(network.clock.now, 6), self._paused
-        line = str(getattr(self, f"_{asked['do']}")(network, asked))
+        line = self._carry_out(network, asked)
         pause, self._last = now - self._last, now
         if not paused and pause >= 5e-7:  # while the clock is paused only steps move it, and each has its own line
             line = f"await {self._name}.clock.sleep({round(pause, 6)})\n{line}"
         self.lines.append(line)
         return line
+
+    def _carry_out(self, network: Network, asked: dict[str, Any]) -> str:
+        return str(getattr(self, f"_{asked['do']}")(network, asked))
 
     def _verb(self, network: Network, asked: dict[str, Any]) -> str:
         verb, args = asked["verb"], asked["args"]

@@ -6,7 +6,7 @@ import collections
 from bisect import bisect_left
 from typing import Any
 
-from groupkit import Cluster, ConsensusConfig, Network
+from groupkit import ConsensusConfig, Network
 from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder
@@ -88,20 +88,6 @@ def recipe(network: Network) -> str:
         ")",
         f"{name_of(network)} = Cluster({', '.join(arguments)})",
         f"Dashboard({name_of(network)})",
-    ]
-    return "\n".join(lines)
-
-
-def continuation(network: Network, time: float) -> str:
-    """A cell that builds the group as it was at this virtual time, with a paused clock."""
-    if not isinstance(network, Cluster):
-        raise TypeError("only the run of a Cluster can be continued from an earlier time")
-    lines = [
-        "from groupkit import replay",
-        "from groupkit_widgets import Dashboard",
-        "",
-        f"again = replay({name_of(network)}.timeline, until={round(time, 6)!r})",
-        "Dashboard(again)  # its clock is paused: press Resume",
     ]
     return "\n".join(lines)
 

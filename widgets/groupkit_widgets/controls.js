@@ -6,6 +6,7 @@ import {
 } from "../../groupkit/timeline/js/drawing.js";
 import { isFrozen } from "../../groupkit/timeline/js/faults.js";
 import { cutDirections, latencyOf, usualLatency, usualSettings, votersOf } from "../../groupkit/timeline/js/state.js";
+import { ForkButton } from "./forks.js";
 
 const PACES = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, Infinity];
 
@@ -25,6 +26,7 @@ export class ControlsPanel {
     this.more = makeButton("more", "More", () => this.toggleMore(), "Random faults, timings, and your actions as a cell");
     this.split = makeButton("split", "Split off", () => this.inPresent(() => this.splitOff()), "Separate the picked peers from the others by a partition");
     this.note = h("span", { class: "gk-answer", role: "status" }); // why the last click has no effect yet
+    this.fork = new ForkButton(store);
     this.drawer = new Drawer(store);
     store.copyText = (text) => {
       this.drawer.element.hidden = false;
@@ -32,7 +34,7 @@ export class ControlsPanel {
     };
     this.element = h("div", { class: "gk-controls", role: "toolbar", "aria-label": "Time and actions" },
       makeGroup("gk-group", "Time", this.pause, this.step, h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText)),
-      makeGroup("gk-group", "Actions", this.write, this.recover, this.more, this.split, this.note), // what comes and goes stands last, so that nothing moves
+      makeGroup("gk-group", "Actions", this.write, this.recover, this.more, this.fork.element, this.split, this.note), // what comes and goes stands last, so that nothing moves
       this.drawer.element);
   }
 
@@ -100,6 +102,7 @@ export class ControlsPanel {
     setText(this.note, this.answer());
     setAttribute(this.note, "title", this.note.textContent);
     setAttribute(this.more, "aria-expanded", !this.drawer.element.hidden);
+    this.fork.draw();
     this.drawer.draw();
   }
 }
@@ -128,7 +131,7 @@ class Drawer {
     setAttribute(this.randomFaults, "role", "switch");
     this.seed = h("input", { type: "number", min: "0", step: "1", value: "1", "data-do": "seed", "aria-label": "Seed of the random faults",
       title: "The same seed gives the same faults" });
-    this.copy = makeButton("copy", "Copy as cell", () => this.copyText(store.script.join("\n")), "Your actions here as Python");
+    this.copy = makeButton("copy", "Copy as cell", () => this.copyScript(), "Your actions here as Python");
     this.timings = new Timings(store, (text) => this.copyText(text));
     this.element = h("div", { class: "gk-drawer", hidden: true },
       makeRow("faults", this.randomFaults, h("label", {}, "seed ", this.seed)),
@@ -140,6 +143,13 @@ class Drawer {
     const { store, seed } = this;
     if (store.randomFaults !== null) store.call("end_random_faults");
     else store.call("random_faults", Math.max(0, Math.round(Number(seed.value)) || 0));
+  }
+
+  // The cell of a fork goes on to its present, which only the kernel knows exactly.
+  copyScript() {
+    const { store } = this;
+    if (store.fork === null) this.copyText(store.script.join("\n"));
+    else store.query({ do: "script" }, ({ text }) => this.copyText(text));
   }
 
   // Also shows the text, to be copied by hand: some pages may not write to the clipboard.

@@ -11,6 +11,7 @@ import { SpaceTimePanel } from "../../groupkit/timeline/js/spacetime.js";
 import { BUSY, Store } from "../../groupkit/timeline/js/store.js";
 import { TimeAxis } from "../../groupkit/timeline/js/time_axis.js";
 import { ControlsPanel, makeButton, togglePlaying } from "./controls.js";
+import { OriginLine } from "./forks.js";
 import { hideStill, pageSaves, saveStill } from "./saved.js";
 import { Place, SidePanel } from "./side_panel.js";
 import { Tour } from "./tour.js";
@@ -121,6 +122,7 @@ class View extends Picture {
     this.rules = h("div", { class: "gk-rules", hidden: true }, h("strong", { class: "gk-off" }));
     this.caption = new Caption(store);
     this.head = h("div", { class: "gk-head" }, this.caption.element);
+    this.origin = new OriginLine(store);
     this.switches = new Map(); // name of a panel -> its button
     this.open = new Set(show ?? remembered("panels") ?? []);
     const parts = names.length > 1 ? this.layOutDashboard() : this.layOutPart(names[0]);
@@ -144,7 +146,7 @@ class View extends Picture {
     this.head.append(h("div", { class: "gk-switches", role: "group", "aria-label": "Panels" }, ...this.switches.values()));
     const stage = h("div", { class: "gk-stage" }, ring);
     const beside = h("div", { class: "gk-beside" }, this.legend.element, ...others);
-    return [controls, this.tour.element, this.head, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
+    return [controls, this.tour.element, this.origin.element, this.head, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
   }
 
   // A dashboard may stand beside the text. `home`: where its cell shows it; `shownAt`: when the cell did so.
@@ -154,7 +156,7 @@ class View extends Picture {
   }
 
   layOutPart(name) {
-    return [this.head, this.panels[name].element, this.legend.element];
+    return [this.origin.element, this.head, this.panels[name].element, this.legend.element];
   }
 
   // A click closes only a panel that can be seen. Any other one comes into view.
@@ -172,6 +174,7 @@ class View extends Picture {
 
   draw(time) {
     this.arrange(this.store.cluster());
+    this.origin.draw();
     this.tour?.draw(); // before the ring, which marks the peer that it speaks of
     this.caption.draw();
     super.draw(time);

@@ -17,12 +17,14 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import traitlets
 
 from groupkit import Network
+from groupkit.cluster.network import run_of
 from groupkit.runtime.interrupts import jupyter_shell
 from groupkit.timeline.sentences import counted
 from groupkit_widgets import actions, answers, old_kernels, past, still
-from groupkit_widgets.actions import Actions
+from groupkit_widgets.actions import OF_THE_CLOCK, Actions
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.following import FollowingWidget
+from groupkit_widgets.forks import ShownFork
 from groupkit_widgets.holds import MenuPauses, pauses_of
 from groupkit_widgets.updates import FrameWriter
 
@@ -45,7 +47,6 @@ QUERIES: dict[str, Callable[[Network, Answer], Answer]] = {  # what a page asks 
         network, float(asked["time"]), list(map(str, asked["peers"]))
     ),
     "recipe": lambda network, _: {"k": "cell", "text": answers.recipe(network)},
-    "continue": lambda network, asked: {"k": "cell", "text": answers.continuation(network, float(asked["time"]))},
 }
 PAUSES: dict[str, Callable[[MenuPauses, tuple[str, str]], None]] = {  # for the menu of a message
     "hold": MenuPauses.hold,
@@ -66,7 +67,9 @@ class Page:
 
 
 class Live(FollowingWidget):
-    """A widget that follows a cluster until the cluster ends. Subclasses name their ``parts``."""
+    """A widget that follows a cluster until the cluster ends. Subclasses name their ``parts``.
+
+    After *Try another future*, its pages show a fork and act on that. The saved picture stays that of the cluster."""
 
     _esm = bundle("dashboard.min.js")
     _css = bundle("dashboard.min.css")
@@ -79,16 +82,16 @@ class Live(FollowingWidget):
     _handle: asyncio.TimerHandle | None = None
     _network: Network | None = None
     _writer: FrameWriter | None = None
+    _fork: ShownFork | None = None
 
     def __init__(self, cluster: Network) -> None:
         if not isinstance(cluster, Network):
             raise TypeError(f"{type(self).__name__} takes a Cluster (or a Network with one group), not {cluster!r}")
         self._network = cluster  # keeps the cluster alive while a page shows this widget
         self._cluster = {"id": id(cluster), "name": _name_of(cluster)}  # for the heading of the side panel
-        self._actions = Actions()
-        self._writer = FrameWriter(
-            cluster, says="feed" in self.parts, messages="topology" in self.parts, writing=self._actions.writing
-        )
+        self._own_actions = Actions()
+        self._writer = self._writer_for(cluster)
+        self._forks = 0  # how many it has made
         self._pages: dict[str, Page] = {}
         self._sequence = 0
         self._sent_at = -math.inf
@@ -96,6 +99,51 @@ class Live(FollowingWidget):
         super().__init__(cluster, _parts=list(self.parts), _channel=old_kernels.needs_channel())
         self.on_msg(_receive)
         old_kernels.connect(self, self._uid, _receive)
+
+    # -- the cluster, or a fork of it ----------------------------------------------------------------------------
+
+    @property
+    def _shown_network(self) -> Network | None:
+        return self._network_ref() if self._fork is None else self._fork.cluster
+
+    @property
+    def _actions(self) -> Actions:
+        return self._own_actions if self._fork is None else self._fork.actions
+
+    def _writer_for(self, network: Network) -> FrameWriter:
+        parts = self.parts
+        return FrameWriter(network, says="feed" in parts, messages="topology" in parts, writing=self._actions.writing)
+
+    def _try_another_future(self, time: float) -> None:
+        original = self._network_ref()
+        if original is None or run_of(original).pump.closed:
+            raise LookupError("this cluster has ended: call fork(cluster.timeline, at) in a cell")
+        fork = ShownFork(original, self._fork, time)
+        self._forks += 1
+        self._show_fork(fork)
+        run_of(original).world.before_end[self._back_to_original] = None
+
+    def _back_to_original(self) -> None:
+        if self._fork is not None:
+            self._show_fork(None)
+
+    def _show_fork(self, fork: ShownFork | None) -> None:
+        """Show ``fork`` from now on; None: the cluster itself."""
+        self._leave_shown()
+        self._fork = fork
+        if (network := self._shown_network) is not None:
+            self._writer = self._writer_for(network)
+            self._send_full()
+
+    def _leave_shown(self) -> None:
+        """Its menus pause the shown network no longer. A fork is closed."""
+        if (network := self._shown_network) is not None:
+            pauses_of(network).release_widget(self._uid)
+        if self._fork is not None:
+            self._fork.close()
+            self._fork = None
+            if (original := self._network_ref()) is not None:
+                run_of(original).world.before_end.pop(self._back_to_original, None)
 
     # -- from the page -------------------------------------------------------------------------------------------
 
@@ -107,7 +155,7 @@ class Live(FollowingWidget):
         if name in ("open", "show", "hide", "close", "ack", "save"):
             getattr(self, f"_{name}_page")(asked)
             return
-        network, back = self._network_ref(), {"id": asked.get("id"), "page": asked.get("page", "")}
+        network, back = self._shown_network, {"id": asked.get("id"), "page": asked.get("page", "")}
         line = ""
         try:
             if network is None:
@@ -118,11 +166,20 @@ class Live(FollowingWidget):
             if name == "past":
                 self._send_past(past.past_rows(network, float(asked["time"]), float(asked["until"])), back)
                 return
+            if name == "script":
+                script = "\n".join(self._actions.lines) if self._fork is None else self._fork.as_cell()
+                self.send({"k": "cell", "text": script, **back})
+                return
             if name in PAUSES:
                 PAUSES[name](pauses_of(network), (self._uid, str(back["page"])))
+            elif name == "fork":
+                self._try_another_future(float(asked["time"]))
+            elif name == "original":
+                self._back_to_original()
             else:
                 line = self._actions.do(network, asked)
-                self._clicked(network, acted=name not in ("pause", "resume", "step", "pace"))
+                if self._fork is None:
+                    self._clicked(network, acted=name not in OF_THE_CLOCK)
         except Exception as error:
             self.send({"k": "error", "text": f"{type(error).__name__}: {error}", **back})
         else:
@@ -144,11 +201,12 @@ class Live(FollowingWidget):
         self._page(asked).shown = False
 
     def _close_page(self, asked: dict[str, Any]) -> None:
-        page, network = str(asked.get("page", "")), self._network_ref()
+        page, network = str(asked.get("page", "")), self._shown_network
         self._pages.pop(page, None)
         if network is not None:
             pauses_of(network).release((self._uid, page))
         if not self._pages:
+            self._back_to_original()
             self._network = None
 
     def _save_page(self, asked: dict[str, Any]) -> None:
@@ -174,7 +232,7 @@ class Live(FollowingWidget):
     # -- to the pages --------------------------------------------------------------------------------------------
 
     def _send_full(self) -> None:
-        network = self._network_ref()
+        network = self._shown_network
         if network is not None and self._writer is not None:
             self._send_frame(self._writer.full(network))
         elif self._last is not None:
@@ -186,6 +244,8 @@ class Live(FollowingWidget):
         if "meta" in frame:
             frame["meta"]["cluster"] = self._cluster
             frame["script"] = list(self._actions.lines)
+            if self._fork is not None:
+                frame.update(fork=self._forks, original=self._fork.original_index)
             if self._writer is not None:
                 frame["meta"].update(
                     writes=frame["meta"]["machine"] in actions.MACHINES, note=old_kernels.kernel_note()
@@ -232,7 +292,7 @@ class Live(FollowingWidget):
             self._refresh_stills(network, now=True)
             return
         began = cpu_time()
-        frame = self._writer.delta(network)
+        frame = self._writer.delta(network if self._fork is None else self._fork.cluster)
         if frame is not None and (frame["news"] or time.monotonic() - self._sent_at >= IDLE * 0.9):
             self._send_frame(frame)
         if network.view(wires=False)["ended"]:  # keep the last state, but not the cluster
@@ -248,8 +308,8 @@ class Live(FollowingWidget):
     def close(self) -> None:
         """Remove the widget from all pages."""
         self._cancel_tick()
-        if self._network is not None:
-            pauses_of(self._network).release_widget(self._uid)
+        if self._writer is not None:
+            self._leave_shown()
         self._network = self._writer = None
         super().close()
 
@@ -350,6 +410,9 @@ class Dashboard(Live):
     ``show``, the browser opens those that were open last time.
 
     It updates by itself, also while a cell awaits. Each click calls the method of the cluster that does the same.
+
+    Drag along the timeline to see an earlier moment. *Try another future* continues there in a fork, without the later
+    faults. Clicks then act on the fork, until *Back to the original* closes it.
     """
 
     parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "timeline", "spacetime", "feed")

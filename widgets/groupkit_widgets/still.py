@@ -41,7 +41,7 @@ def text(network: Network) -> str:
         role = "up" if peer.role == "peer" else peer.role or "follower"
         lines.append(", ".join([f"  {name}: {role}{_term(peer, ',')}", *facts]))
     lines += [f"  … {len(peers) - MOST} more"] if len(peers) > MOST else []
-    lines += [f"  {off}"] if off else []
+    lines += [f"  {note}" for note in (off, timeline.origin) if note]
     return "\n".join([*lines, "(the last state)" if ended else "(a live picture: run the notebook to see it move)"])
 
 

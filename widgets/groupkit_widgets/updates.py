@@ -24,6 +24,7 @@ from groupkit.timeline.data import (
 from groupkit.timeline.feed import FeedWriter
 from groupkit.timeline.periods import History, history_of
 from groupkit.timeline.reading import Reading
+from groupkit.timeline.recording import Recording
 from groupkit.timeline.state import RunState
 from groupkit.timeline.timers import newest_timers_from, with_timers
 
@@ -154,6 +155,7 @@ class FrameWriter:
             "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._messages else [],
             "late": self._late(rows) if self._messages else [],
             "fates": self._fates(recorder, view["now"]),
+            "origin": Recording(recorder).origin,
             "says": self._feed.sentences(rows, inputs, sentences) if self._says else [],
         }
 

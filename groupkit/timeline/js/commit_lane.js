@@ -58,6 +58,9 @@ export class CommitLane {
     this.times = [this.start, ...numbers.map((number) => number * time.unit), this.end];
     this.xs = this.times.map((moment) => time.pixel(moment));
     this.group = this.columnsOf(commits.group);
+    const original = commits.original ?? [];
+    const known = original.at(-1)?.[0] ?? -Infinity; // its line ends with its last point
+    this.original = this.columnsOf(original).filter((_, column) => this.times[column] <= known);
     /** @type {Box[]} */
     this.lines = [];
     /** @type {Box[]} */
@@ -66,12 +69,12 @@ export class CommitLane {
 
   /** @type {(pale: number | null) => Shape[]} */
   shapes(pale) {
-    const { peers, original } = this.commits;
+    const { peers } = this.commits;
     const lags = [...peers].flatMap(([peer, steps]) => this.lagsOf(peer, steps));
     const falls = this.commits.falls.filter(({ time }) => this.start <= time && time <= this.end);
     const restarts = this.restarts();
     const lines = [
-      ...(original ? [this.line(this.stairs(0, this.columnsOf(original)), "faint", 1.4, true)] : []),
+      ...(this.original.length ? [this.line(this.stairs(0, this.original), "quiet", 1.4, true)] : []),
       ...lags.map((lag) => this.line(this.lagPoints(lag), "quiet", 1.1, Math.min(...lag.indexes) < this.index.low)),
       this.line(this.stairs(0, this.group), "ink", 2.2),
     ];
@@ -265,9 +268,9 @@ export class CommitLane {
     const [text, y, { last }] = [String(index), this.index.clipped(index), this.time];
     this.labels.push([Math.min(end + 5, last), y - HALF, Math.min(end + this.measure(text, FONT) * BOLD + 9, last), y + HALF]);
     yield label(text, end + 7, y, "ink", "left", FONT, true);
-    if (!this.commits.original) return;
-    const level = this.index.clipped(indexAt(this.commits.original, this.end));
-    yield* this.place(["original"], [[end + 7, level, "left"], [end - 2, level - HALF - 3, "right"], [end - 2, level + HALF + 3, "right"]], "quiet");
+    if (!this.original.length) return;
+    const [x, level] = [this.xs[this.original.length - 1], this.index.clipped(this.original[this.original.length - 1])];
+    yield* this.place(["original"], [[x + 7, level, "left"], [x - 2, level - HALF - 3, "right"], [x - 2, level + HALF + 3, "right"]], "quiet");
   }
 
   /** @type {(text: string, x: number) => Shape[]} */

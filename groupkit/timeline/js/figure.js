@@ -154,6 +154,7 @@ export class FigurePanel extends TimePanel {
     setData(box, {
       span: Number(this.axis.span.toPrecision(3)),
       committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
+      original: store.original?.at(-1)[1],
       leaderships: words(leaderships.slice(-20), ({ peer, term }) => `${peer}:${term}`),
       violations: words(violations, ({ time, property }) => `${property}:${time.toFixed(3)}`),
     });

@@ -191,7 +191,7 @@ export function pastText(store, { peer, crossing, bond = crossing?.[0] }) {
 
 export const pastItems = (store) => [
   ["Back to now", () => store.lookAt(null)],
-  ...(store.copyText ? [["Continue from here, in a new cell", () => store.query({ do: "continue", time: store.viewTime }, ({ text }) => store.copyText(text))]] : []),
+  ...(store.canFork ? [["Try another future", () => store.tryAnotherFuture()]] : []),
 ];
 
 // "append from a to b, term 2"

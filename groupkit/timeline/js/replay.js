@@ -39,6 +39,7 @@ export class Replay extends Picture {
         off.length ? h("strong", { class: "gk-off" }, `rules off: ${off.join(", ")}`) : null,
         h("span", {}, data.line),
         legend.button,
+        data.origin ? h("em", {}, data.origin) : null,
         data.note ? h("em", {}, data.note) : null),
       legend.element,
       h("div", { class: "gk-body" }, box("gk-left", panels.topology),

@@ -45,6 +45,8 @@ export class Store {
     this.writing = false; // whether a write that was clicked has no outcome yet
     this.error = null; // {text, time}
     this.original = null; // [[time, committed index]] of another run, for a faint line in the figure
+    this.fork = null; // the number of the fork that is shown in place of the cluster, after "Try another future"
+    this.origin = ""; // how a fork or a replay differs from its recording
     this.isLive = true; // the run may go on
     this.number = 0;
     this.acknowledged = 0;
@@ -83,6 +85,9 @@ export class Store {
   }
 
   receiveAll(message) {
+    if ((message.fork ?? null) !== this.fork) this.leaveRun();
+    this.fork = message.fork ?? null;
+    this.original = message.original ?? null;
     const { wantedTime } = this.older;
     this.reset();
     this.meta = message.meta;
@@ -93,6 +98,13 @@ export class Store {
     this.older.oldest = message.oldest ?? message.since;
     this.receiveNews(message);
     if (this.viewTime !== null) this.lookAt(wantedTime ?? this.viewTime); // loads its rows if they are older
+  }
+
+  // Another run is shown from now on, in its present. Answers that are still to come are about the former one.
+  leaveRun() {
+    this.lookAt(null);
+    this.picked.clear();
+    this.callbacks.clear();
   }
 
   // The state before the first row.
@@ -119,6 +131,7 @@ export class Store {
     this.addMessages(message, this.messages);
     this.older.messagesSince = message.mail ?? this.older.messagesSince;
     this.sentences.push(...message.says);
+    this.origin = message.origin ?? "";
     this.time = message.t;
     this.pace = message.pace < 0 ? Infinity : message.pace;
     this.paused = message.paused;
@@ -223,6 +236,15 @@ export class Store {
   // Calls a method of the cluster.
   call(method, ...args) {
     this.sendAction({ do: "verb", verb: method, args });
+  }
+
+  // Only a widget with controls can act on a fork.
+  get canFork() {
+    return this.viewTime !== null && Boolean(this.copyText) && !this.ended;
+  }
+
+  tryAnotherFuture() {
+    if (this.canFork) this.sendAction({ do: "fork", time: this.viewTime });
   }
 
   // -- time ------------------------------------------------------------------------------------------------------
