@@ -59,6 +59,8 @@ def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
         assert frame["origin"] == whole_run(other.timeline)["origin"] == "A fork at 4 s, without the later faults."
         assert frame["original"][-1] == (7.0, cluster["a"].group.committed())
         await click(wire, "verb", verb="drift", args=["b", 1.01])
+        await click(wire, "fork", time=3.5)  # of the fork, in which most commands have not come yet
+        other = shown(wire)
         await other.clock.advance(6)
         assert other["c"].alive and not cluster["c"].alive
         assert [call[2] for call in other.recorder.inputs].count("submit") == 20

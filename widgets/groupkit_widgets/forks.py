@@ -39,14 +39,14 @@ class ForkActions(Actions):
         self.lines += lines
         return "\n".join(lines)
 
-    def lines_until_now(self, network: Network) -> list[str]:
-        """The lines that lead to the fork as it is now."""
-        return [*self.lines, *self._advance(network)]
+    def all_lines(self, network: Network, until: float = 0.0) -> list[str]:
+        """The lines that lead to the fork as it is now. If the time ``until`` is later, it runs up to that first."""
+        return [*self.lines, *self._advance(network, until)]
 
-    def _advance(self, network: Network) -> list[str]:
+    def _advance(self, network: Network, until: float = 0.0) -> list[str]:
         """Move on to a time that ``advance`` reaches from the last line. Returns that line, if it is needed."""
         world = run_of(network).world
-        pause = _rounded_up(network.clock.now, since=self._last)
+        pause = _rounded_up(max(network.clock.now, until), since=self._last)
         time = self._last + pause
         while world.next_time() <= time + SAME:
             world.run(time, 1000)
@@ -64,7 +64,8 @@ class ShownFork:
         if earlier is None:
             source, source_name, lines = original, name_of(original), []
         else:
-            source, source_name, lines = earlier.cluster, name, earlier.actions.lines_until_now(earlier.cluster)
+            source, source_name = earlier.cluster, name
+            lines = earlier.actions.all_lines(source, earlier.calls_end)  # or it has not recorded all commands yet
         now = source.clock.now
         end = _rounded_up(now)
         at = min(round(time + MICROSECOND, 6), now)  # the page shows rows up to ``time`` after rounding
@@ -72,13 +73,14 @@ class ShownFork:
             self.cluster: Cluster = fork(source.timeline.until(end), at, without="all", pace=source.clock.pace)
         lines.append(f'{name} = fork({source_name}.timeline.until({end!r}), {at!r}, without="all")')
         self.name: str = name
+        self.calls_end: float = now  # recorded commands come until then
         self.actions: ForkActions = ForkActions(self.cluster, name, lines)
         self.original_index = _committed_index(original)
         self.cluster.clock.resume()
 
     def as_cell(self) -> str:
         """A cell that makes this fork as it is now, and shows it."""
-        lines, machine = self.actions.lines_until_now(self.cluster), self.cluster.recorder.meta.get("machine")
+        lines, machine = self.actions.all_lines(self.cluster), self.cluster.recorder.meta.get("machine")
         names = [machine] if machine in MACHINES and any(f"{machine}." in line for line in lines) else []
         imports = [f"from groupkit import {', '.join([*names, 'fork'])}", "from groupkit_widgets import Dashboard"]
         return "\n".join([*imports, "", *lines, f"Dashboard({self.name})  # its clock is paused: press Resume"])

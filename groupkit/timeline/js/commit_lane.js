@@ -268,9 +268,17 @@ export class CommitLane {
     const [text, y, { last }] = [String(index), this.index.clipped(index), this.time];
     this.labels.push([Math.min(end + 5, last), y - HALF, Math.min(end + this.measure(text, FONT) * BOLD + 9, last), y + HALF]);
     yield label(text, end + 7, y, "ink", "left", FONT, true);
-    if (!this.original.length) return;
-    const [x, level] = [this.xs[this.original.length - 1], this.index.clipped(this.original[this.original.length - 1])];
-    yield* this.place(["original"], [[x + 7, level, "left"], [x - 2, level - HALF - 3, "right"], [x - 2, level + HALF + 3, "right"]], "quiet");
+    yield* this.originalLabel();
+  }
+
+  // It stands where the two lines are furthest apart. While one hides the other, there is none.
+  *originalLabel() {
+    const gaps = this.original.map((index, column) => Math.abs(index - this.group[column]));
+    const column = gaps.lastIndexOf(Math.max(...gaps));
+    if (!gaps[column]) return;
+    const [x, y] = [this.xs[column], this.index.clipped(this.original[column])];
+    const away = this.original[column] < this.group[column] ? HALF + 3 : -HALF - 3;
+    yield* this.place(["original"], [[x + 7, y, "left"], [x, y + away, "left"], [x, y + away, "right"], [x - 7, y - away, "right"]], "quiet");
   }
 
   /** @type {(text: string, x: number) => Shape[]} */
