@@ -95,6 +95,7 @@ def test_the_copied_cell_gives_the_same_run(seed, monkeypatch):
             if luck.random() < 0.7:
                 await shown(wire).clock.advance(luck.random() / 3)
         await click(wire, "pause")
+        await shown(wire).clock.advance(0)  # a step may be pending
         cell = (await click(wire, "script"))["text"]
         again = await made_by(cell, cluster)
         assert again.timeline.digest() == shown(wire).timeline.digest(), cell
