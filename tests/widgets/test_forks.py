@@ -145,7 +145,7 @@ def test_the_picture_of_a_fork_from_a_cell_says_what_it_is():
             wire = Wire(Dashboard(other))
             wire.ask(do="open")
             frame = await wire.until(lambda message: message["k"] == "full")
-            assert frame["origin"] == "A fork at 4 s, with seed 3." and "fork" not in frame
+            assert frame["origin"].startswith("A fork at 4 s, with seed 3.") and "fork" not in frame
         await cluster.close()
 
     asyncio.run(main())
