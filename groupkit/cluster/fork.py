@@ -23,6 +23,7 @@ from groupkit.cluster.replay import (
 from groupkit.cluster.source_writer import written
 from groupkit.plain.revival import revived
 from groupkit.sim.world import SAME, Seeds
+from groupkit.timeline.compare import plainly_equal
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -170,17 +171,22 @@ def _check_past(timeline: Timeline, cluster: Cluster, start: float, same_past: b
         return
     revived(recording.inputs, cluster.machine)  # a later command that cannot be made is refused now
     if same_past:
-        compare(recording, cluster, until)
+        _compare_quickly(recording, cluster, until)
     else:
         past = [call for call in calls_of(recording.inputs) if call.time <= until and call.action[0] != "drop"]
         plain = rebuilt(timeline, machine, node, (), math.inf)
         try:
             Playback(plain, recording, past).play_all(max(0.0, until), None)
-            compare(recording, plain, until)
+            _compare_quickly(recording, plain, until)
         finally:
             forget_known_errors(plain)
             plain.close()
     _compared[recording] = _Compared(cluster.machine, until)
+
+
+def _compare_quickly(recording: Recorder, cluster: Cluster, until: float) -> None:
+    if not plainly_equal(recording, cluster.recorder, until):
+        compare(recording, cluster, until)
 
 
 def _sentences(

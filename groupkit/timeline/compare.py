@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import hashlib
 import math
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice, zip_longest
+from operator import itemgetter
 from typing import Any
 
 from groupkit.plain import PLAIN, stable_repr
@@ -138,6 +140,24 @@ def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf, ids
     rows = _first(_rows(ours, until, ids), _rows(theirs, until, ids), sentence)
     messages = _first(_messages(ours, until), _messages(theirs, until), str)
     return min(rows, messages, key=lambda found: found.time)
+
+
+def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
+    """Whether rows and messages up to ``until`` are ``==``. Many times as quick as ``difference``, but often False for
+    equal runs: for those from a file, and after a frame has unpacked their messages."""
+
+    def content(message: Any) -> Any:
+        return message if type(message) is tuple else (message.kind, message.term, message.payload)
+
+    def past(recorder: Recorder) -> tuple[list[Row], list[Any]]:
+        rows = [row for row in recorder.rows if row[0] <= until and row[1] not in UNCOMPARED]
+        sent = recorder.sent[: bisect_right(recorder.sent, until, key=itemgetter(1))]
+        return rows, [(*route, content(message)) for *route, message in sent]
+
+    try:
+        return past(ours) == past(theirs)
+    except Exception:  # the == of a user's value, such as an array
+        return False
 
 
 def _first(ours: Iterable[Step], theirs: Iterable[Step], text: Callable[[Any], str]) -> Difference:

@@ -343,7 +343,7 @@ async def test_many_forks_compare_the_past_once_and_none_keeps_itself_alive(monk
     from groupkit.cluster import fork as module
 
     recording, compared = await played(script(1), 1), []
-    monkeypatch.setattr(module, "compare", lambda *arguments: compared.append(arguments[-1]))
+    monkeypatch.setattr(module, "_compare_quickly", lambda *arguments: compared.append(arguments[-1]))
     forgotten = [weakref.ref(fork(recording, at, seed=seed)) for at in (20, 10) for seed in range(3)]
     gc.collect()
     assert compared == [pytest.approx(20)] and not any(ref() for ref in forgotten)
