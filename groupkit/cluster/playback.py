@@ -7,8 +7,8 @@ run the events, and it makes each call in between. Calls are no events, so they 
 Several events can have one time. What must hold for the order within such a moment:
 
 - While the run is as recorded, a call has exactly its recorded place. So the run has the digest of the recording.
-- After a change, the number of events since the call before is only a hint. If it does not fit, the call comes after
-  all events and timeouts of its moment, as it would after a ``clock.sleep``.
+- A change may have no effect. But once a call has found another number of events before it, places mean nothing. Then
+  each call comes after all events and timeouts of its moment, as after a ``clock.sleep``. Calls in a row stay in a row.
 """
 
 from __future__ import annotations
@@ -107,8 +107,8 @@ class Playback:
         self._recording, self._recorder = recording, cluster.recorder
         self._calls = deque(calls)
         self._last = Call(0, -math.inf, "", ())  # the call that was made last
-        self._events_then = 0  # how many events had run here at that call
-        self._inputs_then = 0  # and how many calls were recorded here after it
+        self._in_step = True  # so far each call had its recorded number of events before it
+        self._inputs_then = 0  # how many calls were recorded here after it
         self._named: set[str] = set()
         self._world.playback = self if self._calls else None
 
@@ -173,17 +173,17 @@ class Playback:
         if not self._calls:
             world.playback = None
         self.make(call.verb, *call.arguments)
-        self._last, self._events_then = call, world.events
+        self._last, self._in_step = call, self._in_step and world.events == call.events
         return 0
 
     def _event_comes_first(self) -> bool:
         """Whether an event of the moment of the next call runs before that call."""
         world, call = self._world, self._calls[0]
         self.changed |= len(self._recorder.inputs) != self._inputs_then  # the user has made a call
-        has_its_place = world.events - self._events_then == call.events - self._last.events
+        has_its_place = self._in_step and world.events == call.events
         if self.changed and world.now < call.time - SAME:  # nothing of this moment can have led to the call
             has_its_place = False
-        return self._event_is_due() and not has_its_place
+        return self._event_is_due() and not has_its_place and not self._follows_directly()
 
     def _event_is_due(self) -> bool:
         """Whether an event is left in the moment of the next call."""
