@@ -605,6 +605,8 @@ class Lookahead:
         hints = {kind: self._model.hints[kind] for kind in self._kinds}
         if NO_HINT in hints.values():
             return
+        if self._wanted and isinstance(needed, NeededTexts):  # appends may lead to such a state from many others
+            return
         self._merged = {}
         dead_writes = set()
         for kind, hint in hints.items():

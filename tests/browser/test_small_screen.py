@@ -47,7 +47,7 @@ def test_a_lesson_on_a_laptop(notebook):
     first, second = (cell.outputs[1].data["text/plain"] for cell in nb.saved().cells[:2])
     assert (first.count("down"), second.count("down")) == (0, 3)
     nb.run_cell(2)
-    nb.page.wait_for_function("() => document.querySelector('.gk-obstacle')?.textContent === ''")
+    nb.wait_text(".gk-obstacle span", "until one of them restarts$")  # the write was given up
 
     nb.page.evaluate(f"() => {{ {PANEL}.content.activeCellIndex = 3; }}")
     nb.command("notebook:run-cell-and-select-next")

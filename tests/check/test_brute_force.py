@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from typing import Any
 
 import pytest
@@ -140,3 +141,12 @@ class PlainRegister(RegisterModel):
 @given(histories(RegisterModel))
 def test_derived_model_agrees_with_all_orders(history: list[Operation]) -> None:
     agree(history, PlainRegister())
+
+
+def test_every_three_calls_on_one_key_in_a_row():
+    """A cas that failed sees what was appended, though it returns no text."""
+    calls = [(("append", "k", text), None) for text in "xy"] + [(("put", "k", "x"), None), (("get", "k"), "xy")]
+    calls += [(("cas", "k", old, "y"), swapped) for old in ("", "x", "xy") for swapped in (False, True)]
+    for chosen in itertools.product(calls, repeat=3):
+        history = [Operation(0, time, time, input, output) for time, (input, output) in enumerate(chosen)]
+        assert linearizable(history, KeyValueModel).linearizable == by_permutation(history, KeyValueModel()), history

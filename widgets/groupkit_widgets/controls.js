@@ -5,7 +5,6 @@ import {
   clamp, formatDuration, formatMs, formatPace, h, listNames, pairsOf, setAttribute, setText,
 } from "../../groupkit/timeline/js/drawing.js";
 import { latencyOf, usualLatency, usualSettings } from "../../groupkit/timeline/js/state.js";
-import { ForkButton } from "./forks.js";
 
 const PACES = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, Infinity];
 
@@ -25,7 +24,6 @@ export class ControlsPanel {
     this.more = makeButton("more", "More", () => this.toggleMore(), "Random faults, timings, and your actions as a cell");
     this.split = makeButton("split", "Split off", () => this.inPresent(() => this.splitOff()), "Separate the picked peers from the others by a partition");
     this.note = h("span", { class: "gk-answer", role: "status" }); // why the last click has no effect yet
-    this.fork = new ForkButton(store);
     this.drawer = new Drawer(store);
     store.copyText = (text) => {
       this.drawer.element.hidden = false;
@@ -33,7 +31,7 @@ export class ControlsPanel {
     };
     this.element = h("div", { class: "gk-controls", role: "toolbar", "aria-label": "Time and actions" },
       makeGroup("gk-group", "Time", this.pause, this.step, h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText)),
-      makeGroup("gk-group", "Actions", this.write, this.recover, this.more, this.fork.element, this.split, this.note), // what comes and goes stands last, so that nothing moves
+      makeGroup("gk-group", "Actions", this.write, this.recover, this.more, this.split, this.note), // what comes and goes stands last, so that nothing moves
       this.drawer.element);
   }
 
@@ -100,7 +98,6 @@ export class ControlsPanel {
     setText(this.note, this.answer());
     setAttribute(this.note, "title", this.note.textContent);
     setAttribute(this.more, "aria-expanded", !this.drawer.element.hidden);
-    this.fork.draw();
     this.drawer.draw();
   }
 }

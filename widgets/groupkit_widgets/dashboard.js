@@ -11,7 +11,7 @@ import { SpaceTimePanel } from "../../groupkit/timeline/js/spacetime.js";
 import { BUSY, Store } from "../../groupkit/timeline/js/store.js";
 import { TimeAxis } from "../../groupkit/timeline/js/time_axis.js";
 import { ControlsPanel, makeButton, togglePlaying } from "./controls.js";
-import { OriginLine } from "./forks.js";
+import { ForkButton, OriginLine } from "./forks.js";
 import { hideStill, pageSaves, saveStill } from "./saved.js";
 import { Place, SidePanel } from "./side_panel.js";
 import { Tour } from "./tour.js";
@@ -146,7 +146,7 @@ class View extends Picture {
     this.head.append(h("div", { class: "gk-switches", role: "group", "aria-label": "Panels" }, ...this.switches.values()));
     const stage = h("div", { class: "gk-stage" }, ring);
     const beside = h("div", { class: "gk-beside" }, this.legend.element, ...others);
-    return [controls, this.tour.element, this.origin.element, this.head, this.caption.obstacleLine, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
+    return [controls, this.tour.element, this.origin.element, this.head, this.caption.below, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];
   }
 
   // A dashboard may stand beside the text. `home`: where its cell shows it; `shownAt`: when the cell did so.
@@ -156,7 +156,7 @@ class View extends Picture {
   }
 
   layOutPart(name) {
-    return [this.origin.element, this.head, this.caption.obstacleLine, this.panels[name].element, this.legend.element];
+    return [this.origin.element, this.head, this.caption.below, this.panels[name].element, this.legend.element];
   }
 
   // A click closes only a panel that can be seen. Any other one comes into view.
@@ -269,7 +269,8 @@ class Caption {
     const state = h("div", { class: "gk-state" }, this.badge, this.live, this.note);
     this.element = h("div", { class: "gk-caption" }, this.leader, this.clock, this.dot, state);
     this.obstacle = h("span", { role: "status" });
-    this.obstacleLine = h("div", { class: "gk-obstacle" }, this.obstacle);
+    this.fork = new ForkButton(store); // only in the past, and the obstacle only in the present
+    this.below = h("div", { class: "gk-below" }, h("div", { class: "gk-obstacle" }, this.obstacle), this.fork.element);
     this.stall = null; // the last time that the notebook was busy
   }
 
@@ -280,6 +281,7 @@ class Caption {
     const heading = cluster.leaderText(present && store.elected);
     setText(this.leader, heading);
     setText(this.obstacle, present ? store.obstacle : "");
+    this.fork.draw();
     setAttribute(this.leader, "data-leader", cluster.leader()?.name);
     setAttribute(this.leader, "title", heading);
     setText(this.clock, formatTime(store.clock()));

@@ -87,7 +87,7 @@ export class SidePanel {
     }
     this.element.style.top = `${this.cells.offsetTop}px`;
     for (const place of this.places) place.open.hidden = place.where === "side" || !this.hasRoom;
-    const clusters = new Set([...this.places].map(({ store }) => store.meta.cluster?.id));
+    const clusters = new Set([...this.places].map(({ store }) => store.meta?.cluster?.id));
     for (const place of this.places) place.name.hidden = clusters.size < 2;
     for (const root of this.element.querySelectorAll(":scope > [inert]")) if (root !== this.chosen?.root) root.remove();
   }
@@ -152,7 +152,7 @@ export class Place {
     this.where = "cell";
     this.open = h("button", { type: "button", class: "gk-to-side", "data-do": "to-side", onclick: () => panel.choose(this, true) }, "Show the group beside the text");
     this.leave = h("button", { type: "button", class: "gk-quiet gk-to-cell", "data-do": "to-cell", title: "Show the group in its cell", "aria-label": "Show the group in its cell", onclick: () => panel.choose(this, false) }, "×");
-    this.name = h("div", { class: "gk-title gk-cluster-name" }, store.meta.cluster?.name ?? "");
+    this.name = h("div", { class: "gk-title gk-cluster-name" }, store.meta?.cluster?.name ?? "");
     this.home.prepend(this.open);
     panel.add(this);
   }
