@@ -17,7 +17,7 @@ from benchmarks import cases, tables
 from benchmarks.__main__ import FULL, QUICK
 from benchmarks.measure import Case, Meter, Result, Series
 from groupkit import Cluster
-from groupkit.cluster.raft import RaftProtocol
+from groupkit.cluster.protocols.raft import RaftProtocol
 
 WATCHED: Final = "watched"
 UNWATCHED: Final = "unwatched"

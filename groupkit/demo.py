@@ -21,8 +21,8 @@ from rich.table import Table
 from rich.text import Text
 
 from groupkit import Cluster, CommandLost, Counter, Group, IndexRange, PeerId, Timeline, run
-from groupkit.timeline.colours import term_colour
-from groupkit.timeline.periods import history_of
+from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.pictures.colours import term_colour
 from groupkit.whole_files import replacing
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ from groupkit.raft.config import ConsensusConfig, Rules
 if TYPE_CHECKING:
     import pandas as pd
 
-    from groupkit.cluster.group import Group
+    from groupkit.cluster.groups.group import Group
 
 __all__ = [
     "BROADCAST",

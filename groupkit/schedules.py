@@ -25,7 +25,7 @@ from groupkit.machines import Counter
 from groupkit.raft.config import ALL_RULES, ConsensusConfig
 
 if TYPE_CHECKING:
-    from groupkit.cluster.group import Group
+    from groupkit.cluster.groups.group import Group
 
 Steps = Callable[[Cluster], Awaitable[str | None]]
 ADD = Counter.Increment

@@ -7,9 +7,9 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-from groupkit.timeline import html
+from groupkit.timeline.pictures import html_page
 
-JS = Path(html.__file__).with_name("js")
+JS = Path(html_page.__file__).parents[1] / "js"
 READ = """
 import { createInterface } from "node:readline";
 import { indexRange } from "$JS/commit_lane.js";

@@ -53,7 +53,9 @@ def test_a_pipe_is_written_to(tmp_path):
 FULL_DISK = """
 import resource, signal, sys
 from groupkit import exercises
-from groupkit.exercises import __main__ as command, class_grading, file_grading
+from groupkit.exercises import __main__ as command
+from groupkit.exercises.classroom import class_grading
+from groupkit.exercises.grading import file_grading
 
 def grade_all(wanted, found):
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)

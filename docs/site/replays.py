@@ -6,7 +6,7 @@ from IPython.display import HTML, display
 from tqdm.notebook import TqdmHBox
 
 from groupkit_widgets import Replay
-from groupkit_widgets.live import Live, still
+from groupkit_widgets.dashboard.widgets import Live, still
 
 
 class NoComm(BaseComm):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.obstacles import lost_majority
+from groupkit.cluster.waits.obstacles import lost_majority
 from groupkit.plain import opened, short_repr
 from groupkit.raft.errors import CommandError as CommandError
 from groupkit.raft.errors import OutcomeUnknown as OutcomeUnknown

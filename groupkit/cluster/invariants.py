@@ -20,8 +20,8 @@ from groupkit.warning_types import InvariantWarning
 
 if TYPE_CHECKING:
     from groupkit.check.checker import ContinuedCheck
-    from groupkit.cluster.nodes import NodeProtocol
-    from groupkit.cluster.raft_cluster import RaftCluster
+    from groupkit.cluster.protocols.nodes import NodeProtocol
+    from groupkit.cluster.protocols.raft_cluster import RaftCluster
     from groupkit.cluster.run import Run
     from groupkit.raft.host import RaftHost
     from groupkit.runtime.futures import Wait

@@ -10,20 +10,20 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Never, Self
 
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
-from groupkit.cluster import posted, summary
-from groupkit.cluster.group import Group
-from groupkit.cluster.nodes import NodeProtocol
+from groupkit.cluster import posted_calls, summary
+from groupkit.cluster.groups.group import Group
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
-from groupkit.cluster.raft import RaftProtocol
-from groupkit.cluster.raft_cluster import RaftCluster
+from groupkit.cluster.protocols.nodes import NodeProtocol
+from groupkit.cluster.protocols.raft import RaftProtocol
+from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
 from groupkit.plain import PeerId
-from groupkit.runtime.cells import close_former
 from groupkit.runtime.clock import Clock, checked_pace
+from groupkit.runtime.diagnostics.pending_errors import unread_violations
+from groupkit.runtime.event_loop.runner import default_pace, default_seed, reopening
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
-from groupkit.runtime.loop import default_pace, default_seed, reopening
-from groupkit.runtime.unnoticed import unread_violations
+from groupkit.runtime.notebook.cells import close_former
 from groupkit.sim import faults, links
 from groupkit.sim.links import USUAL
 from groupkit.sim.places import Latencies
@@ -434,7 +434,7 @@ class Network(HelpfulHandle):
         verb = verb if callable(verb) else self._verb_or_function(verb)
         if callable(verb):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
-            loop.call_soon_threadsafe(posted.call, self._pump, verb, arguments)
+            loop.call_soon_threadsafe(posted_calls.call, self._pump, verb, arguments)
         else:
             for plain in self._checked_later("post", verb, arguments):
                 loop.call_soon_threadsafe(self._posted, verb, plain)
@@ -481,7 +481,7 @@ class Network(HelpfulHandle):
         """All commands and queries with their results, for ``groupkit.check.linearizable``.
 
         ``weak=False`` leaves out weak queries, which need not be linearizable. The commands of groupkit's own machines
-        become the inputs of the ready-made models, see ``groupkit.cluster.operations.operations``."""
+        become the inputs of the ready-made models, see ``groupkit.cluster.client_history.operations``."""
         check_switch(weak, "weak")
         return self._protocol.history(weak=weak)
 

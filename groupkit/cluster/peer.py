@@ -6,16 +6,16 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.arguments import is_whole
-from groupkit.cluster.group import Group
+from groupkit.cluster.groups.group import Group
 from groupkit.cluster.invariants import ReadOnly
 from groupkit.plain import PeerId
 from groupkit.runtime.handles import HelpfulHandle
 from groupkit.timeline.verbs import PEER_VERBS
 
 if TYPE_CHECKING:
-    from groupkit.cluster.group_builder import GroupBuilder
-    from groupkit.cluster.nodes import NodeProtocol
-    from groupkit.cluster.raft import RaftProtocol
+    from groupkit.cluster.groups.builder import GroupBuilder
+    from groupkit.cluster.protocols.nodes import NodeProtocol
+    from groupkit.cluster.protocols.raft import RaftProtocol
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 

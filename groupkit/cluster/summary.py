@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.plain import attributes
 from groupkit.raft.protocol import CANDIDATE, LEADER, OBSERVER
-from groupkit.timeline.colours import term_colour
+from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.sentences import value_text
 
 if TYPE_CHECKING:

@@ -9,12 +9,12 @@
 ``groupkit exercises raft solution.py`` grades a file. ``Exercise`` makes an exercise of your own.
 """
 
+from groupkit.exercises.builtin.paxos.exercise import paxos
+from groupkit.exercises.builtin.raft.exercises import append, commit, disk, raft, timeout, vote
+from groupkit.exercises.builtin.two_phase_commit.exercise import two_phase_commit
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.grade import Grade, NotGraded, Part
-from groupkit.exercises.paxos_exercise import paxos
-from groupkit.exercises.raft_exercises import append, commit, disk, raft, timeout, vote
-from groupkit.exercises.runs import Mistake, NotReached, Trial
-from groupkit.exercises.two_phase_commit_exercise import two_phase_commit
+from groupkit.exercises.trial import Mistake, NotReached, Trial
 
 __all__ = [
     "vote", "timeout", "append", "commit", "disk", "two_phase_commit", "paxos", "raft", "Exercise", "Grade", "Part",

@@ -22,15 +22,15 @@ from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.network import protocol_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.grade import Grade, Part
-from groupkit.exercises.runs import Mistake, NotReached, Trial
-from groupkit.experiments.explore.outside import Outside
+from groupkit.exercises.trial import Mistake, NotReached, Trial
+from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.unchecked import cannot_fail
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.printing import silence
-from groupkit.runtime.loop import run
-from groupkit.runtime.oversights import UnreadErrors
-from groupkit.runtime.unnoticed import pending_errors
+from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadErrors
+from groupkit.runtime.diagnostics.pending_errors import pending_errors
+from groupkit.runtime.event_loop.runner import run
 from groupkit.textbook import Raft
 from groupkit.warning_types import InvariantWarning
 

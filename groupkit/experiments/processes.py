@@ -15,12 +15,12 @@ from multiprocessing.context import SpawnContext, SpawnProcess
 from types import FrameType, ModuleType
 from typing import Any
 
-from groupkit.runtime import browser
+from groupkit.runtime.event_loop import pyodide
 
 
 def cores() -> int:
     """How many cores this process may use."""
-    if browser.IN_BROWSER:
+    if pyodide.IN_BROWSER:
         return 1
     allowed = getattr(os, "sched_getaffinity", None)  # not on every system
     return len(allowed(0)) if allowed is not None else os.cpu_count() or 1

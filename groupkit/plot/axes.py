@@ -16,16 +16,16 @@ from matplotlib.transforms import ScaledTranslation
 
 from groupkit.arguments import is_number
 from groupkit.sim.places import Latencies
-from groupkit.timeline.colours import Theme, theme
-from groupkit.timeline.faults import Fault, faults
+from groupkit.timeline.analysis.faults import Fault, faults
+from groupkit.timeline.analysis.periods import Band, history_of
+from groupkit.timeline.analysis.spans import RoleSpan, role_spans
+from groupkit.timeline.analysis.state import shown_role
+from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.figure.bars import short_names
-from groupkit.timeline.periods import Band, history_of
+from groupkit.timeline.pictures.colours import Theme, theme
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note
-from groupkit.timeline.spans import RoleSpan, role_spans
-from groupkit.timeline.state import shown_role
 from groupkit.timeline.timeline import Timeline
-from groupkit.timeline.timers import election_timeouts
 from groupkit.timeline.verbs import CUTTING
 
 if TYPE_CHECKING:

@@ -26,10 +26,10 @@ from groupkit.plot.axes import (
     scene,
     window,
 )
-from groupkit.timeline.colours import term_colour
-from groupkit.timeline.periods import DOWN, Election, history_of
+from groupkit.timeline.analysis.periods import DOWN, Election, history_of
+from groupkit.timeline.analysis.state import committed_steps, entries_at
+from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.sentences import command_text
-from groupkit.timeline.state import committed_steps, entries_at
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

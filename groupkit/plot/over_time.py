@@ -13,7 +13,8 @@ from matplotlib.figure import FigureBase
 from groupkit.arguments import is_number
 from groupkit.plot.axes import check_run, lane_names, limits, peers_by_place, roles_of, window
 from groupkit.plot.lanes import CAPTION, Lanes, Middle, pixel_size
-from groupkit.timeline import spans
+from groupkit.timeline.analysis import spans
+from groupkit.timeline.analysis.periods import FAILED, history_of
 from groupkit.timeline.figure.bars import DOWN, GAP, short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import Bar, Commits, Content, content_of
@@ -28,7 +29,6 @@ from groupkit.timeline.figure.shapes import (
     index_ticks,
     rectangle,
 )
-from groupkit.timeline.periods import FAILED, history_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note, rules_off
 from groupkit.timeline.sentences import counted

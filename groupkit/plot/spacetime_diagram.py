@@ -30,9 +30,9 @@ from groupkit.plot.axes import (
     theme_of,
     window,
 )
-from groupkit.timeline.colours import term_colour
-from groupkit.timeline.feed import only_changes
-from groupkit.timeline.periods import DOWN
+from groupkit.timeline.analysis.periods import DOWN
+from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.pictures.feed import only_changes
 from groupkit.timeline.protocols import carried, kind_of, recorded
 from groupkit.timeline.sentences import value_text
 

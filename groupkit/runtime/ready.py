@@ -7,8 +7,8 @@ import weakref
 from dataclasses import dataclass
 from typing import Final
 
-from groupkit.runtime import internals
-from groupkit.runtime.hints import Turn
+from groupkit.runtime import asyncio_internals
+from groupkit.runtime.diagnostics.stuck_waits import Turn
 
 # Tasks that never wait must not stop the world. These bounds count iterations of the event loop between two events:
 MOST: Final = 20_000
@@ -35,7 +35,7 @@ class ReadyTasks:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._queue = internals.ready_queue(loop)
+        self._queue = asyncio_internals.ready_queue(loop)
         self._idle = _idle.setdefault(loop, _IdleMoments())
         self._seen = 0  # idle moments, at the last yield
         self._yields = 0  # since the last event
@@ -50,7 +50,7 @@ class ReadyTasks:
         if queue is None and not woken:
             return False
         if (queue is None or queue or self._spinning) and not (self._yields and self._seen != self._idle.count):
-            ready = internals.ready_tasks(self._loop, Turn)
+            ready = asyncio_internals.ready_tasks(self._loop, Turn)
             self._spinning &= ready
             self._hidden = 0 if ready - self._spinning else self._hidden + 1
             if self._hidden <= (HIDDEN if queue is None else 0):

@@ -56,11 +56,11 @@ from typing import IO, Any, NoReturn
 from groupkit.plain import decode, encode
 from groupkit.sim.recorder import Recorder, SavedMessage, Waits
 from groupkit.timeline import schema
+from groupkit.timeline.analysis.links import SETTINGS
+from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.compare import digest, in_pieces
-from groupkit.timeline.links import SETTINGS
 from groupkit.timeline.old_versions import translate
 from groupkit.timeline.protocols import recorded
-from groupkit.timeline.timers import election_timeouts
 from groupkit.whole_files import replacing as replacing
 
 FORMAT = "groupkit timeline"

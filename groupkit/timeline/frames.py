@@ -16,14 +16,15 @@ import pandas as pd
 from groupkit.arguments import seconds
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
-from groupkit.timeline import schema, spans, wide
-from groupkit.timeline.faults import faults as recorded_faults
-from groupkit.timeline.majority import event_texts
-from groupkit.timeline.periods import ELECTION_OUTCOMES, Election, Leadership, history_of
+from groupkit.timeline import schema, wide_frame
+from groupkit.timeline.analysis import spans
+from groupkit.timeline.analysis.faults import faults as recorded_faults
+from groupkit.timeline.analysis.majority import event_texts
+from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, Leadership, history_of
+from groupkit.timeline.analysis.state import Steps, committed_steps, log_steps
+from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.sentences import SAY, reason_code, reason_text, split
-from groupkit.timeline.state import Steps, committed_steps, log_steps
-from groupkit.timeline.timers import TimerSetting, timer_settings
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording
@@ -53,8 +54,8 @@ def log(run: Recording, terms: bool, corners: bool, every: float | None) -> pd.D
 
 def _wide(run: Recording, lines: dict[str, Steps], corners: bool, every: float | None) -> pd.DataFrame:
     if every is None:
-        return wide.at_changes(lines, run.start, run.end, corners)
-    return wide.sampled(lines, run.start, run.end, seconds(every, "every"))
+        return wide_frame.at_changes(lines, run.start, run.end, corners)
+    return wide_frame.sampled(lines, run.start, run.end, seconds(every, "every"))
 
 
 def roles(run: Recording) -> pd.DataFrame:

@@ -7,7 +7,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.recorder import Input, Recorder, Row, SavedMessage
-from groupkit.timeline.state import summarise
+from groupkit.timeline.analysis.state import summarise
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason

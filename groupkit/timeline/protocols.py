@@ -8,7 +8,7 @@ from typing import Any
 from groupkit.sim.recorder import Recorder, SavedMessage
 from groupkit.sim.verbs import WORLD_VERBS
 from groupkit.timeline import schema
-from groupkit.timeline.reading import seen_in
+from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.sentences import reason_code, reason_text
 from groupkit.timeline.verbs import DESCRIPTIONS
 

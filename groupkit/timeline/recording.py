@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline.reading import seen_in
+from groupkit.timeline.analysis.incremental import seen_in
 
 EXCERPT = "excerpt"  # in ``meta``: true if the beginning was left out on purpose, by ``Timeline.last``
 

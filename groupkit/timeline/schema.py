@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.plain import Stamp, cut, decode, packed
-from groupkit.timeline.links import SETTINGS
+from groupkit.timeline.analysis.links import SETTINGS
 from groupkit.timeline.verbs import DESCRIPTIONS
 
 Check = Callable[[Any], Any]

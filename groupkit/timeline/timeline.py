@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Self
 
 from groupkit.arguments import require, seconds
 from groupkit.sim.recorder import Recorder, Waits
-from groupkit.timeline import files, recent, still
+from groupkit.timeline import files
+from groupkit.timeline.analysis import recent
 from groupkit.timeline.compare import Difference, difference, digest, planned_arrivals
+from groupkit.timeline.pictures import still
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.violation import Violation, violations
 
@@ -257,10 +259,10 @@ class Timeline(Recording):
         The page opens at the beginning, or at the virtual time ``at``.
         It has the run up to this moment. Of a very long run the oldest part is left out, and the page says so.
         """
-        from groupkit.timeline import html
+        from groupkit.timeline.pictures import html_page
 
         with files.replacing(path) as partial:
-            partial.write_text(html.page(self, at), encoding="utf-8", errors="replace", newline="\n")
+            partial.write_text(html_page.page(self, at), encoding="utf-8", errors="replace", newline="\n")
 
     @classmethod
     def load(cls, path: str | os.PathLike[str]) -> Self:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
-from groupkit.timeline.colours import LIGHT
+from groupkit.timeline.pictures.colours import LIGHT
 from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code, reason_text, sentence
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ import asyncio, base64
 from ipywidgets import Button, Label, VBox
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, LivePlot, bind
-from groupkit_widgets.follower import Follower
+from groupkit_widgets.bindings.follower import Follower
 cluster = Cluster(5, machine=Counter, seed=7, pace=10)
 group = cluster["b"].group
 await cluster.when().converged()

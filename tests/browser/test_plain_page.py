@@ -8,8 +8,8 @@ from playwright.sync_api import expect
 
 from groupkit import Cluster, run
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline import html
-from groupkit.timeline.data import run_facts
+from groupkit.timeline.pictures import html_page
+from groupkit.timeline.pictures.json_data import run_facts
 from groupkit_widgets import Dashboard, Replay
 from groupkit_widgets.saved import PICTURE
 from tests.page import modules
@@ -117,7 +117,7 @@ def test_a_dashboard_shows_only_ring_messages_and_feed(page):
 
 def without_raft(timeline):
     """The run as if its protocol had only messages."""
-    data = json.loads(html.data(timeline))
+    data = json.loads(html_page.data(timeline))
     data["rows"] = [row for row in data["rows"] if row[1] in ("fault", "wires")]
     data["msgs"] = [[*message[:5], "ping", None, None, 0, ""] for message in data["msgs"]]
     data["says"], data["line"], data["base"] = [], "3 peers", {name: {} for name in PEERS}
@@ -153,7 +153,7 @@ def four_peers():
     async def main():
         async with Cluster(4) as cluster:
             await cluster.clock.advance(0.5)
-            return json.loads(html.data(cluster.timeline))
+            return json.loads(html_page.data(cluster.timeline))
 
     return run(main, seed=1)
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from groupkit import Cluster, Timeline, run
-from groupkit.timeline import html
+from groupkit.timeline.pictures import html_page
 from tests.page import modules
 
 pytestmark = pytest.mark.browser
@@ -47,7 +47,7 @@ def by_hand():
 def places(page, timeline, times):
     """At each time: sender -> how much of its way the message that was sent at that moment has behind it."""
     source = modules(page)
-    return page.evaluate(PLACES, [source, json.loads(html.data(timeline)), times])
+    return page.evaluate(PLACES, [source, json.loads(html_page.data(timeline)), times])
 
 
 def test_what_was_dropped_or_delayed_on_its_way_is_where_it_was(page, tmp_path):
@@ -97,7 +97,7 @@ def test_election_timers_run_as_they_ran(page):
 
     timeline = run(main, seed=5)
     times = [time + 1e-6 for time, _ in seen]  # the page knows microseconds
-    found = page.evaluate(TIMERS, [modules(page), json.loads(html.data(timeline)), times])
+    found = page.evaluate(TIMERS, [modules(page), json.loads(html_page.data(timeline)), times])
     for (_, timers), given in zip(seen, found):
         for name, timer in given:
             expected = timers[name]

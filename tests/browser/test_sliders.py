@@ -17,7 +17,7 @@ import ipykernel, matplotlib.pyplot as plt
 from ipywidgets import Button, FloatSlider, IntSlider, Label, VBox, interact, interactive_output
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, LivePlot, bind
-from groupkit_widgets.follower import Follower
+from groupkit_widgets.bindings.follower import Follower
 cluster = Cluster(5, machine=Counter, seed=7, pace=5)
 leader = await cluster.when().leader_elected()
 group, subshells = cluster[leader].group, set()

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from groupkit import AppFailed, AppFailureWarning, Cluster, SafetyViolated, run
-from groupkit.runtime.unnoticed import UnreadViolations
+from groupkit.runtime.diagnostics.pending_errors import UnreadViolations
 from tests.cluster.app_programs import judge
 from tests.front_end import front_end
 from tests.helpers import virtual

@@ -14,7 +14,7 @@ import pytest
 import tenacity
 
 from groupkit import AppFailed, Cluster, CommandError, Counter, replay, run
-from groupkit.runtime import time_and_random, timers
+from groupkit.runtime.apps import time_and_random, timers
 from tests.fake_time import in_wall_time
 from tests.helpers import INC, virtual
 

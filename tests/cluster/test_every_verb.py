@@ -12,13 +12,13 @@ from groupkit.cluster.actions import do
 from groupkit.cluster.network import run_of
 from groupkit.cluster.run import VERBS
 from groupkit.sim.verbs import WORLD_VERBS
-from groupkit.timeline.data import beginning, whole_run
+from groupkit.timeline.analysis.state import RunState, summarise
+from groupkit.timeline.pictures.json_data import beginning, whole_run
+from groupkit.timeline.pictures.still import still
 from groupkit.timeline.sentences import sentence
-from groupkit.timeline.state import RunState, summarise
-from groupkit.timeline.still import still
 from groupkit.timeline.verbs import DESCRIPTIONS, label_of, undo, undo_all
-from groupkit_widgets.actions import Actions
-from groupkit_widgets.updates import FrameWriter
+from groupkit_widgets.dashboard.actions import Actions
+from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.cluster.test_recover import settings
 from tests.helpers import virtual
 from tests.page import Page

@@ -340,7 +340,7 @@ async def test_wrong_arguments_are_refused():
 
 @virtual
 async def test_many_forks_compare_the_past_once_and_none_keeps_itself_alive(monkeypatch):
-    from groupkit.cluster import fork as module
+    from groupkit.cluster.replays import fork as module
 
     recording, compared = await played(script(1), 1), []
     monkeypatch.setattr(module, "_compare_quickly", lambda *arguments: compared.append(arguments[-1]))

@@ -22,7 +22,7 @@ from groupkit import (
     UnknownPeer,
     replay,
 )
-from groupkit.timeline.state import RunState
+from groupkit.timeline.analysis.state import RunState
 from tests.helpers import INC, led, others, virtual
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Counter, Node, NodeFailed, SafetyViolated, UnknownPeer, run
-from groupkit.runtime import interrupts
+from groupkit.runtime.notebook import interrupts
 from groupkit.textbook import Raft
 from tests.helpers import virtual
 

@@ -7,7 +7,7 @@ import random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, GroupKey, Network, run, textbook
-from groupkit.cluster.obstacles import not_yet_followed, why_no_progress
+from groupkit.cluster.waits.obstacles import not_yet_followed, why_no_progress
 from tests.helpers import INC, led, others, virtual
 
 THREE_DOWN = "3 of 5 peers are down: {} until one of them restarts"

@@ -11,7 +11,7 @@ import pytest
 from groupkit import Cluster, Counter, Network, Node, Timeline, replay
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema
-from groupkit.timeline.links import Links
+from groupkit.timeline.analysis.links import Links
 from tests.helpers import INC, virtual
 
 PLACES = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}

@@ -4,8 +4,8 @@ import sys
 
 import pytest
 
-from groupkit.exercises.file_formats import read
-from groupkit.exercises.loading import Loaded
+from groupkit.exercises.grading.file_formats import read
+from groupkit.exercises.grading.loading import Loaded
 
 
 @pytest.fixture

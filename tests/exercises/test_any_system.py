@@ -11,9 +11,10 @@ import pytest
 
 from groupkit import exercises
 from groupkit.exercises import __main__ as command
-from groupkit.exercises import class_grading, file_grading, submissions
-from groupkit.exercises.catalogue import look_up
-from groupkit.exercises.file_formats import Unreadable, read
+from groupkit.exercises.classroom import class_grading, submissions
+from groupkit.exercises.grading import file_grading
+from groupkit.exercises.grading.catalogue import look_up
+from groupkit.exercises.grading.file_formats import Unreadable, read
 from tests.exercises.test_submissions import DISK, packed
 
 PRINTS = f"""print("→")

@@ -7,10 +7,10 @@ import json
 import pytest
 
 from groupkit import exercises
-from groupkit.exercises.catalogue import look_up
-from groupkit.exercises.file_formats import Unreadable, read
-from groupkit.exercises.file_grading import grade_file
-from groupkit.exercises.grading_process import judge
+from groupkit.exercises.grading.catalogue import look_up
+from groupkit.exercises.grading.file_formats import Unreadable, read
+from groupkit.exercises.grading.file_grading import grade_file
+from groupkit.exercises.grading.grading_process import judge
 
 CODE = """from __future__ import annotations
 from groupkit import exercises

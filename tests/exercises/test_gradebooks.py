@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from groupkit.exercises import __main__ as command
-from groupkit.exercises.gradebooks import Participant, for_canvas, for_moodle, read_worksheet
+from groupkit.exercises.classroom.gradebooks import Participant, for_canvas, for_moodle, read_worksheet
 from tests.exercises.test_submissions import DISK, found, packed, table
 
 # in the worksheet, and in the names of files

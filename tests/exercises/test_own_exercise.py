@@ -8,8 +8,8 @@ import pytest
 from groupkit import Node, explore, storm
 from groupkit.exercises import Exercise, Section, Trial
 from groupkit.exercises import __main__ as command
-from groupkit.exercises.catalogue import look_up
-from groupkit.exercises.grading_process import judge
+from groupkit.exercises.grading.catalogue import look_up
+from groupkit.exercises.grading.grading_process import judge
 from tests.exercises.test_submissions import packed, table
 from tests.repository import tree
 

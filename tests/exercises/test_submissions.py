@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from groupkit.exercises import __main__ as command
-from groupkit.exercises import archives
-from groupkit.exercises.layouts import UnclearLayout
-from groupkit.exercises.submissions import find
+from groupkit.exercises.classroom import archives
+from groupkit.exercises.classroom.layouts import UnclearLayout
+from groupkit.exercises.classroom.submissions import find
 from tests.exercises.test_files import CODE, notebook
 
 DISK = "from groupkit import exercises\nclass Mine(exercises.disk.Start):\n    durable = ('term', 'vote', 'log')\n"

@@ -10,11 +10,11 @@ import pytest
 
 from groupkit import exercises
 from groupkit.exercises import __main__ as command
-from groupkit.exercises.catalogue import ALL, look_up
-from groupkit.exercises.file_formats import read
-from groupkit.exercises.file_grading import grade_file
-from groupkit.exercises.find_solution import Unclear, choose
-from groupkit.exercises.grading_process import judge
+from groupkit.exercises.grading.catalogue import ALL, look_up
+from groupkit.exercises.grading.file_formats import read
+from groupkit.exercises.grading.file_grading import grade_file
+from groupkit.exercises.grading.find_solution import Unclear, choose
+from groupkit.exercises.grading.grading_process import judge
 from tests.exercises.solutions import append, commit, disk, paxos, raft, timeout, two_phase_commit, vote
 from tests.exercises.test_files import notebook
 from tests.exercises.test_submissions import DISK

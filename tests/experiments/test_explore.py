@@ -13,10 +13,10 @@ import pytest
 
 from groupkit import Node, Rules, check, explore, replay
 from groupkit.cluster.errors import NodeFailed
-from groupkit.experiments.explore.live import run_live
-from groupkit.experiments.explore.model import Limits, Wanted
-from groupkit.experiments.explore.nodes import NodeModel
-from groupkit.experiments.explore.raft import RaftModel
+from groupkit.experiments.explore.live_run import run_live
+from groupkit.experiments.explore.models.model import Limits, Wanted
+from groupkit.experiments.explore.models.nodes import NodeModel
+from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.experiments.explore.space import Space, allowed
 from groupkit.nodes import host as node_host
 from groupkit.textbook import Raft

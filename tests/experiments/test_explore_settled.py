@@ -5,7 +5,8 @@ from itertools import count
 import pytest
 
 from groupkit import Node, explore, textbook
-from groupkit.experiments.explore import search, settle
+from groupkit.experiments.explore import search
+from groupkit.experiments.explore.liveness import settle
 from tests.experiments import course
 from tests.experiments.course import a_leader, all_arrived, nobody_blocked, nobody_waits
 

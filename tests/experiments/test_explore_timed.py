@@ -7,7 +7,7 @@ import pytest
 
 import groupkit
 from groupkit import Cluster, Node, explore, textbook
-from groupkit.experiments.explore.stepping import Stepping
+from groupkit.experiments.explore.manual.stepping import Stepping
 from tests.experiments import course
 
 PEERS, MOODS = "abc", range(3)

@@ -15,8 +15,8 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, SweepWarning, sweep
-from groupkit.runtime import loop
-from groupkit.runtime.loop import BackgroundThread
+from groupkit.runtime.event_loop import runner
+from groupkit.runtime.event_loop.runner import BackgroundThread
 from tests.experiments.scenarios import downtime, drawn, sometimes
 
 quiet = functools.partial(sweep, progress=False)
@@ -181,7 +181,7 @@ def test_an_interrupt_ends_a_run_that_never_awaits(monkeypatch):
             ended.set()
 
     interrupt_once(monkeypatch, begun)
-    monkeypatch.setattr(loop, "STOP_WITHIN", 0.05)
+    monkeypatch.setattr(runner, "STOP_WITHIN", 0.05)
 
     async def cell():
         with pytest.warns(SweepWarning, match="0 of 3"):

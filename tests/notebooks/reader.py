@@ -6,7 +6,7 @@ import sys
 
 from groupkit.cluster.run import Run
 from groupkit.timeline.verbs import undo
-from groupkit_widgets.actions import Actions
+from groupkit_widgets.dashboard.actions import Actions
 
 DO = Run.do
 

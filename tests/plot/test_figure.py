@@ -10,11 +10,11 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot, run
-from groupkit.timeline.data import whole_run
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.layout import Layout
 from groupkit.timeline.figure.shapes import Scale
+from groupkit.timeline.pictures.json_data import whole_run
 from tests.page import Page
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 8))]

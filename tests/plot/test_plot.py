@@ -19,9 +19,9 @@ from groupkit import Cluster, Node, plot
 from groupkit import run as play
 from groupkit.plot import charts, spacetime
 from groupkit.raft.messages import Append, Vote
-from groupkit.timeline import still
-from groupkit.timeline.colours import DARK, LIGHT
 from groupkit.timeline.figure.bars import short_names
+from groupkit.timeline.pictures import still
+from groupkit.timeline.pictures.colours import DARK, LIGHT
 
 Make = Callable[..., Any]
 LETTERS = [chr(ord("a") + i) for i in range(25)]

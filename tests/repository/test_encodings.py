@@ -8,7 +8,7 @@ import json
 
 import pytest
 
-from groupkit.exercises.file_formats import without_magics
+from groupkit.exercises.grading.file_formats import without_magics
 from tests.repository import tree
 
 pytestmark = pytest.mark.habit

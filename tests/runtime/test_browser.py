@@ -9,7 +9,7 @@ from functools import wraps
 import pytest
 
 from groupkit import Cluster, Counter, run, run_sync, storm, sweep
-from groupkit.runtime import browser
+from groupkit.runtime.event_loop import pyodide
 
 
 @pytest.fixture(autouse=True)
@@ -17,7 +17,7 @@ def no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(thread: object) -> None:
         raise RuntimeError("can't start new thread")
 
-    monkeypatch.setattr(browser, "IN_BROWSER", True)
+    monkeypatch.setattr(pyodide, "IN_BROWSER", True)
     monkeypatch.setattr("threading.Thread.start", refuse)
 
 

@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from groupkit.runtime import internals
+from groupkit.runtime import asyncio_internals
 
 
 @pytest.fixture
@@ -24,13 +24,13 @@ def turn(loop):
 
 def test_callbacks_parts_and_exception_of_a_future(loop):
     future, error = loop.create_future(), ValueError()
-    assert internals.callbacks_of(future) == [] and internals.exception_of(future) is None
+    assert asyncio_internals.callbacks_of(future) == [] and asyncio_internals.exception_of(future) is None
     future.add_done_callback(id)
-    assert [callback for callback, _ in internals.callbacks_of(future)] == [id]
+    assert [callback for callback, _ in asyncio_internals.callbacks_of(future)] == [id]
     gathered = asyncio.gather(future, return_exceptions=True)
-    assert internals.parts_of(gathered) == internals.parts_of(future) == [future]
+    assert asyncio_internals.parts_of(gathered) == asyncio_internals.parts_of(future) == [future]
     future.set_exception(error)
-    assert internals.exception_of(future) is error
+    assert asyncio_internals.exception_of(future) is error
     loop.run_until_complete(gathered)
 
 
@@ -38,23 +38,25 @@ def test_the_ready_tasks_and_the_parent_of_a_task(loop):
     async def main():
         async with asyncio.TaskGroup() as group:
             child = group.create_task(asyncio.sleep(0))
-            assert id(child) in internals.ready_tasks(loop, bytes)
-            assert internals.parent_of(child) is asyncio.current_task()
-            assert internals.parent_of(asyncio.current_task()) is None
-        assert id(child) not in internals.ready_tasks(loop, bytes)
+            assert id(child) in asyncio_internals.ready_tasks(loop, bytes)
+            assert asyncio_internals.parent_of(child) is asyncio.current_task()
+            assert asyncio_internals.parent_of(asyncio.current_task()) is None
+        assert id(child) not in asyncio_internals.ready_tasks(loop, bytes)
 
     loop.run_until_complete(main())
 
 
 def test_a_task_that_sleeps(loop):
-    assert internals.planned_callbacks(loop) == [] and internals.due_count(loop) == 0
+    assert asyncio_internals.planned_callbacks(loop) == [] and asyncio_internals.due_count(loop) == 0
     task = loop.create_task(asyncio.sleep(1000))
-    assert internals.awaited_by(task) is None and internals.due_count(loop) == 1
-    assert list(map(internals.ends_sleep, internals.planned_callbacks(loop))) == [False]
+    assert asyncio_internals.awaited_by(task) is None and asyncio_internals.due_count(loop) == 1
+    assert list(map(asyncio_internals.ends_sleep, asyncio_internals.planned_callbacks(loop))) == [False]
     turn(loop)
-    assert asyncio.isfuture(internals.awaited_by(task))
-    assert sum(map(internals.ends_sleep, internals.planned_callbacks(loop))) == 1  # on Windows the loop has one more
-    assert internals.awaited_functions(task.get_coro(), asyncio.tasks) == ["sleep"]
+    assert asyncio.isfuture(asyncio_internals.awaited_by(task))
+    assert (
+        sum(map(asyncio_internals.ends_sleep, asyncio_internals.planned_callbacks(loop))) == 1
+    )  # on Windows the loop has one more
+    assert asyncio_internals.awaited_functions(task.get_coro(), asyncio.tasks) == ["sleep"]
 
 
 @pytest.mark.parametrize("allowed", [False, True])
@@ -63,7 +65,7 @@ def test_a_task_may_stay_pending(loop, allowed):
     loop.set_exception_handler(lambda _, context: reports.append(context["message"]))
     task = loop.create_task(asyncio.Event().wait())
     if allowed:
-        internals.may_stay_pending(task)
+        asyncio_internals.may_stay_pending(task)
     turn(loop)
     del task
     gc.collect()
@@ -75,7 +77,7 @@ def test_a_timeout_is_told_from_another_cancel(loop):
 
     class Future(asyncio.Future):
         def cancel(self, msg=None):
-            seen.append(internals.called_by_timeout())
+            seen.append(asyncio_internals.called_by_timeout())
             return super().cancel(msg)
 
     async def main():
@@ -92,18 +94,18 @@ def test_a_timeout_is_told_from_another_cancel(loop):
 
 def test_only_loops_of_asyncio_are_inspected(loop):
     other = asyncio.AbstractEventLoop()
-    assert internals.can_inspect(loop)
-    assert not internals.can_inspect(other) and internals.due_count(other) is None
+    assert asyncio_internals.can_inspect(loop)
+    assert not asyncio_internals.can_inspect(other) and asyncio_internals.due_count(other) is None
 
 
 def test_a_connection(loop):
-    assert not internals.is_connected(loop)
+    assert not asyncio_internals.is_connected(loop)
     one, other = socket.socketpair()
     with one, other:
         one.setblocking(False)
         reading = loop.create_task(loop.sock_recv(one, 1))
         turn(loop)
-        assert internals.is_connected(loop)
+        assert asyncio_internals.is_connected(loop)
         other.send(b"x")
         loop.run_until_complete(reading)
 
@@ -111,7 +113,7 @@ def test_a_connection(loop):
 @pytest.mark.skipif(sys.platform == "win32", reason="loops on Windows have no signal handlers")
 def test_a_signal_handler(loop):
     loop.add_signal_handler(signal.SIGUSR1, print)
-    assert internals.is_connected(loop)
+    assert asyncio_internals.is_connected(loop)
 
 
 @pytest.mark.parametrize("what", ["generator", "thread"])
@@ -123,27 +125,27 @@ def test_what_needs_a_shutdown(loop, what):
         await (anext(generator) if what == "generator" else asyncio.to_thread(int))
 
     generator = numbers()
-    assert not internals.needs_shutdown(loop)
+    assert not asyncio_internals.needs_shutdown(loop)
     loop.run_until_complete(main())
-    assert internals.needs_shutdown(loop)
+    assert asyncio_internals.needs_shutdown(loop)
     loop.run_until_complete(generator.aclose())
 
 
 def test_a_loop_runs_inside_another(loop):
     async def main():
         task = asyncio.current_task()
-        with internals.no_running_loop(), asyncio.Runner(loop_factory=internals.InnerLoop) as inner:
-            assert internals.running_loop() is None
+        with asyncio_internals.no_running_loop(), asyncio.Runner(loop_factory=asyncio_internals.InnerLoop) as inner:
+            assert asyncio_internals.running_loop() is None
             assert inner.run(asyncio.sleep(1e-9, "done")) == "done"
-            assert internals.can_inspect(inner.get_loop())
-        assert internals.running_loop() is loop and asyncio.current_task() is task
+            assert asyncio_internals.can_inspect(inner.get_loop())
+        assert asyncio_internals.running_loop() is loop and asyncio.current_task() is task
 
     loop.run_until_complete(main())
 
 
 def test_an_exception_is_raised_in_a_thread():
     def work():
-        internals.raise_in_thread(threading.get_ident(), LookupError)
+        asyncio_internals.raise_in_thread(threading.get_ident(), LookupError)
         for _ in range(1_000_000):
             pass
 

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit import Cluster, run
-from groupkit.runtime.interrupts import catch_interrupts
+from groupkit.runtime.notebook.interrupts import catch_interrupts
 
 
 def test_run_is_ended_though_the_cell_awaits_too():

@@ -44,7 +44,9 @@ def test_in_a_script(way):
 def kernel(request, tmp_path_factory):
     with front_end(tmp_path_factory.mktemp("kernel")) as front:
         front.run(WAYS[request.param])
-        front.run(f"{callbacks.IMPORTS}import groupkit.runtime.hints; groupkit.runtime.hints.CHECK_EVERY = 0.001")
+        front.run(
+            f"{callbacks.IMPORTS}from groupkit.runtime.diagnostics import stuck_waits; stuck_waits.CHECK_EVERY = 0.001"
+        )
         yield front
 
 

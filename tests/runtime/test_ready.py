@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from groupkit import Cluster, Counter, run
-from groupkit.runtime import internals
+from groupkit.runtime import asyncio_internals
 from tests.fake_time import in_wall_time
 from tests.helpers import INC, led, virtual
 from tests.runtime import programs
@@ -28,7 +28,7 @@ def test_programs_at_a_finite_pace(pace):
 
 
 def test_programs_on_a_loop_that_does_not_show_its_queue(monkeypatch):
-    monkeypatch.setattr(internals, "ready_queue", lambda loop: None)
+    monkeypatch.setattr(asyncio_internals, "ready_queue", lambda loop: None)
     assert run(programs.late, range(15)) == []
 
 

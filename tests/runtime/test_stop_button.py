@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Counter, ReplayDiverged, replay
-from groupkit.runtime import interrupts
-from groupkit.runtime.interrupts import StopButton, Stopped
+from groupkit.runtime.notebook import interrupts
+from groupkit.runtime.notebook.interrupts import StopButton, Stopped
 from tests.fake_time import WallLoop, in_wall_time
 from tests.helpers import INC, pass_turns
 

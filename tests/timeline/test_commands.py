@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.spans import submissions
+from groupkit.timeline.analysis.spans import submissions
 
 Make = Callable[..., Any]
 

@@ -10,8 +10,8 @@ import pytest
 
 from groupkit import OBSERVER, Cluster, ConsensusConfig, Counter, Timeline, reluctant, run
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline import data
-from groupkit.timeline.timers import newest_timers_from, with_timers
+from groupkit.timeline.analysis.timers import newest_timers_from, with_timers
+from groupkit.timeline.pictures import json_data
 
 Moment = tuple[float, dict[str, tuple[float, float] | None]]
 
@@ -121,7 +121,7 @@ def test_reluctant_peers_wait_longer_and_observers_have_no_timer() -> None:
 
 
 def test_a_page_has_the_newest_timers_and_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(data, "TIMERS", 30)
+    monkeypatch.setattr(json_data, "TIMERS", 30)
 
     async def main() -> Timeline:
         async with Cluster(5, config=ConsensusConfig()) as cluster:
@@ -131,7 +131,7 @@ def test_a_page_has_the_newest_timers_and_says_so(monkeypatch: pytest.MonkeyPatc
     timeline = run(main, seed=1)
     since = newest_timers_from(timeline.recorder, timeline.end, 30)
     assert 0 < since < timeline.end
-    reported = data.whole_run(timeline)
+    reported = json_data.whole_run(timeline)
     assert f"it shows election timers from {since:.4g} s on" in reported["note"]
     assert 30 <= sum(row[1] == "timer" for row in reported["rows"]) <= 34
     assert "timer" in json.dumps(reported)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.periods import FAILED, history_of
+from groupkit.timeline.analysis.periods import FAILED, history_of
 
 Make = Callable[..., Any]
 

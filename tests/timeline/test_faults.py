@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.faults import faults
-from groupkit.timeline.links import pairs_cut
+from groupkit.timeline.analysis.faults import faults
+from groupkit.timeline.analysis.links import pairs_cut
 
 Make = Callable[..., Any]
 

@@ -17,7 +17,7 @@ from groupkit import Cluster, Node
 from groupkit import run as run_main
 from groupkit.raft.messages import Append, AppendReply, Forward, Vote, VoteReply
 from groupkit.sim.recorder import SavedMessage
-from groupkit.timeline.data import whole_run
+from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.timeline import RowsLetGo, Timeline
 
 Make = Callable[..., Any]

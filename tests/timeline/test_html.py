@@ -11,18 +11,18 @@ import subprocess
 import sys
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
-from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
 
 import pytest
+from html_page.parser import HTMLParser
 
 from groupkit import Cluster, Timeline, run
 from groupkit.check import Operation, RegisterModel, linearizable
 from groupkit.plain import Stamp
 from groupkit.raft.messages import VoteReply
-from groupkit.timeline import data, html, still
-from groupkit.timeline.state import RunState
+from groupkit.timeline.analysis.state import RunState
+from groupkit.timeline.pictures import html_page, json_data, still
 
 Make = Callable[..., Any]
 EVIL = ["</script><script>alert(1)</script>", '"><img src=x onerror=alert(2)>', "<!--"]
@@ -98,7 +98,7 @@ def test_a_minute_of_five_peers_is_one_small_file(minute: Timeline, tmp_path: Pa
 
 
 def test_the_page_loads_nothing_and_runs_only_its_own_script(minute: Timeline) -> None:
-    text = html.page(minute)
+    text = html_page.page(minute)
     found = Page(text)
     addresses = set(re.findall(r"https?://[^\s\"'<)]*", text)) - {"http://www.w3.org/2000/svg"}
     assert not addresses
@@ -113,7 +113,7 @@ def test_the_page_loads_nothing_and_runs_only_its_own_script(minute: Timeline) -
 
 
 def test_without_javascript_it_shows_the_commit_plot(minute: Timeline) -> None:
-    text = html.page(minute)
+    text = html_page.page(minute)
     before_scripts = text[: text.index("<script")]
     assert still.still(minute) in before_scripts
     drawn = ET.fromstring(still.still(minute))
@@ -128,7 +128,7 @@ def test_what_users_name_stays_text(story: Make) -> None:
     s = story(peers, rules={"</title>": False}, machine="</script>").at(1.0)
     s.everybody(1, peers[0]).put(peers[0], 1, (1, EVIL[0])).committed(1)
     s.at(2.0).fault("kill", peers[1], EVIL[0]).state(peers[1], "down", 1)
-    text = html.page(s.timeline)
+    text = html_page.page(s.timeline)
     found = Page(text)
     assert len(found.scripts) == 3 and "img" not in found.tags
     assert found.run["meta"]["peers"] == peers
@@ -160,7 +160,11 @@ def test_hostile_text_adds_no_element_and_no_attribute(story: Make) -> None:
         (violation,) = timeline.violations
         history = [Operation(words[0], 0, 1, ("write", words[1])), Operation(words[1], 2, 3, ("read",), words[2])]
         judged = linearizable(history, RegisterModel)
-        return [html.page(timeline), still.still(timeline), *(x._repr_html_() for x in (timeline, violation, judged))]
+        return [
+            html_page.page(timeline),
+            still.still(timeline),
+            *(x._repr_html_() for x in (timeline, violation, judged)),
+        ]
 
     for hostile, harmless in zip(made(*EVIL), made(*("x" * len(word) for word in EVIL))):
         found, plain = Page(hostile), Page(harmless)
@@ -188,12 +192,12 @@ def test_a_loaded_run_gives_the_same_page(settings: dict[str, Any], tmp_path: Pa
 
     timeline = run(main, seed=3)
     timeline.save(tmp_path / "run.gz")
-    assert html.page(Timeline.load(tmp_path / "run.gz")) == html.page(timeline)
-    assert (", bonded quorum" in html.page(timeline)) == bool(settings)
+    assert html_page.page(Timeline.load(tmp_path / "run.gz")) == html_page.page(timeline)
+    assert (", bonded quorum" in html_page.page(timeline)) == bool(settings)
 
 
 def test_the_page_has_the_rows_to_the_microsecond(minute: Timeline) -> None:
-    reported = json.loads(html.data(minute))
+    reported = json.loads(html_page.data(minute))
     for kind in ("state", "committed"):
         there = [[round(row[0], 6), *row[1:]] for row in minute.recorder.rows if row[1] == kind]
         assert [row for row in reported["rows"] if row[1] == kind] == there
@@ -202,7 +206,7 @@ def test_the_page_has_the_rows_to_the_microsecond(minute: Timeline) -> None:
 
 
 def test_a_winner_has_heard_a_majority(minute: Timeline) -> None:
-    reported = json.loads(html.data(minute))
+    reported = json.loads(html_page.data(minute))
     heard: dict[int, list[Any]] = {}
     wins = 0
     for _, kind, peer, *details in reported["rows"]:
@@ -221,15 +225,15 @@ def test_what_was_let_go_of_is_said(story: Make) -> None:
     for turn in range(20):
         s.at(turn + 1.0).committed(turn + 1)
     s.recorder.trim()
-    text = html.page(s.timeline)
+    text = html_page.page(s.timeline)
     assert s.timeline.note.startswith("The recorder dropped")
     assert text.count(s.timeline.note) == 1 and Page(text).run["note"] == s.timeline.note
 
 
 def test_a_very_long_run_is_shortened_and_says_so(minute: Timeline, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(data, "ROWS", 500)
-    monkeypatch.setattr(data, "MESSAGES", 100)
-    reported = data.whole_run(minute)
+    monkeypatch.setattr(json_data, "ROWS", 500)
+    monkeypatch.setattr(json_data, "MESSAGES", 100)
+    reported = json_data.whole_run(minute)
     assert "this picture begins at" in reported["note"] and "heartbeats" in reported["note"]
     assert len(reported["msgs"]) <= 100
     assert 0 < reported["since"] <= reported["rows"][0][0] and reported["rows"][-1][0] <= reported["t"]
@@ -239,14 +243,14 @@ def test_a_very_long_run_is_shortened_and_says_so(minute: Timeline, monkeypatch:
 
 
 def test_a_run_in_which_nothing_happened_has_a_page(story: Make) -> None:
-    assert Page(html.page(story().timeline)).run["rows"] == []
-    assert Page(html.page(story([]).timeline)).run["meta"]["peers"] == []
+    assert Page(html_page.page(story().timeline)).run["rows"] == []
+    assert Page(html_page.page(story([]).timeline)).run["meta"]["peers"] == []
 
 
 def test_the_page_does_not_import_the_widgets() -> None:
     code = (
         "import sys; from groupkit.timeline import html; from groupkit.sim.recorder import Recorder; "
-        "from groupkit.timeline.timeline import Timeline; html.page(Timeline(Recorder(float, {'peers': ['a']}))); "
+        "from groupkit.timeline.timeline import Timeline; html_page.page(Timeline(Recorder(float, {'peers': ['a']}))); "
         "print([name for name in ('groupkit_widgets', 'anywidget', 'pandas', 'matplotlib') if name in sys.modules])"
     )
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)

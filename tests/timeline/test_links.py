@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from groupkit import Cluster, Counter
 from groupkit.sim.places import Latencies
-from groupkit.timeline.links import Links
+from groupkit.timeline.analysis.links import Links
 
 
 def recorded(cluster: Cluster) -> list[list[object]]:

@@ -9,8 +9,8 @@ import pytest
 
 from groupkit import Timeline
 from groupkit.cluster.network import raft_of
-from groupkit.cluster.obstacles import NO_LEADER, no_majority
-from groupkit.timeline.majority import majority_changes
+from groupkit.cluster.waits.obstacles import NO_LEADER, no_majority
+from groupkit.timeline.analysis.majority import majority_changes
 from tests.helpers import led, others, virtual
 
 

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Timeline, run, storm
-from groupkit.timeline.data import whole_run
-from groupkit.timeline.periods import DOWN, FAILED, history_of
-from groupkit_widgets.updates import FrameWriter
+from groupkit.timeline.analysis.periods import DOWN, FAILED, history_of
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 
 

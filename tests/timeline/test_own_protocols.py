@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from groupkit import Timeline
-from groupkit.timeline.data import whole_run
+from groupkit.timeline.analysis.state import RunState, summarise
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.pictures.still import still
 from groupkit.timeline.protocols import carried, kind_of
-from groupkit.timeline.state import RunState, summarise
-from groupkit.timeline.still import still
 
 Make = Callable[..., Any]
 

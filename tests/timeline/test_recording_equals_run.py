@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, run, storm, textbook
-from groupkit.timeline.state import PeerState, entries_at
+from groupkit.timeline.analysis.state import PeerState, entries_at
 
 STORMS: dict[str, dict[str, Any]] = {
     "members": {},

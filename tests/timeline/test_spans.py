@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.periods import DOWN, NOBODY, Band, Leadership, history_of
-from groupkit.timeline.spans import (
+from groupkit.timeline.analysis.periods import DOWN, NOBODY, Band, Leadership, history_of
+from groupkit.timeline.analysis.spans import (
     BondSpan,
     RoleSpan,
     bond_spans,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.periods import history_of
-from groupkit.timeline.state import Steps, committed_steps, entries_at, log_steps
+from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.analysis.state import Steps, committed_steps, entries_at, log_steps
 
 Make = Callable[..., Any]
 

@@ -12,8 +12,8 @@ import pytest
 from groupkit import plot
 from groupkit.plot import charts
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline.links import Links
-from groupkit.timeline.state import summarise
+from groupkit.timeline.analysis.links import Links
+from groupkit.timeline.analysis.state import summarise
 from groupkit.timeline.timeline import RowsLetGo, Timeline
 
 Make = Callable[..., Any]

@@ -12,9 +12,9 @@ import pandas as pd
 
 import groupkit
 from groupkit import Cluster, ConsensusConfig, GroupKey, IndexRange, Network, NoOp, check, exercises, schedules
-from groupkit.cluster.group_builder import GroupBuilder
+from groupkit.cluster.groups.builder import GroupBuilder
 from groupkit.cluster.network import Dropping, Link
-from groupkit.cluster.when import ClusterWhen
+from groupkit.cluster.waits.when import ClusterWhen
 from groupkit.runtime.clock import Clock
 from groupkit.schedules import Schedule
 

@@ -8,7 +8,7 @@ from itertools import count
 import pytest
 
 from groupkit import Cluster, Node, RepeatabilityWarning
-from groupkit.cluster.source_writer import SourceWriter
+from groupkit.codegen.source_writer import SourceWriter
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from time import monotonic as ticks
 import pytest
 
 from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMachine, check, replay, storm
-from groupkit.cluster.operations import History
+from groupkit.cluster.client_history import History
 from tests.helpers import led, others, virtual
 
 

@@ -9,7 +9,7 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Rules, Timeline, Violation, replay, run, schedules
-from groupkit.timeline.data import whole_run
+from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.sentences import said, worth_saying
 from groupkit.timeline.violation import LEAST, MOST
 

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, StateMachine, run
-from groupkit_widgets import actions, answers
+from groupkit_widgets.dashboard import actions, answers
 
 
 def test_a_message_is_read_with_all_it_carries():

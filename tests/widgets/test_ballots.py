@@ -6,9 +6,9 @@ import json
 import pytest
 
 from groupkit import Cluster, Counter, run
-from groupkit.timeline.ballots import with_ballots
-from groupkit.timeline.data import whole_run
-from groupkit_widgets import past
+from groupkit.timeline.analysis.ballots import with_ballots
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets.dashboard import past
 from tests.widgets.test_live import wired
 
 

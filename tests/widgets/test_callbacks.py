@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit.runtime import kernels
+from groupkit.runtime.notebook import kernels
 from tests.front_end import front_end, other_ipykernel, with_packages
 
 pytestmark = [pytest.mark.slow, pytest.mark.central]
@@ -16,7 +16,7 @@ import asyncio, time
 from ipywidgets import Button, IntSlider, Label, Output, VBox, Widget, interact, interactive_output
 from groupkit import Cluster, Counter, run_sync
 from groupkit_widgets import LivePlot, bind
-from groupkit_widgets.follower import Follower
+from groupkit_widgets.bindings.follower import Follower
 ONE = Counter.Increment(1)
 """
 SETUP = """
@@ -159,7 +159,7 @@ def test_an_edited_cell_ends_its_former_cluster_and_bindings(front, name):
 def test_a_plot_rests_until_a_page_shows_it(front):
     front.run("""
 from unittest.mock import patch
-quick = patch("groupkit_widgets.live_plot._render", lambda draw, size: draw(None) or b"")
+quick = patch("groupkit_widgets.bindings.live_plot._render", lambda draw, size: draw(None) or b"")
 quick.start()
 drawn, more = [], asyncio.Event()
 plot = LivePlot(group.when().committed(), lambda ax: drawn.append(int(group.committed())) or more.set())

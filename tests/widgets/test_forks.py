@@ -8,7 +8,7 @@ from itertools import count
 import pytest
 
 from groupkit import Cluster, Counter, fork
-from groupkit.timeline.data import whole_run
+from groupkit.timeline.pictures.json_data import whole_run
 from groupkit_widgets import Dashboard
 from tests.widgets.test_live import Wire
 

@@ -4,7 +4,7 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, NoOp, Register, StateMachine, run
 from groupkit.cluster.as_python import written
-from groupkit_widgets.actions import MACHINES, VERBS, Actions, example_command
+from groupkit_widgets.dashboard.actions import MACHINES, VERBS, Actions, example_command
 
 
 def on_five(what, **options):

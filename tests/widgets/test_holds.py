@@ -6,8 +6,9 @@ import signal
 import pytest
 
 from groupkit import Cluster, Counter
-from groupkit.runtime import interrupts
-from groupkit_widgets import Dashboard, Topology, holds
+from groupkit.runtime.notebook import interrupts
+from groupkit_widgets import Dashboard, Topology
+from groupkit_widgets.dashboard import menu_pauses
 from tests.widgets.test_live import Wire, is_kind, wired
 
 
@@ -67,7 +68,7 @@ def test_a_page_or_a_picture_that_goes_holds_nothing(goes):
 
 
 def test_a_page_that_is_gone_without_a_word_counts_as_gone_after_a_while(monkeypatch):
-    monkeypatch.setattr(holds, "LEASE", 0.05)
+    monkeypatch.setattr(menu_pauses, "LEASE", 0.05)
 
     async def what(cluster, picture, wire):
         wire.ask(do="show", n=-1)
@@ -86,16 +87,16 @@ def test_who_says_that_it_still_reads_counts_as_there(monkeypatch):
         loop, now = asyncio.get_running_loop(), [100.0]
         monkeypatch.setattr(loop, "time", lambda: now[0])
         await held(wire, cluster)
-        reading = holds.pauses_of(cluster)
-        now[0] += holds.LEASE - 1
+        reading = menu_pauses.pauses_of(cluster)
+        now[0] += menu_pauses.LEASE - 1
         await tell(wire, do="holding")
         now[0] += 1
         reading._check(now[0])
         assert cluster.clock.paused
-        now[0] += holds.LEASE
-        reading._check(now[0] - 2 * holds.LATE)  # the loop was held up: nobody could be heard
+        now[0] += menu_pauses.LEASE
+        reading._check(now[0] - 2 * menu_pauses.LATE)  # the loop was held up: nobody could be heard
         assert cluster.clock.paused
-        now[0] += holds.LEASE
+        now[0] += menu_pauses.LEASE
         reading._check(now[0])
         assert not cluster.clock.paused
         monkeypatch.undo()

@@ -9,7 +9,8 @@ import pytest
 
 import groupkit_widgets
 from groupkit import Cluster, Counter, Network
-from groupkit_widgets import Dashboard, Leadership, live
+from groupkit_widgets import Dashboard, Leadership
+from groupkit_widgets.dashboard import widgets
 
 PATIENCE = 60  # seconds of wall time: a test that hangs fails
 
@@ -28,7 +29,7 @@ class Wire:
         self.news.set()
 
     def ask(self, **content):
-        live._receive(self.picture, {"page": "p", **content}, None)
+        widgets._receive(self.picture, {"page": "p", **content}, None)
 
     async def until(self, wanted):
         async with asyncio.timeout(PATIENCE):
@@ -103,7 +104,7 @@ def test_hidden_pages_get_nothing():
 
 
 def test_a_page_that_reads_nothing_any_more_counts_as_gone(monkeypatch):
-    monkeypatch.setattr(live, "UNREAD", 3)
+    monkeypatch.setattr(widgets, "UNREAD", 3)
 
     async def main():
         cluster, picture, wire = wired()

@@ -6,9 +6,10 @@ from itertools import count
 
 import groupkit
 from groupkit import Cluster, Counter
-from groupkit.timeline.periods import history_of
-from groupkit.timeline.still import still
-from groupkit_widgets import Controls, Dashboard, live
+from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.pictures.still import still
+from groupkit_widgets import Controls, Dashboard
+from groupkit_widgets.dashboard import widgets
 
 
 class CountedRows(list):
@@ -48,7 +49,7 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
 
 
 def test_one_slow_message_does_not_freeze_the_picture(monkeypatch):
-    monkeypatch.setattr(live, "cpu_time", count(0, 10).__next__)
+    monkeypatch.setattr(widgets, "cpu_time", count(0, 10).__next__)
 
     async def main():
         async with Cluster(3) as cluster:

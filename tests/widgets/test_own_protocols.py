@@ -6,8 +6,9 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Node, run, textbook
-from groupkit_widgets import Dashboard, Replay, answers, still
-from groupkit_widgets.updates import FrameWriter
+from groupkit_widgets import Dashboard, Replay
+from groupkit_widgets.dashboard import answers, still
+from groupkit_widgets.dashboard.updates import FrameWriter
 
 
 class Coordinator(Node):

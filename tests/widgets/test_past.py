@@ -6,9 +6,9 @@ import json
 import pytest
 
 from groupkit import Cluster, Counter, run
-from groupkit.timeline.timers import with_timers
-from groupkit_widgets import past, updates
-from groupkit_widgets.updates import FrameWriter
+from groupkit.timeline.analysis.timers import with_timers
+from groupkit_widgets.dashboard import past, updates
+from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 from tests.timeline.test_links import seen as links_seen
 from tests.widgets.test_live import wired

@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Timeline, run
-from groupkit.timeline import html
+from groupkit.timeline.pictures import html_page
 from groupkit_widgets import Replay
 
 
@@ -31,7 +31,7 @@ def test_it_is_made_of_the_code_of_the_replay_page_and_carries_the_same_run():
     timeline = a_run()
     replay = Replay(timeline)
     assert "function startReplay(" in replay._esm and ".gk-replay" in replay._css
-    assert json.loads(replay._run) == json.loads(html.data(timeline))
+    assert json.loads(replay._run) == json.loads(html_page.data(timeline))
     assert replay.get_state()["_run"] == replay._run
 
 

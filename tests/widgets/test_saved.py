@@ -9,7 +9,8 @@ import pytest
 from IPython.core.events import EventManager, available_events
 
 from groupkit import Cluster, Counter
-from groupkit_widgets import Dashboard, Logs, Replay, following, saved
+from groupkit_widgets import Dashboard, Logs, Replay, saved
+from groupkit_widgets.dashboard import saved_moment
 
 
 @pytest.fixture
@@ -90,7 +91,7 @@ def test_an_earlier_dashboard_shows_the_moment_of_its_cell(shell):
 
 
 def test_a_click_and_what_comes_of_it_are_saved_without_another_cell(shell, monkeypatch):
-    monkeypatch.setattr(following, "REDRAW", 0)
+    monkeypatch.setattr(saved_moment, "REDRAW", 0)
 
     async def main():
         async with Cluster(3) as cluster:

@@ -64,7 +64,7 @@ def test_the_goal_is_shown_and_wrong_messages_change_nothing():
 
 
 def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
-    monkeypatch.setattr("groupkit.experiments.explore.stepping.GLANCE", 60)
+    monkeypatch.setattr("groupkit.experiments.explore.manual.stepping.GLANCE", 60)
     stepper = Stepper(rules=SHORT.without("log_up_to_date"), timers=2, requests={"a": "x"})
     ask = page_of(stepper)
     assert "'x' is lost" in ask("take", step=stepper.choices[0])["effects"][0]["text"]

@@ -6,9 +6,9 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Node, Rules, run
-from groupkit.timeline.still import HEIGHT, RING
-from groupkit.timeline.still import still as still_of
-from groupkit_widgets import still
+from groupkit.timeline.pictures.still import HEIGHT, RING
+from groupkit.timeline.pictures.still import still as still_of
+from groupkit_widgets.dashboard import still
 
 ALL = ("controls", "topology", "timeline", "logs", "feed")
 

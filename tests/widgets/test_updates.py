@@ -6,9 +6,9 @@ import math
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
-from groupkit.timeline.data import ENTRIES_SENT
-from groupkit_widgets import updates
-from groupkit_widgets.updates import FrameWriter
+from groupkit.timeline.pictures.json_data import ENTRIES_SENT
+from groupkit_widgets.dashboard import updates
+from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
 

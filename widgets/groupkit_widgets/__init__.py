@@ -2,9 +2,9 @@
 
 from typing import TYPE_CHECKING, Any
 
-from groupkit_widgets.binding import bind
-from groupkit_widgets.live import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, Topology
-from groupkit_widgets.live_plot import LivePlot
+from groupkit_widgets.bindings.bind import bind
+from groupkit_widgets.bindings.live_plot import LivePlot
+from groupkit_widgets.dashboard.widgets import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, Topology
 from groupkit_widgets.replay import Replay
 
 if TYPE_CHECKING:

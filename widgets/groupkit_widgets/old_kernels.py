@@ -2,7 +2,7 @@
 
 ipykernel from 7.4 on delivers them at once. Older kernels and JupyterLite keep all messages until the cell has ended.
 In JupyterLite pages use a ``BroadcastChannel``, and on ipykernel 6 the messages of widgets bypass the kernel's queue
-(``groupkit.runtime.kernels``). For ipykernel 7.0 to 7.3 no way is known.
+(``groupkit.runtime.notebook.kernels``). For ipykernel 7.0 to 7.3 no way is known.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from typing import Any
 
 from anywidget import AnyWidget
 
-from groupkit.runtime.interrupts import jupyter_shell
-from groupkit.runtime.kernels import is_adapted
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit.runtime.notebook.kernels import is_adapted
 
 Receive = Callable[[Any, dict[str, Any], Any], None]
 

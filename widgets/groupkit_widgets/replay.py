@@ -5,8 +5,8 @@ from __future__ import annotations
 import traitlets
 
 from groupkit import Timeline
-from groupkit.timeline import html, still
-from groupkit.timeline.periods import history_of
+from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.pictures import html_page, still
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget
 
@@ -32,7 +32,7 @@ class Replay(SavedWidget):
             )
         self._timeline = repr(timeline)
         self._picture = _text(timeline), still.still(timeline)
-        super().__init__(_run=html.data(timeline))
+        super().__init__(_run=html_page.data(timeline))
 
     def __repr__(self) -> str:
         return f"<Replay of {self._timeline}>"

@@ -19,7 +19,7 @@ from uuid import uuid4
 import anywidget
 import traitlets
 
-from groupkit.runtime.interrupts import jupyter_shell
+from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 # While a page loads the widget, its output is a bare text. The picture appears late, so that it does not flash.
 # A page that was exported from a notebook has no cell to run.

@@ -8,10 +8,10 @@ from typing import Any
 from groupkit.arguments import check_switch, whole
 from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.peer import checked_peers
-from groupkit.experiments.explore.goal import Goal
-from groupkit.experiments.explore.model import Limits, Model, Wanted
-from groupkit.experiments.explore.nodes import NodeModel
-from groupkit.experiments.explore.raft import RaftModel
+from groupkit.experiments.explore.liveness.goal import Goal
+from groupkit.experiments.explore.models.model import Limits, Model, Wanted
+from groupkit.experiments.explore.models.nodes import NodeModel
+from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.experiments.explore.search import Subject
 from groupkit.plain import plain_copy
 from groupkit.raft.config import ALL_RULES, Rules

@@ -7,7 +7,7 @@ from contextlib import suppress
 from types import TracebackType
 from typing import Final
 
-from groupkit.runtime.internals import raise_in_thread
+from groupkit.runtime.asyncio_internals import raise_in_thread
 
 SLACK: Final = 0.5  # seconds that a search may take longer, since it looks at the clock itself
 

@@ -8,7 +8,7 @@ from math import inf
 from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.can_fail import can_fail
-from groupkit.experiments.explore.model import Action, Model
+from groupkit.experiments.explore.models.model import Action, Model
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import LONGEST
 from groupkit.sim.links import USUAL

@@ -9,8 +9,8 @@ from html import escape
 from importlib.util import find_spec
 from typing import Any
 
-from groupkit.experiments.explore.live import STEP, run_live
-from groupkit.experiments.explore.model import Limits
+from groupkit.experiments.explore.live_run import STEP, run_live
+from groupkit.experiments.explore.models.model import Limits
 from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.plain.text import valid_xml

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any, Final, NamedTuple
 
-from groupkit.experiments.explore.model import Action, History, Limits, Link, Model, Numbers, Outcome
+from groupkit.experiments.explore.models.model import Action, History, Limits, Link, Model, Numbers, Outcome
 
 State = int  # see ``Space``
 Queues = tuple[tuple[int, ...], ...]  # the messages of one sender, by the place of the receiver

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Final
 
-from groupkit.experiments.explore.model import Action
+from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Option, Space, State
 
 LONGEST: Final = 120  # steps of a walk

@@ -19,14 +19,14 @@ from groupkit.cluster.apps import App, AppFailed, first_of, unread_of
 from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.can_fail import can_fail
-from groupkit.experiments.explore.outside import Outside
+from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.real_world import RealCalls, used_by_apps
 from groupkit.experiments.storm.script import CALM, Culprit
 from groupkit.plain import short_repr
 from groupkit.plain.user_code import UserCode
 from groupkit.printing import silence
-from groupkit.runtime.tasks import around_steps, belongs_to_apps
-from groupkit.runtime.unread import is_excusable
+from groupkit.runtime.apps.task_errors import is_excusable
+from groupkit.runtime.apps.tasks import around_steps, belongs_to_apps
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster

@@ -18,7 +18,7 @@ from xml.etree import ElementTree
 
 from groupkit.arguments import check_function
 from groupkit.cluster.invariants import name_of
-from groupkit.experiments.import_paths import load_file, short_path
+from groupkit.codegen.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
 from groupkit.experiments.storm.apps import NO_APP

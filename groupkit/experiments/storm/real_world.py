@@ -18,7 +18,7 @@ from types import FrameType
 from typing import Any, Final, NamedTuple
 
 from groupkit.raft.machine import Context, StateMachine
-from groupkit.runtime import time_and_random
+from groupkit.runtime.apps import time_and_random
 
 CLOCKS: Final = ("time", "monotonic", "perf_counter", "clock_gettime")  # of the module time, also with "_ns"
 NOW_BY_DEFAULT: Final = {"strftime": 1, "localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0}  # with so many arguments

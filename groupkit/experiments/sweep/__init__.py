@@ -16,7 +16,7 @@ from groupkit.arguments import check_switch, is_whole, require
 from groupkit.experiments.processes import cores, own_processes
 from groupkit.experiments.sweep.executors import ExecutorRuns, run_chunk
 from groupkit.experiments.sweep.runs import RESERVED, Outcome, Plan, Scenario, name_of, run_plan, short_text
-from groupkit.runtime.browser import progress_bar
+from groupkit.runtime.event_loop.pyodide import progress_bar
 from groupkit.warning_types import SweepWarning as SweepWarning
 
 if TYPE_CHECKING:

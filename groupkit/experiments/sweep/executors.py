@@ -19,7 +19,7 @@ from uuid import uuid4
 import cloudpickle
 
 from groupkit.experiments.sweep.runs import Outcome, Plan, Scenario, error_text, name_of, run_jobs, short_text
-from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
+from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
 # -- A chunk of runs in a worker process ---------------------------------------------------------------------------
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.arguments import is_number, is_whole
 from groupkit.experiments.sweep import SweepWarning, checked_scenario, plans, python_number
 from groupkit.experiments.sweep.runs import Outcome, Plan, Scenario, name_of, run_plan, short_text
-from groupkit.runtime.loop import reopening
+from groupkit.runtime.event_loop.runner import reopening
 
 if TYPE_CHECKING:
     import pandas as pd

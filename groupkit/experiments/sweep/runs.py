@@ -16,11 +16,11 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from groupkit.plain import MOST, cut, full_repr
-from groupkit.runtime import browser
-from groupkit.runtime.hints import nothing_left
-from groupkit.runtime.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
-from groupkit.runtime.loop import BackgroundThread, inside_run, needs_thread, run_here
-from groupkit.runtime.unnoticed import pending_errors, raise_first
+from groupkit.runtime.diagnostics.pending_errors import pending_errors, raise_first
+from groupkit.runtime.diagnostics.stuck_waits import nothing_left
+from groupkit.runtime.event_loop import pyodide
+from groupkit.runtime.event_loop.runner import BackgroundThread, inside_run, needs_thread, run_here
+from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
 Scenario = Callable[..., Coroutine[Any, Any, dict[Any, Any]]]
 Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
@@ -129,7 +129,7 @@ class _LoopOfRuns:
 
     def run(self, main: Callable[[], Coroutine[Any, Any, Any]], context: Context) -> Any:
         """The result of ``main()``."""
-        if browser.IN_BROWSER:
+        if pyodide.IN_BROWSER:
             return run_here(main, context)
         if self._runner is None:
             # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.

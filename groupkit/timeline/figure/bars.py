@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.timeline.faults import Fault
-from groupkit.timeline.links import SETTINGS, Links, Pair
+from groupkit.timeline.analysis.faults import Fault
+from groupkit.timeline.analysis.links import SETTINGS, Links, Pair
+from groupkit.timeline.analysis.state import RunState, shown_role
 from groupkit.timeline.sentences import counted
-from groupkit.timeline.state import RunState, shown_role
 from groupkit.timeline.verbs import labels_of
 
 if TYPE_CHECKING:

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
+from groupkit.timeline.analysis.state import Steps
 from groupkit.timeline.figure.content import Commits, Fall, Restart
 from groupkit.timeline.figure.shapes import (
     BOLD,
@@ -29,7 +30,6 @@ from groupkit.timeline.figure.shapes import (
     Shape,
     index_ticks,
 )
-from groupkit.timeline.state import Steps
 
 # Pixels
 LEAST_LAG: Final = 4  # in both directions; a smaller one would hide behind the line of the group

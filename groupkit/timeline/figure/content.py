@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from groupkit.timeline.analysis.periods import BAR, REVERTED, history_of
+from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.analysis.state import Steps
 from groupkit.timeline.figure.bars import DOWN, FAULT
-from groupkit.timeline.periods import BAR, REVERTED, history_of
-from groupkit.timeline.periods import DOWN as PEER_DOWN
-from groupkit.timeline.present import present_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.state import Steps
 
 
 class Bar(NamedTuple):

@@ -9,7 +9,7 @@ import math
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
-from groupkit.timeline.colours import LIGHT, Theme
+from groupkit.timeline.pictures.colours import LIGHT, Theme
 
 Point = tuple[float, float]
 Measure = Callable[[str, float], float]  # the width of a text in a font size

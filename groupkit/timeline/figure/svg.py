@@ -6,8 +6,8 @@ import unicodedata
 from collections.abc import Iterable
 
 from groupkit.plain.text import svg_text as escape
-from groupkit.timeline.colours import Theme
 from groupkit.timeline.figure.shapes import Area, Label, Line, Point, Ring, Shape, palette
+from groupkit.timeline.pictures.colours import Theme
 
 ANCHORS = {"left": "start", "center": "middle", "right": "end", "upright": "middle"}
 

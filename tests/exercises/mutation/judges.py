@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from itertools import count
 
 from groupkit import explore, storm
-from groupkit.exercises import paxos_turns, raft_turns
+from groupkit.exercises.builtin.paxos import generated_runs as paxos_turns
+from groupkit.exercises.builtin.raft import generated_runs as raft_turns
 from groupkit.exercises.limit import Limit
 from tests.exercises.mutation.grading import first_failure, runs_of
 

@@ -1,0 +1,96 @@
+"""Queries: asking a state machine, and the results."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from groupkit.arguments import choice, seconds
+from groupkit.cluster.errors import QueryError, QueryTimeout
+from groupkit.cluster.waits.obstacles import NO_ANSWER, lost_majority
+from groupkit.plain import Reason, checked, copied, opened, short_repr
+from groupkit.raft.requests import Reading
+from groupkit.raft.types import Consistency, Cursor
+from groupkit.runtime.futures import Wait, set_timeout
+from groupkit.timeline.sentences import reason_text
+
+if TYPE_CHECKING:
+    from groupkit.cluster.groups.member import Member
+    from groupkit.raft.host import RaftHost
+
+
+class QueryResult:
+    """The ``result`` of a query. ``at_position``: the last entry that was applied before. It equals its result."""
+
+    __slots__ = ("at_position", "result")
+
+    def __init__(self, result: Any, at_position: Cursor) -> None:
+        self.result = result
+        self.at_position = at_position
+
+    def __eq__(self, other: object) -> bool:
+        return bool(self.result == (other.result if isinstance(other, QueryResult) else other))
+
+    def __hash__(self) -> int:
+        return hash(self.result)
+
+    def __repr__(self) -> str:
+        return f"QueryResult({short_repr(self.result, 10_000)}, at {self.at_position!r})"
+
+
+def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
+    """The answer of this peer's machine to ``query``, recorded as that to query ``number``."""
+    replica = host.replica
+    world, busy = host.world, host.world.busy
+    world.busy = True
+    try:
+        step = "the machine"
+        result = replica.machine.query(query)
+        step = "the answer must be plain data, such as a list: to copy it"
+        result = copied(result)
+    except Exception as error:
+        raise QueryError(
+            f"{host.id}: {step} raised {short_repr(error)} for the query {short_repr(query)}"
+            f"{replica.missing_attribute(error)}"
+        ) from error
+    finally:
+        world.busy = busy
+    term = host.node.log.term_at(replica.applied)
+    if host.recorder is not None:
+        host.record("answer", number, copied(result))
+    return QueryResult(result, Cursor(max(term, 0), replica.applied))
+
+
+def ask(member: Member, query: Any, consistency: Consistency | str, timeout: float | None) -> Wait[QueryResult]:
+    """See ``Group.query``."""
+    level = choice(Consistency, consistency)
+    query = opened(checked(query, lambda: "the query"))
+    after = None if timeout is None else seconds(timeout, "timeout")
+    host, run, text = member.host, member.run, short_repr(query)
+    member.check_call(f"query({text})")
+    wait = member.wait(f"query({text}) on {host.id}", NO_ANSWER)
+    run.journal_request("query", host.id, query, level.value)
+    if not host.process.alive:
+        wait.fail(QueryError(f"{host.id} is down, it cannot answer {text}: restart it or ask another peer"))
+        return wait
+    number = run.next_number()
+    host.record("query", number, level.value, query)
+
+    def answer() -> None:
+        try:
+            wait.resolve(_ask_machine(host, number, query))
+        except QueryError as error:
+            wait.fail(error)
+
+    def fail(why: Reason) -> None:
+        text_of_why = f"{reason_text(why)}{lost_majority(host)}. Trying again is safe"
+        member.fail(wait, QueryError(f"the strong query {text} was not answered: {text_of_why}"))
+
+    if level is Consistency.WEAK:
+        answer()
+        return wait
+    if after is not None:
+        late = f"the strong query {text} on {host.id} was not answered within {after:g} virtual seconds"
+        set_timeout(run.pump, wait, after, lambda: QueryTimeout(f"{late}; {member.describe()}"))
+    host.read(Reading(number, answer, fail))
+    run.touched()
+    return wait

@@ -1,0 +1,100 @@
+"""Changes of the voters and of the leader that users ask for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any
+
+from groupkit.arguments import seconds
+from groupkit.cluster.errors import ChangeFailed, admin_error, admin_text, as_timeout
+from groupkit.plain import Names, PeerId, Reason, short_repr
+from groupkit.raft.membership import refusal
+from groupkit.raft.requests import AdminRequest
+from groupkit.runtime.futures import Wait, set_timeout
+from groupkit.timeline.sentences import reason_text
+
+if TYPE_CHECKING:
+    from groupkit.cluster.groups.member import Member
+
+
+def change(member: Member, verb: str, add: Iterable[Any], remove: Iterable[Any], timeout: float | None) -> Wait[None]:
+    """See ``Group.change_voters``. ``verb``: the method that was called."""
+    if member.host.spec.config.bonded:
+        raise bonded(f"{verb}()")
+    new, old = (
+        tuple(dict.fromkeys([member.name(peer) for peer in _listed(peers, name)]))
+        for name, peers in (("add", add), ("remove", remove))
+    )
+    if not new and not old:
+        raise ValueError(f"{verb}() has nothing to do: name the peers to add or to remove")
+    both = sorted({*new}.intersection(old))
+    if both:
+        raise ValueError(f"{verb}() is to add and to remove {both[0]!r}: name it once")
+    if timeout is not None:
+        seconds(timeout, "timeout")
+    settled = _settled_voters(member)
+    why = None if settled is None else refusal(settled, new, old, member.host.node.peers)
+    if why is not None:
+        raise ChangeFailed(f"{admin_text(new, old, None)} failed: {reason_text(why)}")
+    return administer(member, new, old, None, timeout)
+
+
+def administer(
+    member: Member, add: tuple[str, ...], remove: tuple[str, ...], target: str | None, timeout: float | None
+) -> Wait[Any]:
+    """Ask the leader for other voters, or for ``target`` as the new leader."""
+    what = admin_text(add, remove, target)
+    after = None if timeout is None else seconds(timeout, "timeout")
+    host, run = member.host, member.run
+    member.check_call(what)
+    wait = member.wait(f"{what} at {host.id}")
+
+    def report(outcome: str, why: Reason) -> None:
+        if outcome != "done":
+            member.fail(wait, admin_error(outcome, reason_text(why), request, host))
+        elif target is not None and run.changes is not None:
+            run.changes.when_followed(PeerId(target), wait)
+        else:
+            wait.resolve(None if target is None else PeerId(target))
+
+    request = AdminRequest(0, add, remove, target, report)
+    run.journal_request("administer", host.id, add, remove, target, timeout=after)
+    if not host.process.alive:
+        report("offline", ("went_down", host.id))
+        return wait
+    request.number = run.next_number()
+
+    def give_up() -> BaseException:
+        member.withdraw(request.number)
+        outcome = "unknown" if request.sent else "offline"
+        why = f"{reason_text(('no_answer', after))}; {member.describe()}"
+        return as_timeout(admin_error(outcome, why, request, host))
+
+    if after is not None:
+        set_timeout(run.pump, wait, after, give_up)
+    host.administer(request)
+    run.touched()
+    return wait
+
+
+def bonded(call: str) -> ValueError:
+    """The error for a call that needs named voters."""
+    return ValueError(
+        f"{call} is for groups with quorum 'members'. This one has quorum 'bonded': all connected peers count, and "
+        "members come and go by join() and leave()"
+    )
+
+
+def _settled_voters(member: Member) -> Names | None:
+    """The voters, if all peers believe in the same ones and no change is asked for."""
+    hosts = member.group()
+    if any(host.requests.admin or host.node.asked or host.node.before for host in hosts):
+        return None
+    sets = {host.node.voters for host in hosts}
+    return sets.pop() if len(sets) == 1 else None
+
+
+def _listed(peers: Any, name: str) -> list[Any]:
+    if isinstance(peers, str) or not isinstance(peers, Iterable):
+        raise TypeError(f"{name} takes a list of peers, such as {name}=[{str(peers)!r}], not {short_repr(peers)}")
+    return list(peers)

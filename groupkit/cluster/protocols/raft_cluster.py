@@ -1,0 +1,276 @@
+"""The Raft group of a ``Cluster``: its arguments, its peers, and how ``replay`` makes it again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import lru_cache
+from html import escape
+from typing import TYPE_CHECKING, Any
+
+from groupkit import machines
+from groupkit.arguments import check_function, choice
+from groupkit.cluster import summary
+from groupkit.cluster.groups.builder import group_id
+from groupkit.cluster.invariants import RaftNode
+from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
+from groupkit.cluster.protocols.raft import RaftProtocol
+from groupkit.cluster.waits import obstacles
+from groupkit.nodes.node import Nodes
+from groupkit.plain import Names, PeerId, Voters, short_repr
+from groupkit.raft import bonds
+from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
+from groupkit.raft.machine import NoOp, StateMachine
+from groupkit.raft.machine_prints import machines_equal
+from groupkit.raft.storage import LogStorage, checked_disk
+from groupkit.raft.types import GroupId, GroupKey, Quorum
+from groupkit.sim.faults import UnknownPeer, connect
+from groupkit.sim.process import Process
+
+if TYPE_CHECKING:
+    from groupkit.raft.host import RaftHost
+    from groupkit.timeline.timeline import Timeline
+
+MachineFactory = Callable[[], StateMachine]
+StorageFactory = Callable[[str], LogStorage]
+STORAGE = "storage takes a function of a peer's name that gives its disk, such as lambda name: MemoryLog()"
+
+
+class RaftCluster(RaftProtocol):
+    """The one Raft group of a ``Cluster``, made with its arguments.
+
+    ``names``: its first peers; ``machine`` and ``storage`` make the machine and the disk of each peer."""
+
+    __slots__ = (
+        "_config", "_hosts", "_ids", "_keep_voters", "_key", "_machines", "_rules", "_storage", "machine", "names"
+    )  # fmt: skip
+
+    def __init__(
+        self, peers: Any, machine: Any, config: Any, quorum: Quorum | str, rules: Any, storage: StorageFactory | None
+    ) -> None:
+        super().__init__()
+        self._hosts: dict[str, RaftHost] = {}
+        self._ids: dict[str, GroupId] = {}  # by the signature of the machines; usually there is one
+        self.names = checked_peers(peers)
+        self.machine = _checked_machine(machine)
+        self._machines = {name: self._made() for name in self.names}
+        voters = [name for name in self.names if not self._machines[name].leadership.observer]
+        self._config = _complete_config(config, choice(Quorum, quorum), self.names, voters)
+        self._keep_voters = config is None or config.voters is None
+        if rules is not None and not isinstance(rules, Rules):
+            raise TypeError(f"rules takes Rules(...), not {rules!r}")
+        self._rules = rules or ALL_RULES
+        if storage is not None:
+            check_function(storage, STORAGE, "a")
+        self._storage = storage
+
+    def build(self) -> None:
+        """Let all peers join, connected with each other."""
+        self._key = GroupKey.from_secret(f"cluster of seed {self.run.world.seeds.seed}")
+        disks: dict[str, LogStorage] = {}
+        try:
+            if self._storage is not None:
+                for name in self.names:
+                    disks[name] = self._disk(name)
+                if self._keep_voters:
+                    self._config = _with_voters_of(list(disks.values()), self._config)
+            hosts = [self._join(name, self._machines[name], disks.get(name)) for name in self.names]
+        except BaseException:
+            for name in disks.keys() - self._hosts.keys():
+                disks[name].close()  # or they would stay in use
+            raise
+        bonds.bond_all(hosts)
+        for host in hosts:
+            host.boot(self._config.bootstrap_delay)
+        for recorder in self.run.recorders.values():  # a run can be replayed if all its disks were empty
+            recorder.meta["cluster"] = not any(host.failed or host.node.term or host.node.log.last for host in hosts)
+
+    def _join(self, name: str, machine: StateMachine, disk: LogStorage | None) -> RaftHost:
+        key, id = self._key, self._ids.get(machine.signature)
+        if id is None:
+            id = self._ids[machine.signature] = group_id(key, self._config, self._rules, machine)
+        host = self.join(name, id, key, self._config, self._rules, machine, disk, make=self.machine)
+        self._hosts[name] = host
+        return host
+
+    def _made(self) -> StateMachine:
+        machine = self.machine()
+        if not isinstance(machine, StateMachine):
+            raise TypeError(
+                f"machine takes a StateMachine class or a function that makes one; {self.machine!r} made {machine!r}"
+            )
+        return machine
+
+    def _disk(self, name: str) -> LogStorage:
+        assert self._storage is not None
+        return checked_disk(self._storage(name), f"for {name!r} {STORAGE}")
+
+    def check_newcomer(self, name: Any) -> None:
+        """No peer has this name. A peer could be added, so the error says how."""
+        if name is not None:
+            checked_name(name)
+        known = ", ".join(self.run.world.processes)
+        raise UnknownPeer(f"{name!r} is no member of this cluster, whose peers are {known}: add_peer() adds one")
+
+    def add_peer(self, name: str | None, place: str | None) -> str:
+        """Start one more process, which joins the group. Returns its name."""
+        run = self.run
+        world, processes = run.world, run.world.processes
+        if name is None:
+            name = next(n for n in (*peer_names(26), *peer_names(MOST_PEERS + 1)) if n not in processes)
+        else:
+            name = str(checked_name(name))
+        run.pump.check_caller(f"add_peer({name!r})")
+        if name in processes:
+            raise ValueError(f"{name!r} is a member of this cluster already: give the new peer another name")
+        if len(processes) >= MOST_PEERS:
+            raise ValueError(f"a cluster has at most {MOST_PEERS} peers; {name!r} would be one more")
+        world.built.check_newcomer(name, place)
+        machine = self._made()
+        disk = None if self._storage is None else self._disk(name)
+        processes[name] = Process(name)
+        try:
+            host = self._join(name, machine, disk)
+        except BaseException:
+            del processes[name]
+            if disk is not None:
+                disk.close()
+            raise
+        run.journal("add_peer", name, *([] if place is None else [str(place)]))
+        if place is not None:
+            world.built.places[name] = str(place)
+            for recorder in run.recorders.values():
+                recorder.meta.update(world.built.as_meta())
+        connect(world, name)
+        if run.changes is not None:
+            run.changes.joined(host)
+        host.boot()
+        bonds.meet(host)
+        run.touched()
+        return name
+
+    # -- what conditions, futures and tables ask
+
+    @property
+    def quorum(self) -> Quorum:
+        """Which peers must agree."""
+        return Quorum.BONDED if self._config.bonded else Quorum.MEMBERS
+
+    def led(self) -> list[RaftHost]:
+        """The hosts of the peers that follow leaders: here all."""
+        return [host for host in self._hosts.values() if not host.left]
+
+    def need(self, what: str, *names: str) -> None:
+        """Raft has all attributes that any call needs."""
+
+    def voters_of(self, leader: Any) -> Names:
+        """The peers that vote with the node ``leader``; empty: all."""
+        return leader.voters  # type: ignore[no-any-return]
+
+    def nodes(self) -> Nodes:
+        """What conditions and invariants look at."""
+        hosts = self.led()
+        return Nodes([RaftNode(h) for h in hosts if h.process.alive], [h.id for h in hosts if not h.process.alive])
+
+    def machines_equal(self, peers: Sequence[str]) -> bool:
+        """Whether the state machines of these peers hold the same."""
+        return not peers or machines_equal(*[self.host(peer).replica for peer in peers])
+
+    def with_open_requests(self) -> list[str]:
+        """The peers with a command, a query or a change of the voters that is under way."""
+        requests = {host.id: host.requests for host in self.members()}
+        return [peer for peer, own in requests.items() if own.admin or own.pending or own.waiting or own.reads]
+
+    def obstacle(self, outcome: str) -> str:
+        """Why what a future waits for cannot happen. See ``obstacles.of_group``."""
+        return obstacles.of_group(self.led(), outcome)
+
+    def table(self, leader: str | None) -> tuple[str, Sequence[str], list[str]]:
+        """What is said above a table of the peers, its columns and its rows."""
+        hosts = sorted(self.led(), key=lambda host: host.id)
+        changes = self.run.changes  # None after the end
+        state = f"led by <b>{escape(leader)}</b>" if leader else escape(changes.no_leader() if changes else "")
+        caption = f"{state} · {self.quorum.value} quorum{summary.rules_off(self._rules)}"
+        return caption, summary.COLUMNS, [summary.row_of(host, bold=host.id == leader) for host in hosts]
+
+
+# -- the arguments of Cluster
+
+
+def _checked_machine(machine: Any) -> MachineFactory:
+    if isinstance(machine, StateMachine):
+        raise TypeError(
+            f"machine takes the class {type(machine).__name__}, without brackets: each peer gets an instance of its own"
+        )
+    if not isinstance(machine, type) or not issubclass(machine, StateMachine):
+        what = "machine takes a StateMachine class, or a function without arguments that makes a machine"
+        if isinstance(machine, type):
+            raise TypeError(f"{what}, not {machine!r}")
+        check_function(machine, what)
+    return machine  # type: ignore[no-any-return]
+
+
+def _complete_config(config: Any, quorum: Quorum, names: list[str], voters: list[str]) -> ConsensusConfig:
+    if config is not None and not isinstance(config, ConsensusConfig):
+        raise TypeError(f"config takes a ConsensusConfig, not {config!r}")
+    named = config is not None and config.quorum_named  # of equal ones, one may have named it
+    return _completed(config or ConsensusConfig(), named, quorum, tuple(names), tuple(voters))
+
+
+def _with_voters_of(disks: list[LogStorage], config: ConsensusConfig) -> ConsensusConfig:
+    """``config`` with the first voters of the group that wrote ``disks``, if its voters have changed since."""
+    for disk in disks if config.voters is not None else ():
+        with suppress(Exception):  # a disk that cannot be read stops its peer as it starts
+            *_, entries, snapshot = disk.read()
+            changes = [command for _, command, _ in entries if type(command) is Voters]
+            if snapshot is not None and snapshot.voters is not None:
+                changes.append(snapshot.voters[1])
+            if changes:
+                return replace(config, voters=changes[0].first)
+    return config
+
+
+@lru_cache(maxsize=16)  # many clusters of one kind are made one after another
+def _completed(
+    config: ConsensusConfig, named: bool, quorum: Quorum, names: tuple[str, ...], voters: tuple[str, ...]
+) -> ConsensusConfig:
+    if named and config.bonded:
+        quorum = Quorum.BONDED
+    delay = 0.0 if config.bootstrap_delay == ConsensusConfig.bootstrap_delay else config.bootstrap_delay
+    if quorum is Quorum.BONDED:
+        if config.voters is not None:
+            raise ValueError("voters are named, yet quorum is 'bonded': leave out one of the two")
+        return replace(config, quorum=quorum, bootstrap_delay=delay)
+    if not voters:
+        raise ValueError("all peers are observers, and observers never lead: let at least one machine stand")
+    chosen = config.voters if config.voters is not None else tuple(PeerId(name) for name in voters)
+    unknown = [voter for voter in chosen if voter not in names]
+    if unknown:
+        raise ValueError(
+            f"voters names {str(unknown[0])!r}, which is no peer of the cluster; its peers are {', '.join(names)}"
+        )
+    return replace(config, quorum=quorum, voters=chosen, bootstrap_delay=delay)
+
+
+# -- replay
+
+
+def arguments_of(timeline: Timeline, peers: list[str], machine: Any, node: Any) -> dict[str, Any]:
+    """The arguments with which ``Cluster`` makes the recorded cluster again."""
+    meta = timeline.meta
+    if node is not None:
+        raise TypeError(f"this run is one of groupkit's own Raft: leave out node={short_repr(node)}")
+    name = str(meta["machine"])
+    make: Any = machine or timeline.recorder.machine or (NoOp if name == "NoOp" else getattr(machines, name, None))
+    if make is None:
+        raise ValueError(
+            f"the recording is of a machine {name!r}, which is not here: give its class, replay(..., machine=...)"
+        )
+    return {
+        "peers": peers,
+        "machine": make,
+        "config": ConsensusConfig(**meta["config"]),
+        "quorum": meta["quorum"],
+        "rules": Rules(**meta["rules"]),
+    }

@@ -1,0 +1,160 @@
+"""``replay``: plays a recorded run again, to any moment. ``fork.py`` builds on it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Any
+
+from groupkit.arguments import seconds
+from groupkit.cluster.cluster import Cluster
+from groupkit.cluster.invariants import copied_invariants
+from groupkit.cluster.network import run_of
+from groupkit.cluster.protocols import nodes, raft_cluster
+from groupkit.cluster.replays.playback import Playback, add_origin, calls_of, check_repeatable
+from groupkit.runtime.clock import checked_pace
+from groupkit.runtime.diagnostics.pending_errors import unread_violations
+from groupkit.runtime.event_loop.runner import default_pace
+from groupkit.sim.places import Latencies
+from groupkit.sim.world import SAME
+from groupkit.timeline.compare import Difference, difference
+from groupkit.timeline.recording import EXCERPT
+from groupkit.timeline.timeline import Timeline
+
+if TYPE_CHECKING:
+    from groupkit.raft.machine import StateMachine
+    from groupkit.sim.recorder import Recorder
+
+
+class ReplayDiverged(Exception):
+    """A replayed run differs from its recording. ``difference`` is the first difference."""
+
+    def __init__(self, difference: Difference) -> None:
+        super().__init__(
+            f"the replay parts from the recording: {difference}. Was it recorded by another version of groupkit, did "
+            "a disk of its own fail in it, was the class changed, or does the machine depend on more than its commands?"
+        )
+        self.difference = difference
+
+
+def replay(
+    timeline: Timeline,
+    *,
+    until: float | None = None,
+    machine: Callable[[], StateMachine] | None = None,
+    node: Any = None,
+    invariants: Iterable[Callable[..., Any]] | None = None,
+    pace: float | None = None,
+) -> Cluster:
+    """Run a recorded cluster again, and return it live, with a paused clock.
+
+    The run is repeated from its seed and the recorded calls, and compared with the recording: ``ReplayDiverged`` names
+    the first difference. What nodes print is not compared, so you may add a ``print``. A run with a drop rule cannot be
+    replayed, since its predicate is code.
+
+    Resume or advance the clock before you await anything else. The faults and commands that were called after ``until``
+    do not come; with ``fork`` they do.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The recorded run, of a ``Cluster``.
+    until : float, optional
+        The virtual time at which the replay stands. The default is the end of the recording.
+    machine : class, optional
+        The state machine, if the recording comes from a file and the machine is your own.
+    node : class, optional
+        Likewise your protocol: its class, or the function or dict that ``Cluster`` was given.
+    invariants : list of functions, optional
+        As for ``Cluster``. The default is those of the recording; a file has none.
+    pace : float, optional
+        The pace of the new clock.
+
+    Examples
+    --------
+    >>> cluster = Cluster(3, seed=7)
+    >>> await cluster.clock.advance(10)
+    >>> again = replay(cluster.timeline, until=1.5)
+    >>> again.clock.now, again.leader()
+    (1.5, None)
+    """
+    check_timeline(timeline, "replay")
+    recording = timeline.recorder
+    stop = timeline.end if until is None else moment_in(timeline, until, "until")
+    calls = [call for call in calls_of(recording.inputs) if call.time <= stop]
+    check_repeatable(calls)
+    cluster = rebuilt(timeline, machine, node, invariants, pace)
+    events = recording.events() if until is None else -1  # -1: not known, as in a run that was cut short
+    Playback(cluster, recording, calls).play_all(stop, events if events >= 0 else None)
+    forget_known_errors(cluster)
+    compare(recording, cluster, stop)
+    if left_out := len(recording.inputs) - len(calls):
+        later = (
+            "1 later call of the recording is" if left_out == 1 else f"{left_out:,} later calls of the recording are"
+        )
+        add_origin(cluster.recorder, f"A replay until {stop:.4g} s: {later} left out; fork() keeps them.")
+        if timeline.meta.get("apps"):
+            add_origin(cluster.recorder, f"{apps_sentence(timeline)}.")
+    return cluster
+
+
+def check_timeline(timeline: Timeline, call: str) -> None:
+    """Refuse what is not the recording of a cluster."""
+    if not isinstance(timeline, Timeline):
+        raise TypeError(f"{call} takes a Timeline, such as cluster.timeline or Timeline.load(path), not {timeline!r}")
+    if EXCERPT in timeline.meta:
+        raise ValueError(f"this timeline has only the last seconds of a run; {call} the whole one, cluster.timeline")
+    if "cluster" not in timeline.meta:
+        raise ValueError(
+            "this run was not made by Cluster(...), whose peers all join at the start: it cannot be played again"
+        )
+    if not timeline.meta["cluster"]:
+        raise ValueError(
+            "this run began with disks that were not empty, or explore has made its steps: it cannot be played again"
+        )
+
+
+def moment_in(timeline: Timeline, time: float, argument: str) -> float:
+    """``time``, checked to be a virtual time within the recording."""
+    time = seconds(time, argument, zero=True)
+    if time > timeline.end + SAME:
+        raise ValueError(
+            f"{argument}={time:g} s is after the end of the recording, {timeline.end:.6g} s: go to its end and advance"
+        )
+    return min(time, timeline.end)
+
+
+def rebuilt(timeline: Timeline, machine: Any, node: Any, invariants: Any, pace: float | None, **other: Any) -> Cluster:
+    """The recorded cluster at its beginning, with a paused clock. ``other``: arguments of ``Cluster`` that differ."""
+    recording, meta = timeline.recorder, timeline.meta
+    checked = checked_pace(default_pace() if pace is None else pace)
+    checks = copied_invariants(recording.invariants if invariants is None else invariants)
+    protocol = nodes if "protocol" in meta else raft_cluster
+    added = {call[3] for call in recording.inputs if call[2] == "add_peer"}
+    peers = [peer for peer in meta["peers"] if peer not in added]
+    arguments = {**protocol.arguments_of(timeline, peers, machine, node), **other}
+    links = Latencies.of_run(meta).as_arguments(peers)
+    # at any other pace, time would flow before the clock stands still
+    cluster = Cluster(**arguments, **links, seed=meta["seed"], pace=math.inf, invariants=checks)
+    cluster.clock.pause()
+    run_of(cluster).pump.set_pace(checked)
+    cluster.recorder.meta.update({key: meta[key] for key in ("apps", "origin") if key in meta})
+    return cluster
+
+
+def forget_known_errors(cluster: Cluster) -> None:
+    """Who recorded the run knows of its violations, and of the exceptions in its handlers."""
+    run = run_of(cluster)
+    run.pump.forget_interrupts()
+    unread_violations.read(run.violations)
+
+
+def compare(recording: Recorder, cluster: Cluster, until: float) -> None:
+    """Raise ``ReplayDiverged`` unless the cluster has done the same as the recording up to ``until``."""
+    if first := difference(recording, cluster.recorder, until=until):
+        raise ReplayDiverged(first)
+
+
+def apps_sentence(timeline: Timeline) -> str:
+    """The beginning of a sentence that names the apps of a run."""
+    return f"Apps do not run again ({', '.join(timeline.meta['apps'])})"

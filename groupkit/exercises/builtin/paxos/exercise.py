@@ -1,0 +1,94 @@
+"""The exercise ``paxos``: several clients propose values, and one of them is chosen."""
+
+from __future__ import annotations
+
+from groupkit.exercises.builtin.paxos import generated_runs as turns
+from groupkit.exercises.builtin.paxos import written_runs as runs
+from groupkit.exercises.builtin.paxos.steps import Peers
+from groupkit.exercises.exercise import Exercise, Section
+
+READ = "Paxos Made Simple, section 2.2"
+
+paxos = Exercise(
+    "paxos",
+    """
+    # Paxos
+
+    Write a `Node` that lets a group of peers choose one value. Clients ask any of the peers, each with a value of
+    its own. Several may wait at one peer. All of them get the same answer: the value that was chosen.
+
+    - `on_client_request(self, request, value)`: a client proposes `value`, which is never None. Answer it with the
+      chosen value, `self.answer(request, chosen)`, as soon as a majority has accepted one.
+    - `self.chosen`: the chosen value, or None as long as this peer knows of none.
+    - `durable`: name the attributes that must survive a crash. Peers crash and restart. Messages
+      get lost, are slow, or arrive twice.
+
+    To read: Leslie Lamport, "Paxos Made Simple", section 2.
+    """,
+    """
+    class Mine(Node):
+        durable = ()
+        shows = ("chosen",)
+
+        def __init__(self):
+            self.chosen = None
+
+        def on_client_request(self, request, value):
+            ...
+    """,
+    Peers,
+    (
+        Section(
+            "one value",
+            READ,
+            (
+                runs.one_client,
+                runs.one_after_another,
+                runs.at_once,
+                runs.cut_off,
+                runs.lost_messages,
+                runs.empty_values,
+                runs.same_peer,
+            ),
+        ),
+        Section("a majority", READ, (runs.some_down, runs.halves, runs.promised_twice, runs.separated)),
+        Section(
+            "competing proposals",
+            f"{READ}, phase 2",
+            (
+                runs.one_client,
+                runs.old_proposal,
+                runs.mixed_promises,
+                runs.mixed_acceptances,
+                runs.chosen_without_proposer,
+                runs.late_value,
+                turns.four_turns,
+                turns.three_turns,
+                turns.repeated_turns,
+                turns.disturbed_turns,
+                turns.take_turns,
+            ),
+        ),
+        Section(
+            "crashes",
+            "Paxos Made Simple, sections 2.2 and 2.5",
+            (
+                runs.restarts,
+                runs.restarted_proposer,
+                runs.forgotten_promise,
+                turns.turns_of_two_lives,
+                turns.answers_of_a_former_life,
+                turns.turns_and_restarts,
+            ),
+        ),
+        Section(
+            "storms",
+            "Paxos Made Simple, section 2",
+            (runs.slow_links, runs.storm, turns.turns_and_clients),
+        ),
+    ),
+    attributes=("chosen", "on_client_request"),
+    methods=("on_client_request",),
+    names=("MyPaxos",),
+    minutes=180,
+)

@@ -1,0 +1,227 @@
+"""Generated runs on Paxos: who proposes, who hears each phase, who restarts, and which old messages arrive.
+
+Two values can only be chosen in one way: some proposals stay incomplete, one is completed, some more stay incomplete,
+and another one is completed. All runs have this form.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import permutations, product
+from random import Random
+from typing import Final, NamedTuple
+
+from groupkit.cluster.errors import SafetyViolated
+from groupkit.exercises.builtin.paxos.steps import Peers
+from groupkit.exercises.builtin.turns import Turns
+from groupkit.exercises.trial import PATIENCE, Mistake, NotReached
+
+GOAL: Final = "a proposer and a bare majority choose a value"
+ATTEMPTS: Final = 8  # of a proposer in one turn, until its number is high enough
+
+
+class Turn(NamedTuple):
+    """Phase 1 of the peer reaches those in ``asks``, and phase 2 those in ``tells``. None: the promises are slow.
+
+    Phase 1 of a ``rival`` reaches the peer before its promises do, and so do the old messages of the peer ``slow``.
+    ``restarted``: the peer restarts first. ``answered``: the answers to phase 2 arrive."""
+
+    peer: str
+    asks: Sequence[str]
+    tells: Sequence[str] | None
+    rival: str = ""
+    slow: str = ""
+    restarted: bool = False
+    answered: bool = True
+
+    def __str__(self) -> str:
+        first = f"phase 1 of {self.peer} reaches {' and '.join(self.asks) or 'no other peer'}"
+        if self.rival:
+            first += f", while phase 1 of {self.rival} reaches {self.peer}"
+        if self.slow:
+            first += f", while old messages of {self.slow} arrive"
+        return first if self.tells is None else f"{first}, phase 2 {' and '.join(self.tells) or 'no other peer'}"
+
+
+class Proposals(Turns):
+    """``restarts`` is how probable a peer's restart is after a turn. ``crowded``: clients ask where others wait."""
+
+    run: Peers
+
+    def __init__(
+        self, run: Peers, peers: int, random: Random, late: float, restarts: float = 0.0, crowded: bool = False
+    ) -> None:
+        super().__init__(run, peers, random, late)
+        self.restarts, self.crowded = restarts, crowded
+        self.values = [f"value {number}" for number in random.sample(range(10, 100), 20)]
+        self.steps: list[str] = []
+        self.asked: set[str] = set()  # peers at which a client waits
+
+    def drawn(self) -> Iterator[Turn]:
+        """Random turns."""
+        told = dict.fromkeys(self.names, -1)  # the last turn in which each peer got a value
+        before, between = self.random.choice((1, 1, 2, 3)), self.random.choice((0, 0, 1, 2))
+        for number, complete in enumerate([*[False] * before, True, *[False] * between, True]):
+            peer = self.random.choice([name for name in self.names if self.node(name).chosen is None] or self.names)
+            asks = self.others(peer)
+            if self.chance(0.7):  # a rival value can only arise where the latest one is not known
+                asks.sort(key=told.__getitem__)
+            if not complete and self.chance(0.25):
+                yield Turn(peer, asks[: self.needed], None)
+                continue
+            tells = (asks if self.chance(0.5) else self.others(peer))[: self.needed if complete else self.needed - 1]
+            if self.needed > 1 and self.chance(0.2):
+                yield Turn(peer, asks[:-1], asks[:-1] if complete else tells, rival=asks[-1])
+                continue
+            told.update(dict.fromkeys([peer, *tells], number))
+            yield Turn(peer, asks[: self.needed], tells)
+
+    async def play(self, turns: Iterable[Turn]) -> bool:
+        """Returns whether a value was chosen. If the turns break Agreement, the ``Mistake`` lists them."""
+        news = []  # of a chosen value. It comes last, since it ends all proposals
+        try:
+            for turn in turns:
+                if turn.restarted:
+                    self._restart(turn.peer)
+                self.steps.append(str(turn))
+                await self._play(turn)
+                news += self.take(*self.names)
+                for name in self.names:
+                    if self.chance(self.restarts):
+                        self._restart(name)
+            await self.deliver(news, self.names)
+            self.run.check()
+        except SafetyViolated as error:
+            raise Mistake(f"{error.violation.text}, after these turns: {'; '.join(self.steps)}") from None
+        return self.run.agreement.chosen is not None
+
+    async def _play(self, turn: Turn) -> None:
+        peer = turn.peer
+        if self.crowded or peer not in self.asked:
+            self._ask(peer)
+        for attempt in range(2 if turn.tells is None else ATTEMPTS):
+            if self.node(peer).chosen is not None or not await self.sends(peer, PATIENCE):
+                return
+            # A first message with a value repeats an earlier phase 2. Its refusal leads to a new phase 1.
+            if any(self.run.offers(one.message) for one in self.new(peer)) and attempt:
+                await self._phase_2(peer, turn.tells or [], turn.answered)
+                return
+            if turn.rival:
+                await self._disturb(peer, turn.rival)
+            await self.repeat_old(turn.slow, peer)
+            await self.exchange(peer, turn.asks, answered=turn.tells is not None)
+
+    async def _phase_2(self, peer: str, tells: Sequence[str], answered: bool) -> None:
+        if self.run.seed % 2:  # where acceptors inform all peers, the proposer's acceptance would end the run early
+            self.keep_first(peer)
+        if self.crowded and self.chance(0.15):
+            self._ask(peer)
+        await self.exchange(peer, tells, answered)
+
+    async def _disturb(self, peer: str, rival: str) -> None:
+        if rival not in self.asked:
+            self._ask(rival)
+        await self.sends(rival, PATIENCE)
+        await self.deliver(self.take(rival), [peer])
+
+    def _restart(self, peer: str) -> None:
+        self.steps.append(f"{peer} restarts")
+        self.run.crash_and_restart(peer)
+        self.asked.discard(peer)
+
+    def _ask(self, peer: str) -> None:
+        self.run.propose(peer, self.values.pop())
+        self.asked.add(peer)
+
+
+async def _each(run: Peers, peers: int, plans: Iterable[Sequence[Turn]], twice: bool = False) -> None:
+    random, chosen = Random(run.seed), []
+    for turns in plans:
+        proposals = Proposals(run, peers, random, late=0.0)
+        proposals.twice = twice
+        chosen.append(await proposals.play(turns))
+    if not any(chosen):
+        raise NotReached(GOAL)
+
+
+async def four_turns(run: Peers) -> None:
+    """Three peers. One has accepted its own value, and the two others choose another one. Then all further proposals
+    must have this value: it is that of the accepted proposal with the highest number."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    pairs = [(a, b), (a, c), (c, a), (c, b)]  # b knows the chosen value, so it proposes no more
+    third = [Turn(peer, other, tells) for peer, other in pairs for tells in (None, "")]
+    fourth = [Turn(peer, other, other) for peer, other in pairs]
+    await _each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
+
+
+async def three_turns(run: Peers) -> None:
+    """Five peers. One or two accept a value, and three others choose another one. The promises for a third proposal
+    report both values: that of the proposal with the highest number must win."""
+    a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
+    first = [Turn(a, b + c, tells) for tells in ("", b)]
+    third = [Turn(peer, asks, asks) for peer, *asks in permutations(a + b + c)]
+    await _each(run, 5, product(first, [Turn(d, c + e, c + e)], third))
+
+
+async def repeated_turns(run: Peers) -> None:
+    """A peer proposes, then another one does, and then the first one again. Promises and acceptances count only for the
+    proposal that they answer."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    await _each(run, 3, [[Turn(a, b, None), Turn(c, b, b), Turn(a, b, b, slow=b)]])
+    await _each(run, 5, [[Turn(a, b + c, b), Turn("d", c + "e", ""), Turn(a, c + "e", c), Turn("e", b + "d", b + "d")]])
+
+
+async def disturbed_turns(run: Peers) -> None:
+    """Five peers. A proposer has promised a higher number, so it cannot accept its own proposal. Three others do."""
+    a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
+    first = [Turn(a, b + c, tells) for tells in (None, "")]
+    second = [Turn(e, "", None), Turn(b, c + d, "")]
+    await _each(run, 5, product(first, second, [Turn(a, b + c + d, b + c + d, rival=e)], [Turn(e, a + b, a + b)]))
+
+
+async def turns_of_two_lives(run: Peers) -> None:
+    """Five peers. A proposer restarts, and gets another request. It must not use a number again for another value."""
+    a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
+    before = [Turn(a, b + c, b), Turn(a, "", None), Turn(a, c + d + e, c + d + e, restarted=True)]
+    await _each(run, 5, [[*before, Turn(peer, asks, asks)] for peer, *asks in permutations(b + c + d)])
+
+
+async def answers_of_a_former_life(run: Peers) -> None:
+    """Three peers. A proposer restarts, and gets another request. The answers to its earlier proposal arrive again."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    first = [Turn(a, b, tells, answered=False) for tells in ("", b)]
+    second = [Turn(a, c, tells, slow=b, restarted=True) for tells in ("", c)]
+    await _each(run, 3, product(first, second, [Turn(b, c, c), Turn(c, b, b)]), twice=True)
+
+
+async def _drawn(run: Peers, count: int, peers: int, restarts: float = 0.0, crowded: bool = False) -> None:
+    chosen = False
+    for number in range(count):
+        random = Random(f"{run.seed} {number} {peers} {restarts} {crowded}")
+        proposals = Proposals(run, peers, random, (0.0, 0.5, 0.9)[number % 3], restarts, crowded)
+        chosen |= await proposals.play(proposals.drawn())
+    if not chosen:
+        raise NotReached(GOAL)
+
+
+async def take_turns(run: Peers) -> None:
+    """Peers propose one after another, and each phase reaches only some of the others. Messages of earlier proposals
+    may arrive late, or twice."""
+    await _drawn(run, 18, 3)
+    await _drawn(run, 12, 5)
+
+
+async def turns_and_restarts(run: Peers) -> None:
+    """Three peers propose one after another, and some restart in between. Messages of earlier proposals may arrive
+    late, or twice."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    third = [Turn(peer, "", None, restarted=True) for peer in (a, b, c)]
+    fourth = [Turn(peer, other, other) for peer, other in ((a, b), (a, c), (c, a))]
+    await _each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
+    await _drawn(run, 15, 3, restarts=0.5)
+
+
+async def turns_and_clients(run: Peers) -> None:
+    """Three peers propose one after another. New clients ask peers at which others still wait. Messages of earlier
+    proposals may arrive late, or twice."""
+    await _drawn(run, 15, 3, crowded=True)

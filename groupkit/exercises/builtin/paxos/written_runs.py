@@ -1,0 +1,315 @@
+"""The written runs on Paxos: those that ask for progress, and orders that ``paxos_turns`` draws too rarely."""
+
+from __future__ import annotations
+
+from itertools import combinations
+from random import Random
+from typing import Final
+
+from groupkit.cluster.errors import CommandError
+from groupkit.exercises.builtin.paxos.steps import Peers
+from groupkit.exercises.trial import PATIENCE, Mistake
+
+MANY: Final = 18  # short runs with slow links, for each seed
+LATE: Final = 40.0  # virtual seconds: when slow messages arrive
+MOMENTS: Final = range(5, 90, 5)  # milliseconds after the first message. A message takes 10 to 15 of them
+
+
+async def one_client(run: Peers) -> None:
+    """One client asks a, and no other client asks."""
+    run.start()
+    answer = await run.ask("a", "x")
+    if answer != run.value("x"):
+        raise Mistake(f"a client proposed {run.value('x')!r}, the only value, and the answer was {answer!r}")
+
+
+async def one_after_another(run: Peers) -> None:
+    """Clients ask a, b and c one after another, each with another value."""
+    run.start()
+    answers = [await run.ask(peer, value) for peer, value in (("a", "x"), ("b", "y"), ("c", "z"))]
+    if set(answers) != {run.value("x")}:
+        raise Mistake(
+            f"{run.value('x')!r} was chosen first, but the clients were answered {', '.join(map(repr, answers))}"
+        )
+
+
+async def empty_values(run: Peers) -> None:
+    """A client proposes 0 or "" to a: these are values like any other, though `if value:` takes them for false. Then
+    other clients propose another value, at first while only a knows what is chosen, and is cut off."""
+    first, other = ("", "y") if run.seed % 2 else (0, 7)
+    cluster = run.start(5)
+    for pair in combinations("bcde", 2):
+        cluster.cut(*pair)
+    run.propose("a", first)
+    await run.until(lambda nodes: nodes["a"].chosen is not None)
+    cluster.heal()
+    cluster.isolate("a")
+    await run.ask("b", other)
+    run.start()
+    for peer, value in (("a", first), ("a", other), ("b", other)):
+        await run.ask(peer, value)
+
+
+async def same_peer(run: Peers) -> None:
+    """A client asks a. At some moment a second client asks a, too. Later a third one asks b."""
+    for moment in range(5, 70, 10):
+        cluster = run.start()
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        run.propose("a", "y")
+        await run.wait(PATIENCE)
+        for one in cluster.history():
+            if one.ret is None:
+                raise Mistake(f"two clients asked a, and the one that proposed {one.input!r} was never answered")
+        await run.ask("b", "z")
+
+
+async def some_down(run: Peers) -> None:
+    """One peer of four is down, or two of five are."""
+    for peers, down in ((4, "d"), (5, "de")):
+        cluster = run.start(peers)
+        for peer in down:
+            cluster.kill(peer)
+        await run.ask("a", "x")
+
+
+async def lost_messages(run: Peers) -> None:
+    """A client asks a. At some moment a is cut off for half a second. No other client asks."""
+    for moment in (0, 5, 16, 30, 42):
+        cluster = run.start()
+        answer = run.propose("a", "x", timeout=PATIENCE)
+        await run.sends("a")
+        await run.wait(moment / 1000)
+        cluster.isolate("a")
+        await run.wait(0.5)
+        cluster.heal()
+        try:
+            await answer
+        except CommandError:
+            raise Mistake(
+                f"a did not answer its client within {PATIENCE:g} s, because messages were lost: it must try again"
+            ) from None
+
+
+async def promised_twice(run: Peers) -> None:
+    """Five peers, and all messages arrive twice. c, d and e have chosen a value. Then only b promises a."""
+    run.direct(5)
+    run.set_links(duplicate=1.0)
+    await run.choose("c", "y", asks="de")
+    run.turn("a", "x")
+    await run.outbid("a")
+    run.turn("a", asks="b", tells="bde")
+    await run.until(lambda nodes: nodes["a"].chosen is not None, within=PATIENCE / 2)
+
+
+async def halves(run: Peers) -> None:
+    """Four peers, and each can reach only one other. A client asks on each side."""
+    cluster = run.start(4)
+    cluster.partition({"a", "b"}, {"c", "d"})
+    run.propose("a", "x")
+    run.propose("c", "y")
+    await run.wait(5.0)
+    for peer in cluster:
+        if peer.node.chosen is not None:
+            raise Mistake(f"{peer.id} chose a value with two peers of four, which are no majority")
+
+
+async def separated(run: Peers) -> None:
+    """Five peers, and all messages arrive twice. a proposes a value. At some moment a and b are separated from the
+    others, where a client asks c."""
+    for moment in range(10, 62, 3):
+        cluster = run.start(5)
+        run.set_links(duplicate=1.0)
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        cluster.partition({"a", "b"}, {"c", "d", "e"})
+        await run.ask("c", "y")
+        cluster.heal()
+        await run.wait(3.0)
+
+
+async def cut_off(run: Peers) -> None:
+    """A client asks a. At some moment a is cut off, and another client asks b. Then a is back, and a third client asks
+    c."""
+    for moment in MOMENTS:
+        cluster = run.start()
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        cluster.isolate("a")
+        await run.ask("b", "y")
+        cluster.heal()
+        await run.ask("c", "z")
+
+
+async def old_proposal(run: Peers) -> None:
+    """Five peers. b takes part in the proposal of a. Then d begins a newer proposal without b, and b, c and d accept
+    its value. Only then does b get the value of a, from the older proposal. At the end a client asks e."""
+    run.direct(5)
+    await run.offer("a", "x", asks="bc", tells="b")
+    run.hold("a", until=LATE)
+    await run.offer("d", "y", asks="ce", tells="bc")
+    await run.skip_to(LATE)
+    await run.hops(2)
+    await run.choose("e", "z", asks="ab")
+
+
+async def mixed_promises(run: Peers) -> None:
+    """Five peers. a begins a proposal, and the promise of b is slow. Meanwhile b, c and d choose the value of c. a
+    begins another proposal. The old promise of b arrives, and then a new one of e: only promises for one proposal may
+    count."""
+    for slow in (True, False):
+        run.direct(5)
+        run.turn("a", "x", asks="b")
+        await run.sends("b", "a")
+        if slow:
+            run.hold("b", until=LATE)
+        await run.choose("c", "y", asks="bd")
+        await run.outbid("a")
+        run.turn("a", asks="e", tells="be")
+        await run.sends("e", "a")
+        run.hold("e", until=LATE + 0.001)
+        await run.skip_to(LATE)
+        run.start_clocks("a")
+        await run.hops(12)
+
+
+async def mixed_acceptances(run: Peers) -> None:
+    """Five peers. Only a and b accept the first proposal of a. Only d accepts a newer one with another value. Only a
+    and c accept the next proposal of a: no proposal has a majority. Then e gets the promises of b and d."""
+    for slow in (False, True):  # the answer of b arrives during the first proposal, or during a later one
+        run.direct(5)
+        await run.offer("a", "x", asks="bc", tells="b")
+        await run.hops()
+        if slow:
+            run.hold("b", until=LATE)
+        await run.offer("d", "y", asks="ce")
+        await run.hops(2)
+        await run.offer("a", asks="ce", tells="c")
+        await run.skip_to(LATE)
+        await run.hops(2)
+        await run.choose("e", "z", asks="bd")
+
+
+async def chosen_without_proposer(run: Peers) -> None:
+    """Five peers. While a waits for promises, it promises a newer proposal of e, which reaches no other peer. So b, c
+    and d accept the value of a, and a itself does not."""
+    run.direct(5)
+    run.turn("a", "x", asks="bc")
+    for peer in "bc":
+        await run.sends(peer, "a")
+        run.hold(peer, until=LATE)
+    run.turn("e", "y", asks="a")
+    await run.sends("e", "a")
+    await run.hops(2)
+    await run.skip_to(LATE)
+    run.end_turn()
+    await run.hops(6)
+
+
+async def late_value(run: Peers) -> None:
+    """Only a has accepted its own value. Then b proposes another one, and the promise of a arrives after others: one
+    proposal must not have two values."""
+    for peers, delay in ((3, 0.020), (3, 0.060), (4, 0.060)):
+        cluster = run.direct(peers)
+        if peers == 4:
+            cluster.kill("d")
+        await run.offer("a", "x", asks="bc")
+        await run.hops(2)
+        run.end_turn()
+        cluster.link("a", "b").latency = delay
+        run.start_clocks("b", "c")
+        await run.ask("b", "y")
+        await run.hops(8)
+        await run.ask("c", "z")
+
+
+async def at_once(run: Peers) -> None:
+    """Clients ask a and b at the same time, and later one asks c."""
+    for moment in MOMENTS:
+        run.start()
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        run.propose("b", "y")
+        await run.wait(PATIENCE)
+        await run.ask("c", "z")
+
+
+async def forgotten_promise(run: Peers) -> None:
+    """a proposes a value, but its second message to c is slow. Meanwhile c takes part in the proposal of b, crashes and
+    restarts. Then the message of a arrives."""
+    run.direct(3)
+    for peer, name, arrival in (("a", "x", LATE), ("b", "y", LATE + 0.1)):
+        await run.offer(peer, name, asks="c", tells="c")
+        run.hold(peer, until=arrival)
+    await run.skip_to(LATE)
+    run.crash_and_restart("c")
+    run.end_turn()
+    run.cluster.cut("a", "b")  # b does not learn what becomes of the value of a, which arrives first
+    run.cluster.cut("c", "b", one_way=True)
+    await run.skip_to(LATE + 0.1)
+    run.cluster.heal("c", "b")
+    await run.hops(3)
+
+
+async def restarts(run: Peers) -> None:
+    """A value is chosen. All peers crash and restart, and another client asks."""
+    cluster = run.start()
+    await run.ask("a", "x")
+    for peer in cluster:
+        cluster.kill(peer)
+    await run.wait(0.1)
+    for peer in cluster:
+        cluster.restart(peer)
+    answer = await run.ask("b", "y")
+    if answer != run.value("x"):
+        raise Mistake(f"{run.value('x')!r} was chosen before the crash, and {answer!r} after it")
+
+
+async def restarted_proposer(run: Peers) -> None:
+    """A client asks a. At some moment a crashes and restarts at once, so the answers of the others still reach it. Then
+    clients ask b and c."""
+    for moment in MOMENTS:
+        run.start()
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        run.crash_and_restart("a")
+        await run.wait(0.030)
+        await run.ask("b", "y")
+        await run.ask("c", "z")
+
+
+async def slow_links(run: Peers) -> None:
+    """Three clients ask within 60 milliseconds, while some messages take 10 and others up to 300 milliseconds. In some
+    of the runs peers restart."""
+    for number in range(MANY):
+        await _slow_links(run, 3 + number % 3, number)
+
+
+async def _slow_links(run: Peers, peers: int, number: int) -> None:
+    """One of many short runs, each with other delays."""
+    draw = Random(run.seed * MANY + number)
+    cluster = run.start(peers, seed=run.seed * MANY + number, latency=0.010)
+    names = [peer.id for peer in cluster]
+    for client in "xyz":
+        for link in run.links():
+            link.latency = draw.choice((0.010, 0.010, 0.010, 0.030, 0.080, 0.300))
+            link.reorder = draw.choice((0.0, 0.0, 1.0))
+        run.propose(draw.choice(names), client)
+        await run.wait(draw.uniform(0.0, 0.060))
+        if number % 2 and draw.random() < 0.5:
+            peer = draw.choice(names)
+            run.crash_and_restart(peer)
+    await run.wait(1.5)
+
+
+async def storm(run: Peers) -> None:
+    """Random faults for 15 seconds, while clients ask four of five peers. Then a client asks the fifth."""
+    cluster = run.start(5)
+    cluster.random_faults(run.seed)
+    for peer in "abcd":
+        await run.wait(3.0)
+        run.propose(peer, f"value of {peer} ")
+    await run.wait(3.0)
+    cluster.end_random_faults()
+    await run.wait(PATIENCE)
+    await run.ask("e", "value of e ")

@@ -1,0 +1,103 @@
+"""Generated runs on Raft: who is elected by whom, how far its entries get, who restarts, which old messages arrive."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Final
+
+from groupkit.exercises.builtin.raft.properties import Entry
+from groupkit.exercises.builtin.raft.steps import Servers
+from groupkit.exercises.builtin.turns import Turns
+from groupkit.exercises.trial import NotReached
+
+TURNS: Final = 8  # of one cluster. Later on the logs differ too much to be repaired within a turn
+
+
+class Leaderships(Turns):
+    """In each turn a server tries to lead with a bare majority, and exchanges a few messages with some servers."""
+
+    run: Servers
+
+    def __init__(self, run: Servers, peers: int, random: Random, restarts: float) -> None:
+        super().__init__(run, peers, random, late=random.choice((0.0, 0.1, 0.3)))
+        self.restarts = restarts
+
+    async def play(self) -> None:
+        """All turns."""
+        server = ""
+        for _ in range(TURNS):
+            others = [name for name in self.names if name != server]
+            hopeful = [name for name in others if self._voters(name)] if self.chance(0.85) else []
+            server = self.random.choice(self._threats() or hopeful or others)
+            await self._turn(server)
+            await self.deliver(self.take(*self.names), [])
+
+    async def _turn(self, server: str) -> None:
+        voters = self._voters(server) or self.others(server)[: self.needed]
+        if not await self._elected(server, voters):
+            return
+        rest = [name for name in self.others(server) if name not in voters]
+        for followers in (voters, rest)[: self.random.choice((0, 1, 2, 2))]:
+            self.run.ask(server, self.random.choice((0, 1, 1)))
+            listeners = followers if self.chance(0.7) else followers[:1]
+            for _ in range(self.random.choice((1, 2, 4, 8, 8))):
+                await self._round(server, listeners)
+                if self._threats():
+                    return
+                if all(self._log(name) == self._log(server) for name in listeners):
+                    break
+        self.run.ask(server, self.random.choice((0, 1, 2)))  # these stay in its own log
+
+    def _log(self, server: str) -> list[Entry]:
+        return self.run.history.logs[server]
+
+    def _voters(self, server: str) -> list[str]:
+        """Just enough servers whose logs allow them to elect this one; none if there are too few."""
+        last = {name: (log[-1][0] if log else 0, len(log)) for name, log in self.run.history.logs.items()}
+        voters = [name for name in self.others(server) if last[name] <= last[server]]
+        return voters[: self.needed] if len(voters) >= self.needed else []
+
+    def _threats(self) -> list[str]:
+        """Servers that could be elected though they lack a committed entry. One of them gets the next turn."""
+        committed = self.run.history.committed
+        return [name for name in self.names if self._log(name)[: len(committed)] != committed and self._voters(name)]
+
+    async def _elected(self, server: str, voters: list[str]) -> bool:
+        for attempt in range(self.random.choice((1, 6, 6, 6, 6, 6))):
+            if attempt == 3:  # some servers ignore candidates until their own election timeout has passed
+                for voter in voters:
+                    await self.sends(voter, 3 * self.run.timeout)
+            await self._round(server, voters)
+            if self.node(server).role == "leader":
+                if any(self.node(voter).term > self.node(server).term for voter in voters):
+                    self.run.crash_and_restart(server)  # the others need not tell a leader that it is replaced
+                    continue
+                return True
+        return False
+
+    async def _round(self, server: str, receivers: list[str]) -> None:
+        await self.sends(server, 3 * self.run.timeout)
+        await self.exchange(server, receivers, answered=self.chance(0.9))
+        if self.chance(self.restarts):
+            self.run.crash_and_restart(self.random.choice(self.names))
+
+
+async def _play(run: Servers, sizes: list[int], restarts: float = 0.0) -> None:
+    committed = 0
+    for number, peers in enumerate(sizes):
+        await Leaderships(run, peers, Random(f"{run.seed} {number} {peers} {restarts}"), restarts).play()
+        committed += len(run.history.committed)
+    if not committed:
+        raise NotReached("a leader and a bare majority commit an entry")
+
+
+async def take_turns(run: Servers) -> None:
+    """Servers lead one after another, each for a few messages that reach only some of the others. Messages of earlier
+    leaders and candidates arrive late, or twice."""
+    await _play(run, [3] * 10 + [5] * 2)
+
+
+async def turns_and_restarts(run: Servers) -> None:
+    """Servers lead one after another, each for a few messages that reach only some of the others. Servers restart, and
+    old messages arrive late, or twice."""
+    await _play(run, [3] * 4, restarts=0.15)

@@ -1,0 +1,800 @@
+"""The written runs on Raft. Each shows a usual mistake in a few steps; ``raft_turns`` generates further runs.
+
+A run consists of faults and requests only. The properties in ``raft_properties`` must hold all the time.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Any, Final
+
+from groupkit.arguments import is_number
+from groupkit.cluster.cluster import Cluster
+from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
+from groupkit.exercises.builtin.raft.properties import (
+    names_of,
+)
+from groupkit.exercises.builtin.raft.steps import Servers
+from groupkit.exercises.trial import PATIENCE, Mistake
+
+# -- the runs: elections
+
+
+async def calm(run: Servers) -> None:
+    """Five servers without faults. Clients send commands one after another and at the same time. All servers commit
+    them, and all clients are answered."""
+    cluster = run.start(5)
+    for _ in range(3):
+        index = await run.write()
+    leader = await run.leader()
+    run.ask(leader, 5)
+    await run.all_have(index + 5)
+    await run.wait(1.0)
+    waiting = [one.input for one in cluster.history() if one.ret is None]
+    if waiting and cluster[leader].node.role == "leader":
+        raise Mistake(f"{leader} did not answer the client of command {waiting[0]}, though it is committed")
+
+
+async def stable(run: Servers) -> None:
+    """Five servers without faults for many election timeouts."""
+    cluster = run.start(5)
+    await run.all_have(await run.write())
+    before = max(peer.node.term for peer in cluster)
+    seconds = round(max(5.0, 6 * run.timeout))
+    await run.wait(seconds)
+    now = max(peer.node.term for peer in cluster)
+    if now > before + 1:
+        raise Mistake(f"elections went on while the leader was up: term {before} became term {now} within {seconds} s")
+
+
+async def equal_logs(run: Servers) -> None:
+    """A leader crashes after two commands, and the next one commits another command. The first one is back. Then all
+    servers have the same log, and the leader sends heartbeats."""
+    cluster = run.start()
+    await run.write()
+    first = await run.settled_leader()
+    cluster.kill(first)
+    index = await run.write()
+    cluster.restart(first)
+    await run.all_have(index)
+    await run.wait(0.5)
+    leader = await run.leader()
+    for _ in range(20):
+        await run.wait(0.01)
+        node = cluster[leader].node
+        refused = [name for name in run.others(leader) if node.next[name] <= len(node.log)]
+        if refused:
+            raise Mistake(f"{refused[0]} refused entries of {leader}, though they fit: both have the log {node.log}")
+
+
+async def two_candidates(run: Servers) -> None:
+    """a and b cannot reach each other. Both become candidates in the same term, and c receives both requests."""
+    cluster = run.start()
+    cluster.cut("a", "b")
+    cluster.freeze("c")
+    await run.reach("a and b are candidates in the same term", lambda nodes: nodes["a"].term == nodes["b"].term > 0)
+    run.stop_clocks("a", "b")
+    cluster.thaw("c")
+    await run.heartbeat()
+    cluster.heal()
+    run.start_clocks(*cluster)
+    await run.write()
+
+
+async def repeated_requests(run: Servers) -> None:
+    """a and b cannot reach each other. Both become candidates in the same term, and c receives both requests twice."""
+    cluster = run.start()
+    run.set_links(duplicate=1.0)
+    await _both_ask_c(run, cluster)
+
+
+async def loser(run: Servers) -> None:
+    """a and b are candidates in the same term, and one of them wins. Then all servers can reach each other."""
+    cluster = run.start()
+    await _both_ask_c(run, cluster)
+    cluster.heal()
+    run.start_clocks(*cluster)
+    await run.all_have(await run.write())
+
+    def followed(nodes: Any) -> bool:
+        leaders = [node.id for node in nodes if node.role == "leader"]
+        return all(node.id in leaders or (node.role == "follower" and node.leader in leaders) for node in nodes)
+
+    if not await run.until(followed, within=max(2.0, run.timeout)):
+        seen = [f"{peer.id} has role {peer.node.role!r} and leader {peer.node.leader!r}" for peer in cluster]
+        raise Mistake(f"a server that gets entries from the leader must follow it, but {', '.join(seen)}")
+    leader = await run.leader()
+    await _refuses(run, run.others(leader)[0], leader)
+
+
+async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
+    cluster.cut("a", "b")
+    late = run.later()
+    for name in "ab":
+        await run.campaign(name)
+        run.hold(name, until=late)
+    run.same_term("a", "b")
+    await run.skip_to(late)
+    await run.hops(3)
+
+
+async def late_request(run: Servers) -> None:
+    """c asks b for its vote, but the request is slow. It arrives after a has begun to lead in a later term."""
+    cluster = run.start()
+    late = run.later()
+    await run.campaign("c")
+    run.hold("c", "b", until=late)
+    await run.hops()
+    run.lose("a")
+    await run.campaign("a")
+    run.lose("a", "b")
+    await run.reach("b follows a", lambda nodes: nodes["b"].leader == "a")
+    await run.skip_to(late)
+    await run.hops(2)
+    if cluster["b"].node.vote == "c":
+        raise Mistake(f"b granted c its vote in term {cluster['b'].node.term}, but c had asked in an earlier term")
+
+
+async def short_log(run: Servers) -> None:
+    """One server was cut off while the others committed a command. Then the leader crashes, and it is back."""
+    cluster = run.start()
+    leader = await run.settled_leader()
+    away, other = run.others(leader)
+    cluster.isolate(away)
+    await run.write(leader, other)
+    cluster.kill(leader)
+    cluster.heal()
+    await run.first_chance(away)
+    await run.write(away, other)
+
+
+async def long_old_log(run: Servers) -> None:
+    """A leader is cut off and gets five commands that it cannot commit. The others elect a new leader, which commits
+    one command and crashes. Then the old leader is back, with a log that is longer but older."""
+    cluster = run.start()
+    old = await run.leader()
+    others = run.others(old)
+    await run.heartbeat()
+    cluster.isolate(old)
+    run.ask(old, 5)
+    await run.write(*others)
+    leader = await run.leader(*others)
+    cluster.kill(leader)
+    cluster.heal()
+    (other,) = run.others(old, leader)
+    await run.first_chance(old)
+    await run.write(old, other)
+
+
+async def slow_vote(run: Servers) -> None:
+    """b votes for a, but the vote is slow. Meanwhile a begins another term, in which b votes for c. Then the vote of
+    the earlier term arrives."""
+    run.start()
+    late = run.later()
+    await run.campaign("a")
+    await run.hops()
+    run.hold("b", "a", until=late)
+    run.lose("c")
+    await run.campaign("a")
+    run.lose("a")
+    run.cluster.cut("a", "c")
+    await run.elect("c")
+    run.same_term("a", "c")
+    await run.skip_to(late)
+    await run.hops()
+
+
+async def single_vote(run: Servers) -> None:
+    """a begins a term, but only b gets its request. The vote of b may be slow; meanwhile a reaches c, until it begins
+    the next term. Neither a vote of an earlier term nor a pre-vote counts as a vote."""
+    for peers, delay in ((5, 0.010), (3, 6 * run.timeout), (5, 6 * run.timeout)):
+        await _single_vote(run, run.start(peers), delay)
+
+
+async def _single_vote(run: Servers, cluster: Cluster, delay: float) -> None:
+    await run.campaign("a")
+    term = cluster["a"].node.term
+    cluster.partition({"a", "b"})
+    cluster.link("b", "a").latency = delay
+    await run.hops()  # b has voted
+    cluster.cut("a", "b", one_way=True)
+    cluster.heal("a", "c")
+    await run.until(lambda nodes: nodes["a"].term > term or nodes["a"].role == "leader", within=delay)
+    cluster.cut("a", "c")
+    run.stop_clocks("a")
+    await run.wait(delay + 0.1)
+    node = cluster["a"].node
+    reached = [peer.id for peer in cluster if peer.node.term >= node.term]
+    if node.role == "leader" and 2 * len(reached) <= len(cluster):
+        raise Mistake(
+            f"a leads in term {node.term}, but of {len(cluster)} servers only {names_of(reached)} can have voted in it"
+        )
+
+
+async def slow_requests(run: Servers) -> None:
+    """Five servers. a and c are candidates in the same term, and a wins. The requests of c are so slow that the voters
+    are in a later term when they arrive: d has begun it, but its log is too short to win."""
+    cluster = run.start(5)
+    cluster.isolate("d")
+    run.stop_clocks("d")
+    await run.write()
+    for name in run.others("d"):
+        await run.stored(name, run.sent)
+    run.only_clock()
+    await run.hops(2)
+    run.crash_and_restart(*cluster)
+    cluster.cut("a", "c")
+    late = run.later(30)
+    await run.campaign("c")
+    run.hold("c", until=late)
+    await run.elect("a")
+    run.same_term("a", "c")
+    cluster.isolate("a")
+    term = cluster["a"].node.term
+    cluster.heal("d", "b")
+    cluster.heal("d", "e")
+    run.only_clock("d")
+    # With a pre-vote d begins no term. Then the requests arrive in the term in which the voters have voted for a.
+    await run.until(lambda nodes: nodes["b"].term > term and nodes["e"].term > term, within=8 * run.timeout)
+    await run.skip_to(late)
+    await run.hops(2)
+
+
+async def stepped_down(run: Servers) -> None:
+    """c was cut off while the others committed a command, and began many elections. b crashes, and c is back: its term
+    is the newest, but only a can win."""
+    cluster = run.start()
+    leader = await run.settled_leader()
+    away, other = run.others(leader)
+    cluster.isolate(away)
+    await run.write(leader, other)
+    await run.until(lambda nodes: nodes[away].term > nodes[leader].term + 2, within=4 * run.timeout)
+    cluster.kill(other)
+    cluster.heal()
+    await run.write(leader, away)
+
+
+async def late_rival(run: Servers) -> None:
+    """a and c are candidates in the same term, and a wins. Then the request of c reaches a, which has voted for
+    itself."""
+    await _late_rival(run, "a", crash=False)
+
+
+async def crashed_winner(run: Servers) -> None:
+    """a and c are candidates in the same term, and a wins. a crashes and restarts. Then the request of c reaches a,
+    which had voted for itself."""
+    await _late_rival(run, "a", crash=True)
+
+
+async def vote_and_heartbeat(run: Servers) -> None:
+    """a and c are candidates in the same term. b votes for a, and follows it. Then the request of c reaches b."""
+    for behind in (False, True):
+        await _late_rival(run, "b", crash=False, behind=behind)
+
+
+async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = False) -> None:
+    cluster = run.start()
+    if behind:  # b cannot store a first entry of a, after which the log of c would be too old for its vote
+        cluster.kill("b")
+        await run.write()
+        run.only_clock()
+        await run.hops(2)
+        run.crash_and_restart("a", "c")
+        cluster.restart("b")
+    late = run.later()
+    await run.campaign("c")
+    run.hold("c", voter, until=late)
+    run.lose("c")
+    cluster.cut("a", "c", one_way=True)
+    await run.elect("a")
+    run.same_term("a", "c")
+    if behind or not crash:
+        await run.reach("b follows a", lambda nodes: nodes["b"].leader == "a")
+    cluster.cut("a", "b")
+    await run.skip_to(late)
+    if crash:
+        run.crash_and_restart(voter)
+    cluster.heal()
+    await run.hops(2)
+
+
+async def deposed(run: Servers) -> None:
+    """A leader gets a command that no other server stores, and then the request of a candidate, which crashes. Only the
+    former leader can win the next election."""
+    cluster = run.start()
+    old = await run.settled_leader()
+    rival, other = run.others(old)
+    cluster.isolate(old)
+    run.ask(old)
+    await run.stored(old, run.sent)
+    cluster.heal()
+    cluster.cut(old, rival, one_way=True)
+    cluster.cut(old, other, one_way=True)
+    await run.campaign(rival)
+    await run.hops()
+    cluster.kill(rival)
+    cluster.heal()
+    run.start_clocks(*cluster)
+    await run.write()
+
+
+async def one_at_a_time(run: Servers) -> None:
+    """Five servers. a begins three terms. Its request reaches only one other server in each: b, then c, then d."""
+    cluster = run.start(5)
+    for other in "bcd":
+        await run.campaign("a")
+        cluster.partition({"a", other})
+        await run.hops(2)
+        if cluster["a"].node.role == "leader":
+            raise Mistake("a leads, but in no term more than two servers of five can have voted for it")
+        cluster.heal()
+
+
+async def half(run: Servers) -> None:
+    """Four servers, and each can reach only one other. All messages arrive twice."""
+    cluster = run.start(4)
+    run.set_links(reorder=0.0, duplicate=1.0)
+    await run.campaign("a")
+    cluster.partition({"a", "b"}, {"c", "d"})
+    run.start_clocks(*cluster)
+    if await run.until(lambda nodes: any(node.role == "leader" for node in nodes), within=4 * run.timeout):
+        leader = next(peer.id for peer in cluster if peer.node.role == "leader")
+        raise Mistake(f"{leader} leads with the votes of two servers of four, which are no majority")
+    run.set_links(reorder=0.0, duplicate=0.0)
+    cluster.heal()
+    await run.write()
+
+
+async def few_servers(run: Servers) -> None:
+    """One server of four crashes, or two of five. The other three are a majority, so they elect a leader and commit."""
+    for peers in (4, 5):
+        cluster = run.start(peers)
+        await run.write()
+        first = await run.leader()
+        cluster.kill(first)
+        if peers == 5:
+            cluster.kill(run.others(first)[0])
+        await run.write()
+
+
+# -- the runs: the log
+
+
+async def cut_off_leader(run: Servers) -> None:
+    """A leader is cut off. A client sends it five commands, and the others commit two in their place."""
+    cluster = run.start()
+    await run.write()
+    old = await run.leader()
+    cluster.isolate(old)
+    run.ask(old, 5)
+    others = run.others(old)
+    await run.write(*others)
+    await run.write(*others)
+    cluster.heal()
+    await run.all_have(await run.write())
+
+
+async def far_behind(run: Servers) -> None:
+    """One server is down while the others commit 70 commands. Then it is back, and the leader has committed more than
+    it may send in one message."""
+    cluster = run.start()
+    await run.write()
+    leader = await run.leader()
+    away = run.others(leader)[0]
+    cluster.kill(away)
+    run.ask(leader, 70)
+    await run.until(lambda nodes: nodes[leader].committed > 70, within=6 * run.timeout)
+    cluster.restart(away)
+    await run.stored(away, run.sent - 68)
+    await run.heartbeat()
+
+
+async def half_commits(run: Servers) -> None:
+    """Four servers, and the leader can reach only one of them when a client sends a command."""
+    cluster = run.start(4)
+    leader = await run.settled_leader()
+    others = run.others(leader)
+    cluster.partition({leader, others[0]}, {others[1], others[2]})
+    run.ask(leader)
+    await run.stored(others[0], run.sent)
+    await run.wait(2 * run.timeout)
+    cluster.heal()
+    await run.write()
+
+
+async def figure_8(run: Servers) -> None:
+    """Figure 8 of the paper, with three servers. A leader stores commands only in its own log, and crashes. So does the
+    next leader. The first one is back, leads again, stores old commands on a majority, and crashes. Then the second
+    leader is back."""
+    await _figure_8(run, 2, command=False)
+    await _figure_8(run, 70 if run.seed % 2 else 2, command=True)  # 70 are more than one message may carry
+
+
+async def _figure_8(run: Servers, count: int, command: bool) -> None:
+    cluster = run.start()
+    first = await run.settled_leader()
+    second, third = run.others(first)
+    common = len(cluster[first].node.log)
+    await _store_alone(run, first, count)
+    cluster.kill(first)
+    await run.elect(second)
+    await _store_alone(run, second, 1)
+    cluster.kill(second)
+    cluster.heal()
+    cluster.restart(first)
+    await run.elect(first)
+    await run.reach(
+        "an entry of an earlier term is on a majority",
+        lambda nodes: len(nodes[third].log) > common,
+        within=PATIENCE + count * run.timeout,  # a leader may go back by one entry with each heartbeat
+    )
+    cluster.cut(first, third, one_way=True)
+    if command:  # the log of the leader ends with its own term when the answer arrives
+        run.ask(first)
+    await run.heartbeat()
+    cluster.kill(first)
+    cluster.restart(second)
+    await run.first_chance(second)
+    if count == 2:
+        await run.write(second, third)
+
+
+async def _store_alone(run: Servers, leader: str, count: int) -> None:
+    run.only_clock(leader)
+    run.cluster.isolate(leader)
+    run.ask(leader, count)
+    await run.stored(leader, run.sent)
+
+
+async def differing_entries(run: Servers) -> None:
+    """A leader is cut off with five commands. The others commit two in their place, each with a new leader.
+    Then the first leader is back: its log is long enough for the new entries, but it does not fit."""
+    await _differing_entries(run, common=0)
+    await run.all_have(await run.write())
+    if run.seed % 2:  # a leader that goes back a whole term may need several messages for the entries that agree
+        await _differing_entries(run, common=70)
+        await run.wait(2 * run.timeout)
+
+
+async def _differing_entries(run: Servers, common: int) -> None:
+    cluster = run.start()
+    old = await run.settled_leader()
+    run.ask(old, common)
+    await run.drained(old)
+    second, third = run.others(old)
+    await _store_alone(run, old, 5)
+    await run.elect(second)
+    run.start_clocks(third)
+    await run.write(second, third)
+    run.crash_and_restart(second, third)
+    await run.write(second, third)
+    cluster.heal()
+    run.start_clocks(old)
+
+
+async def longer_log(run: Servers) -> None:
+    """A former leader has five entries that the new leader does not have. It answers a message of the new leader, which
+    gets a command meanwhile and can reach no server. An answer confirms only the entries that were compared."""
+    for answers, again in ((1, False), (2, False), (3, False), (3, True)):
+        cluster = run.start()
+        await run.write()
+        old = await run.settled_leader()
+        new, other = run.others(old)
+        await _store_alone(run, old, 5)
+        await run.elect(new)
+        if again:  # the logs differ at the first message, and the leader may go back further than it must
+            await run.write(new, other)
+            run.crash_and_restart(new, other)
+            await run.elect(new)
+        cluster.isolate(other)
+        cluster.heal(old, new)
+        for _ in range(answers):
+            await run.hops()
+            await run.sends(old, new)
+        cluster.cut(new, old, one_way=True)
+        run.ask(new)
+        await run.heartbeat()
+
+
+async def old_message(run: Servers) -> None:
+    """One server is down, and the others commit three commands. Then the follower gets a second copy of the messages
+    that were sent before it had the first command."""
+    cluster = run.start()
+    leader = await run.settled_leader()
+    follower, down = run.others(leader)
+    cluster.kill(down)
+    late = run.later()
+    for commands in (0, 1):
+        run.ask(leader, commands)
+        await run.sends(leader, follower)
+        for message in run.on_the_way(leader, follower):
+            cluster.duplicate_message(message, max(0.0, late - cluster.clock.now))
+        await run.hops(2)
+    await run.write()
+    await run.write()
+    await run.skip_to(late)
+    await run.hops(2)
+    run.start_clocks(*cluster)
+    await run.write()
+
+
+async def overtaking(run: Servers) -> None:
+    """Messages overtake each other, and some arrive twice, while clients send 40 commands."""
+    cluster = run.start()
+    leader = await run.leader()
+    run.set_links(reorder=0.5, duplicate=0.1)
+    for _ in range(40):
+        run.ask(leader)
+        await run.wait(0.01)
+    run.set_links(reorder=0.5, duplicate=0.0)
+    await run.drained(leader)
+    cluster.kill(leader)
+    await run.write(*run.others(leader))
+
+
+async def echoes(run: Servers) -> None:
+    """All servers have the same log, and no client asks. All messages arrive twice."""
+    cluster = run.start()
+    await run.sends(await run.settled_leader())
+    run.set_links(duplicate=1.0)
+    for _ in range(20):
+        await run.hops()
+        if len(cluster.in_flight()) > 1000:
+            raise Mistake("more than 1,000 messages are on their way: does each answer cause another message?")
+
+
+async def late_messages(run: Servers) -> None:
+    """Clients send 40 commands. Every third message of the leader arrives a quarter of a second late, after many newer
+    ones."""
+    cluster = run.start()
+    leader = await run.settled_leader()
+    sent: set[int] = set()
+    for step in range(80):
+        if step % 2:
+            run.ask(leader)
+        await run.wait(0.009)
+        for message in cluster.in_flight():
+            if message.src == leader and message.number not in sent:
+                sent.add(message.number)
+                if len(sent) % 3 == 0:
+                    cluster.delay_message(message, 0.25)
+    await run.drained(leader)
+    await run.all_have(await run.write())
+
+
+async def unknown_entries(run: Servers) -> None:
+    """A leader is cut off, and clients send it five commands. The others elect a new leader. The old one is back, with
+    entries that the new leader does not have. Then a client sends the new leader a command."""
+    cluster = run.start()
+    old = await run.settled_leader()
+    cluster.isolate(old)
+    run.ask(old, 5)
+    await run.leader(*run.others(old))
+    cluster.heal()
+    await run.until(lambda nodes: nodes[old].leader in run.others(old))
+    await run.heartbeat()
+    await run.all_have(await run.write())
+
+
+async def lost_commands(run: Servers) -> None:
+    """A leader is cut off, and clients send it five commands. The others elect a new leader and commit one command. The
+    old leader is back, gets the log of the others, leads again, and commits six commands."""
+    cluster = run.start()
+    old = await run.settled_leader()
+    cluster.isolate(old)
+    run.ask(old, 5)
+    await run.write(*run.others(old))
+    cluster.heal()
+    await run.all_have(await run.write())
+    await run.elect(old)
+    run.start_clocks(*cluster)
+    for _ in range(6):
+        index = await run.write()
+    await run.all_have(index)
+
+
+async def old_leader(run: Servers) -> None:
+    """Five servers. A leader is cut off, and clients send it three commands. The others elect a new leader. One server
+    took no part in the election, but it stores the next command. Then it gets the entries of the old leader."""
+    cluster = run.start(5)
+    old = await run.settled_leader()
+    late, *rest = run.others(old)
+    cluster.isolate(old)
+    cluster.isolate(late)
+    run.stop_clocks(late, old)
+    run.ask(old, 3)
+    new = await run.leader(*rest)
+    for name in rest:
+        cluster.heal(late, name)
+    await run.heartbeat()
+    down = next(name for name in rest if name != new)
+    cluster.kill(down)
+    await run.write(late, *[name for name in rest if name != down])
+    cluster.heal(old, late)
+    run.only_clock(old)
+    await run.sends(old, late)
+    await run.heartbeat()
+
+
+async def second_leadership(run: Servers) -> None:
+    """Five servers. A leader and a second server are cut off from the others and store 9 commands. The last answers
+    of the second server are slow. The others commit a command. The first leader is back without the second server, and
+    leads again. Then it can reach only one server, and gets a command, while the old answers arrive."""
+    cluster = run.start(5)
+    old = await run.settled_leader()
+    second, third, *rest = run.others(old)
+    cluster.partition({old, second}, {third, *rest})
+    run.only_clock(old)
+    late = run.later(50)
+    for count in (8, 1):
+        await run.hops(2)
+        run.ask(old, count)
+        await run.stored(second, run.sent)
+    run.hold(second, old, until=late)
+    cluster.cut(old, second, one_way=True)
+    run.only_clock(third, *rest)
+    await run.write(third, *rest)
+    for name in (third, *rest):
+        cluster.heal(old, name)
+    await run.stored(old, run.sent)
+    await run.elect(old)
+    for name in rest:
+        cluster.isolate(name)
+    run.ask(old)
+    await run.stored(third, run.sent)
+    await run.skip_to(late)
+    run.start_clocks(old)
+    await run.heartbeat()
+
+
+async def not_the_leader(run: Servers) -> None:
+    """A client asks a server that does not lead."""
+    run.start()
+    await run.write()
+    await run.wait(1.0)
+    leader = await run.leader()
+    await _refuses(run, run.others(leader)[0], leader)
+
+
+async def equal_commands(run: Servers) -> None:
+    """Two clients send the same command at the same time, and a third one sends the command 0."""
+    cluster = run.start()
+    leader, command = await run.settled_leader(), run.number()
+    run.only_clock(leader)
+    for one, answer in [(one, cluster[leader].request(one, timeout=PATIENCE)) for one in (command, command, 0)]:
+        try:
+            await answer
+        except CommandError:
+            raise Mistake(f"{leader} leads, and did not answer a client of the command {one} with an index") from None
+
+
+async def _refuses(run: Servers, other: str, leader: str) -> None:
+    try:
+        await run.cluster[other].request(run.number(), timeout=5)
+    except Refused as refused:
+        if refused.reason not in (leader, None):
+            raise Mistake(
+                f"{other} refused with {refused.reason!r}, which is not the name of the leader, {leader!r}"
+            ) from None
+    except OutcomeUnknown:
+        raise Mistake(f"{other} does not lead, and did not refuse a client's request") from None
+
+
+# -- the runs: the disk
+
+
+async def vote_and_crash(run: Servers) -> None:
+    """a and c are candidates in the same term. b votes for a, crashes and restarts. Then the request of c arrives."""
+    for behind in (False, True):
+        await _late_rival(run, "b", crash=True, behind=behind)
+
+
+async def random_crashes(run: Servers) -> None:
+    """Servers crash and restart at random, while clients send commands. None may take back what it has sent."""
+    cluster, random = run.start(), Random(run.seed)
+    for _ in range(8):
+        await run.write()
+        name = random.choice(run.up())
+        before = cluster[name].node
+        run.crash_and_restart(name)
+        after = cluster[name].node
+        if after.term < before.term:
+            raise Mistake(f"{name} was in term {before.term}, and after a restart it would follow an earlier leader")
+        if after.term == before.term and after.vote != before.vote:
+            raise Mistake(f"{name} had voted in term {before.term}, and after a restart it could vote again")
+        if after.log != before.log:
+            raise Mistake(f"{name} had acknowledged entries, and after a restart it no longer has them")
+
+
+async def restarted_leader(run: Servers) -> None:
+    """A new leader sends entries to a server that lacks earlier ones. It crashes and restarts before the answer
+    arrives, so it no longer leads."""
+    cluster = run.start()
+    first = await run.leader()
+    away, second = run.others(first)
+    cluster.kill(away)
+    await run.write()
+    cluster.kill(first)
+    cluster.restart(away)
+    await run.leader()
+    await run.sends(away, second)
+    run.crash_and_restart(second)
+    await run.wait(0.1)
+
+
+async def all_crash(run: Servers) -> None:
+    """A command is committed. Then all servers crash, and restart."""
+    cluster = run.start()
+    await run.all_have(await run.write())
+    run.crash_and_restart(*cluster)
+    await run.all_have(await run.write())
+
+
+# -- the runs: everything
+
+
+BUSY: Final = 4000  # messages and timers after which a storm ends, so that each check takes a few seconds only
+
+
+async def storm(run: Servers) -> None:
+    """Random faults for up to 15 seconds, while clients send commands. Then all servers must come to the same log."""
+    for number, peers in enumerate((3, 5)):
+        cluster = run.start(peers)
+        cluster.random_faults(run.seed + number)
+        while cluster.clock.now < 15.0 and run.limit.events < BUSY:
+            await run.wait(0.5)
+            for peer in cluster:
+                if peer.alive and peer.node.role == "leader":
+                    run.ask(peer.id)
+        cluster.end_random_faults()
+        cluster.heal()
+        await run.all_have(await run.write())
+
+
+# -- the networks of ``timeout``
+
+UNLIKELY: Final = 50.0  # seconds. A larger value was meant as milliseconds
+
+
+async def _timeouts(run: Servers, latency: tuple[float, float], within: float) -> None:
+    where = f"where messages take {latency[0] * 1000:g} to {latency[1] * 1000:g} ms"
+    cluster = run.start(5, latency=latency)
+    if not await run.until(leads, within):
+        timeout = cluster["a"].node.election_timeout()
+        if is_number(timeout):
+            raise Mistake(f"election_timeout returned {timeout!r}; it must return two times in seconds, (low, high)")
+        low, high = timeout
+        units = f": the servers wait {low:g} to {high:g} seconds. These are seconds, not milliseconds"
+        raise Mistake(f"{where}, no leader was elected within {within:g} s{units if low >= UNLIKELY else ''}")
+    await run.wait(2.0)
+    term = max(peer.node.term for peer in cluster)
+    await run.wait(12.0)
+    now = max(peer.node.term for peer in cluster)
+    if now > term:
+        raise Mistake(f"{where}, elections went on without any fault: term {term} became term {now} within 12 s")
+    leader = cluster.leader()
+    cluster.kill(leader)
+    if not await run.until(leads, within):
+        raise Mistake(f"{where}, no new leader was elected within {within:g} s after {leader} had crashed")
+
+
+def leads(nodes: Any) -> bool:
+    """Whether a majority follows one leader."""
+    return any(
+        node.role == "leader" and 2 * sum(one.leader == node.id for one in nodes) > len(node.peers) for node in nodes
+    )
+
+
+async def fast_network(run: Servers) -> None:
+    """Five servers in one room. There are no faults for 12 seconds, then the leader crashes."""
+    await _timeouts(run, latency=(0.001, 0.002), within=5.0)
+
+
+async def usual_network(run: Servers) -> None:
+    """Five servers in one country. There are no faults for 12 seconds, then the leader crashes."""
+    await _timeouts(run, latency=(0.020, 0.030), within=10.0)
+
+
+async def slow_network(run: Servers) -> None:
+    """Five servers on five continents. There are no faults for 12 seconds, then the leader crashes."""
+    await _timeouts(run, latency=(0.200, 0.300), within=60.0)

@@ -1,0 +1,118 @@
+"""Grades a file in a process of its own, which can be stopped whatever the solution does."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import psutil
+
+from groupkit.exercises.grading.catalogue import Entry
+from groupkit.exercises.grading.file_formats import Unreadable, read
+from groupkit.exercises.grading.grading_process import BUSY, MEMORY, Job
+from groupkit.exercises.grading.results import Result, as_result, ungraded
+
+LIMIT: Final = 60.0  # seconds of wall time for one file
+MOST_SKIPPED: Final = 4  # statements that do not end
+WORK: Final = "from groupkit.exercises.grading.grading_process import work; work()"
+
+
+def grade_file(
+    entry: Entry, path: str, names: str = "", seed: int = 1, limit: float = LIMIT, shown: str = ""
+) -> Result:
+    """Grade a file, which texts call ``shown``. If a statement stops the process, a new one leaves it out."""
+    exercise, shown = entry.exercise, shown or path
+    try:
+        read(path, shown)
+    except (Unreadable, OSError) as error:
+        return ungraded(exercise, str(error), shown, "unreadable")
+    skipped: dict[str, str] = {}
+    while True:
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+            job = Job(entry.address, os.path.abspath(path), shown, names, seed, folder, [*skipped])
+            why = _run([sys.executable, "-c", WORK, json.dumps(job)], limit)
+            step = _last_step(Path(folder, "steps"))
+        why = step.get("why", why)
+        if "result" in step:
+            result = Result(*step["result"])
+            if result.found != "nothing" or not skipped:
+                return result
+            return ungraded(exercise, f"{shown} cannot be loaded. {min(skipped.values())}", shown)
+        if "classes" in step:
+            return as_result(replace(exercise.failed(why), classes=tuple(step["classes"])), shown)
+        if "statement" not in step or step["statement"] in skipped or len(skipped) == MOST_SKIPPED:
+            return ungraded(exercise, f"{shown}: {why}", shown)
+        skipped[step["statement"]] = why
+
+
+def _last_step(file: Path) -> dict[str, Any]:
+    with suppress(OSError, ValueError, IndexError):
+        return dict(json.loads(file.read_text(encoding="utf-8").splitlines()[-1]))
+    return {}
+
+
+def _run(command: list[str], limit: float) -> str:
+    """Run a command until it ends or must be stopped. Returns why it has no result, if that is so."""
+    env = {**os.environ, "PYTHONHASHSEED": "0", "MPLBACKEND": "Agg", "OPENBLAS_NUM_THREADS": "1"}
+    env.update(PYTHONUTF8="1", PYTHONIOENCODING="utf-8:replace")  # a grade must not depend on the system's encoding
+    silent: Any = subprocess.DEVNULL
+    process = subprocess.Popen(
+        command, stdin=silent, stdout=silent, stderr=silent, env=env, start_new_session=os.name == "posix"
+    )
+    try:
+        why = _wait(process, limit)
+    finally:
+        _stop(process)
+    if why:
+        return why
+    status = process.returncode
+    if sys.platform != "win32" and status == -signal.SIGXCPU:
+        return f"The check was stopped after {BUSY} s of work. Is there a loop in your code that never ends?"
+    return f"The check ended without a result (exit status {status}). Does your code end the process?"
+
+
+def _wait(process: subprocess.Popen[bytes], limit: float) -> str:
+    """Wait until the process ends (""), or until it must be stopped (why).
+
+    Memory is measured from here, because only Linux enforces the limit that the process sets for itself.
+    """
+    end = time.monotonic() + limit
+    while time.monotonic() < end:
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(0.2)
+            return ""
+        with suppress(psutil.Error):
+            if sum(one.memory_info().rss for one in _with_children(process)) > MEMORY:
+                return f"Your code has used more than {MEMORY >> 20} MB of memory. Does a list keep growing?"
+    return f"The check was stopped after {limit:g} s. Is there a loop in your code that never ends?"
+
+
+def _with_children(process: subprocess.Popen[bytes]) -> list[psutil.Process]:
+    """The process and all that it has started. On Windows, the Python of an environment starts the real one."""
+    try:
+        first = psutil.Process(process.pid)
+        return [first, *first.children(recursive=True)]
+    except psutil.Error:
+        return []
+
+
+def _stop(process: subprocess.Popen[bytes]) -> None:
+    """Stop the process and all that it has started."""
+    with suppress(OSError):
+        if sys.platform == "win32":
+            for child in _with_children(process)[1:]:
+                with suppress(psutil.Error):
+                    child.kill()
+            process.kill()
+        else:
+            os.killpg(process.pid, signal.SIGKILL)
+    process.wait()

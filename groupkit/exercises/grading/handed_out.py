@@ -1,0 +1,64 @@
+"""Recognises the classes that students are given: templates, and the examples of the lessons."""
+
+from __future__ import annotations
+
+import ast
+import hashlib
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+from groupkit.exercises.grading.file_formats import parses, read
+from groupkit.lessons import PACKAGED
+
+SCAFFOLDS: Final = ("Phase1", "Proposer")  # examples that a solution may inherit from
+# The classes in the lessons of earlier releases, which students have saved. Those of this release are read.
+RELEASED: Final = {
+    ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Coordinator", "272d7ef06c"), ("Coordinator", "50ea5b0e9c"),
+    ("Detector", "a0095db95e"), ("Detector", "fea41c6343"), ("FencedStore", "10b5978c01"), ("FirstOnly", "dbe14c4e54"),
+    ("Forgetful", "c678c3fffb"), ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"),
+    ("MyCoordinator", "379854f77f"), ("MyCoordinator", "ec8548c9a1"), ("MyDetector", "a3521f90e6"),
+    ("MyDisk", "99e406a26d"), ("MyPaxos", "08828925f4"), ("MyRaft", "4f53cda18c"),
+    ("MyRestartedCoordinator", "0965ffe8f1"), ("MyTimeout", "4abb986783"), ("MyVote", "f8f43f0499"),
+    ("NoDisk", "99e406a26d"), ("Orders", "a44698f0e0"), ("Paxos", "625b57cbb9"), ("Phase1", "08b8c26aad"),
+    ("Phase1", "95e8d88225"), ("Phase1", "bd5f7afd54"), ("Proposer", "64ba7c667b"), ("Proposer", "a0f1454d29"),
+    ("Proposer", "e3e56afab2"), ("Simple", "ae086a5726"), ("Store", "f0bc979f21"), ("Unfaithful", "72efe365a7"),
+    ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"),
+}  # fmt: skip
+
+
+def fingerprint(definition: ast.ClassDef) -> str:
+    """The same for two classes whose bodies differ only in comments, docstrings and layout."""
+    return hashlib.sha256(ascii([*_words(definition.body)]).encode()).hexdigest()[:10]
+
+
+def _words(node: Any) -> Iterator[Any]:
+    """Not ``ast.dump``, which differs between versions of Python."""
+    if isinstance(node, list):
+        for one in node:
+            yield from _words(one)
+    elif isinstance(node, ast.Pass) or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
+        return
+    elif isinstance(node, ast.AST):
+        yield type(node).__name__
+        for name, value in ast.iter_fields(node):
+            if words := [*_words(value)]:
+                yield name, words
+    elif node is not None:
+        yield node
+
+
+def classes_in(code: str) -> list[tuple[str, str]]:
+    """The name and the fingerprint of each class."""
+    body = ast.parse(code).body if parses(code) else []
+    return [(one.name, fingerprint(one)) for one in body if isinstance(one, ast.ClassDef)]
+
+
+@cache
+def of_lessons() -> frozenset[tuple[str, str]]:
+    """The classes in the code cells of all lessons."""
+    package = Path(__file__).resolve().parents[2]
+    root = package / PACKAGED if (package / PACKAGED).is_dir() else package.parent
+    cells = [cell.text for path in root.glob("notebooks/*.ipynb") for cell in read(path)]
+    return frozenset([*RELEASED, *[one for cell in cells if "class " in cell for one in classes_in(cell)]])

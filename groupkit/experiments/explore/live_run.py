@@ -1,0 +1,75 @@
+"""Repeats the steps of a search in a live cluster."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+from groupkit.cluster.invariants import UnderWay
+from groupkit.cluster.network import protocol_of, run_of
+from groupkit.experiments.explore.deadline import Deadline, TooLate
+from groupkit.experiments.explore.liveness.goal import Goal
+from groupkit.experiments.explore.models.model import Action, Model
+from groupkit.printing import silence
+from groupkit.runtime.diagnostics.pending_errors import pending_errors, unread_violations
+from groupkit.runtime.event_loop.runner import default_pace
+from groupkit.sim import links
+from groupkit.sim.world import World
+
+STEP: Final = 0.0125  # virtual seconds between two steps
+AFTER: Final = 5_000, 2.0  # events in which a live cluster must not reach the goal, and the seconds that they may take
+
+
+def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Callable[..., Any]]) -> Any:
+    """A live cluster that has taken these steps. Its clock is paused."""
+    # What nodes print was not printed during the search either. What goes wrong is in the result of the search.
+    with silence(), pending_errors():
+        cluster = model.live(invariants, [action for action in actions if action.kind == "start"])
+        cluster.clock.pause()
+        world = run_of(cluster).world
+        for number, action in enumerate(actions, 1):
+            world.now = STEP * number
+            model.repeat(cluster, action, _number(model, world, action) if action.sender else 0)
+            run_of(cluster).touched()
+    unread_violations.read(run_of(cluster).violations)
+    links.not_before(world, world.now + STEP)
+    cluster.recorder.meta["cluster"] = False  # ``replay`` would not do these steps
+    run_of(cluster).pump.set_pace(default_pace())
+    return cluster
+
+
+def stays_stuck(cluster: Any, goal: Goal) -> bool:
+    """Whether the goal stays false while the cluster goes on, now with a clock that runs and with real draws."""
+    world = run_of(cluster).world
+    protocol: Any = protocol_of(cluster)
+    with silence(), pending_errors(), suppress(TooLate), Deadline(AFTER[1]):
+        for _ in range(AFTER[0]):
+            more: dict[str, Any] = {"history": protocol.history()} if "history" in goal.wanted else {}
+            if "messages" in goal.wanted:
+                more["messages"] = [UnderWay(one.src, one.dst, one.kind, one.payload) for one in links.in_flight(world)]
+            if goal.is_reached(protocol.nodes(), more):
+                return False
+            if not world.run(math.inf, 1):
+                break
+    unread_violations.read(run_of(cluster).violations)
+    return True
+
+
+def _number(model: Model, world: World, action: Action) -> int:
+    """The number that the message has in a live cluster."""
+    for found in links.in_flight(world):
+        if (found.src, found.dst) == (action.sender, action.peer) and model.find(found) == action.what:
+            return found.number
+    raise LookupError(
+        f"this step does not happen again in a live cluster: {model.sentence(action)}. Does the protocol depend on the "
+        "order of a set? Sort it first"
+    )
+
+
+def pass_message(world: World, action: Action, message: int) -> None:
+    """The message arrives now, or is lost."""
+    if action.kind == "repeat":
+        links.duplicate_message(world, message, 0)
+    (links.drop_message if action.kind == "lose" else links.deliver_now)(world, message)

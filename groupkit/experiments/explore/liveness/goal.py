@@ -1,0 +1,64 @@
+"""The goal of ``explore(settled=...)``: whether it is true, and who waits for it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from inspect import signature
+from typing import Any
+
+from groupkit.bytecode import returns_nothing
+from groupkit.cluster.invariants import check_condition, name_of
+from groupkit.experiments.explore.models.global_state import Outside
+from groupkit.nodes.node import NodeDown, Nodes
+from groupkit.plain import short_repr
+
+
+class Goal:
+    """A user's function of the nodes. ``wanted``: what it asks for besides them. ``excused``: whether it has asked for
+    a peer that is down, which counts as true, as it does for an invariant. ``asserts``: whether it returns nothing, so
+    that it is true unless an ``assert`` fails."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.wanted: frozenset[str] = frozenset()
+        with suppress(TypeError, ValueError):  # it cannot be called, or is written in C
+            self.wanted = frozenset(signature(function).parameters) & {"messages", "history"}
+        check_condition(function, "settled takes one function of the nodes", *self.wanted)
+        self.name = name_of(function).replace("<lambda>", "the goal")
+        self.excused = False
+        self._function = function
+        self._outside = Outside([], {self.name: function})
+        self.asserts = hasattr(function, "__code__") and returns_nothing(function.__code__) and not sys.flags.optimize
+
+    def is_reached(self, nodes: Nodes, more: Mapping[str, Any]) -> bool:
+        """Whether it is true of these nodes."""
+        try:
+            reached = self._call(nodes, more)
+        except NodeDown:
+            reached = self.excused = True
+        if name := self._outside.changed():
+            raise TypeError(f"settled changes {name}, but a goal must only read: let the nodes keep what has happened")
+        return reached
+
+    def _call(self, nodes: Nodes, more: Mapping[str, Any]) -> bool:
+        try:
+            result = self._function(nodes, **more)
+        except AssertionError:
+            return False
+        if self.asserts:
+            return True
+        if type(result).__name__ not in ("bool", "bool_"):  # None and 0 may mean "no" as well as "nobody waits"
+            raise TypeError(
+                f"{self.name} must return True or False, not {short_repr(result)}: compare it, or use all(...)"
+            )
+        return bool(result)
+
+    def waiting(self, nodes: Nodes, more: Mapping[str, Any], peers: list[str]) -> list[str]:
+        """The peers for which it is false even if it sees only them. If there is none, all wait for each other."""
+        found = []
+        for node in nodes:
+            with suppress(Exception):  # it needs other nodes
+                if not self._call(Nodes([node], [peer for peer in peers if peer != node.id]), more):
+                    found.append(node.id)
+        return found or [node.id for node in nodes]

@@ -1,0 +1,45 @@
+"""Steps by hand as Python: a test that repeats them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from groupkit.cluster.as_python import written
+from groupkit.codegen.preamble import Preamble
+from groupkit.experiments.explore.manual.position import Board
+from groupkit.experiments.explore.models.model import Limits, Wanted
+from groupkit.experiments.explore.search import Subject
+
+
+def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
+    """For the notebook that has defined the protocol, or for a file of tests."""
+    arguments = _arguments(board)
+    preamble = Preamble(arguments.values())
+    return "\n".join(
+        [
+            *preamble.lines(["from groupkit import Stepping"]),
+            "",
+            "",
+            "def test_steps():",
+            "    play = Stepping(",
+            *[f"        {name}={preamble.adapted(written(value))}," for name, value in arguments.items()],
+            "    )",
+            *[f"    play.take({step!r})" for step in steps],
+            f"    assert play.violation == {violation!r}" if violation else "    assert not play.violation",
+            "",
+            "",
+            "test_steps()",
+        ]
+    )
+
+
+def _arguments(board: Board) -> dict[str, Any]:
+    """Those that differ from their defaults."""
+    asked = [(str(action.peer), board.model.asked(action)) for action in board.left.requests]
+    requests = [(peer, value) for peer, value in asked if not isinstance(value, Wanted)]
+    given = board.subject._asdict() | board.limits._asdict()
+    given["requests"] = dict(requests) if len(dict(requests)) == len(requests) else requests
+    given["voters"] = {peer: list(map(str, value)) for peer, value in asked if isinstance(value, Wanted)}
+    defaults = Subject._field_defaults | Limits._field_defaults
+    return {name: value for name, value in given.items() if value != defaults[name]}

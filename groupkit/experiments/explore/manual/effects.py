@@ -1,0 +1,102 @@
+"""What one step by hand did, in sentences: messages, timers, replies to clients, printed lines, an exception."""
+
+from __future__ import annotations
+
+import linecache
+import sysconfig
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import Final
+
+from groupkit.experiments.explore.manual.position import Effect, Position
+from groupkit.experiments.explore.manual.raft_effects import raft_effects
+from groupkit.experiments.explore.models.model import Action, Model, Outcome
+from groupkit.experiments.explore.models.raft import RaftModel
+from groupkit.plain import short_repr
+
+LIBRARIES: Final = (str(Path(__file__).parents[3]), *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
+FRAMES: Final = 4  # of a traceback, the innermost
+
+
+def effects(way: Sequence[Position]) -> list[Effect]:
+    """What the last step of ``way`` did. Before the first step: what the peers did at their start."""
+    now = way[-1]
+    model = now.judge.space.model
+    if not now.actions:
+        starts = [start for start in model.starts(()) if not start.draws]
+        return [one for start in starts for one in _of_event(model, start, way)]
+    action = now.actions[-1]
+    if action.kind == "lose":
+        return [Effect("lost", f"{action.peer} never receives this message")]
+    if action.kind == "stop":
+        return [Effect("lost", f"{action.peer} is down: its timers end, and all messages to it are lost")]
+    found = list(_of_event(model, action, way))
+    same = way[-2].own(action.peer) == now.own(action.peer)
+    return found or [Effect("state", f"{action.peer} {'changes nothing and ' if same else ''}sends nothing")]
+
+
+def _of_event(model: Model, action: Action, way: Sequence[Position]) -> Iterator[Effect]:
+    peer = action.peer
+    before = -1 if action.kind == "start" else way[-2].own(peer)
+    outcome = model.outcome(before, action)
+    if action.kind == "restart":
+        yield Effect("state", f"{peer} keeps only what is on its disk")
+    if not isinstance(model, RaftModel):
+        yield from _notes(model, peer, outcome)
+        yield from _sent(model, peer, outcome, way[-1].judge.space.down)
+        yield from _timers(model, action, before, outcome)
+    elif action.kind != "start":
+        yield from raft_effects(model, way, outcome)
+        yield from _sent(model, peer, outcome, way[-1].judge.space.down)
+        if ("timer",) in outcome.notes:
+            yield Effect("timer", f"{peer} restarts its election timer")
+
+
+def _notes(model: Model, peer: str, outcome: Outcome) -> Iterator[Effect]:
+    for note in outcome.notes:
+        match note:
+            case "print", line:
+                yield Effect("print", f"{peer} prints: {line}")
+            case "own", message:
+                yield Effect("message", f"{peer} sends to itself: {message!r}")
+            case ("answer" | "refusal") as kind, number, value:
+                asked = model.describe(Action("request", peer, number))
+                verb = "answers" if kind == "answer" else "refuses"
+                yield Effect(kind, f"{peer} {verb} the request for {asked}: {short_repr(value, 200)}")
+            case "raised", error, frames:
+                yield Effect("error", "\n".join([f"{peer} raises {error}", *_source_lines(frames)]))
+
+
+def _source_lines(frames: Sequence[tuple[str, int, str]]) -> Iterator[str]:
+    """The lines of the user's code. If the protocol is a library itself, that of its handler."""
+    own = [frame for frame in frames if not any(map(Path(frame[0]).is_relative_to, LIBRARIES))]
+    for (file, number, function), _ in list(groupby(own or frames[:1]))[-FRAMES:]:
+        where = f" of {Path(file).name}" if Path(file).stem.isidentifier() else ""  # a cell's file has a number
+        yield f"line {number}{where}, in {function}: {linecache.getline(file, number).strip()}".removesuffix(": ")
+
+
+def _sent(model: Model, peer: str, outcome: Outcome, down: Iterable[str]) -> Iterator[Effect]:
+    """One sentence for all receivers of the same message."""
+    receivers: dict[int, list[str]] = {}
+    for to, number in outcome.sent:
+        receivers.setdefault(number, []).append(f"{to} (down)" if to in down else to)
+    for number, names in receivers.items():
+        yield Effect("message", f"{peer} sends to {', '.join(names)}: {model.describe(Action('deliver', '', number))}")
+
+
+def _timers(model: Model, action: Action, before: int, outcome: Outcome) -> Iterator[Effect]:
+    if outcome.error:
+        return
+    peer = action.peer
+    running = [] if action.kind == "start" else [timer for timer, _ in model.timers(before) if timer != action.event]
+
+    def name(timer: Action) -> str:
+        return model.describe(timer).removesuffix(f" of {peer} runs out")
+
+    for timer in running:
+        if timer not in dict(model.timers(outcome.state)):
+            yield Effect("timer", f"{peer} {'loses' if action.kind == 'restart' else 'cancels'} {name(timer)}")
+    for timer, bounds in outcome.timers.items():
+        seconds = " to ".join(dict.fromkeys(f"{bound:.4g}" for bound in bounds))
+        yield Effect("timer", f"{peer} {'restarts' if timer in running else 'sets'} {name(timer)}: {seconds} s")

@@ -1,0 +1,340 @@
+"""``Stepping``: a protocol by hand, one event after another, with undo and hints."""
+
+from __future__ import annotations
+
+import re
+import time
+import warnings
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from threading import RLock
+from typing import Any, Final
+
+from groupkit.arguments import check_switch, whole
+from groupkit.arguments import seconds as checked_seconds
+from groupkit.cluster.invariants import ReadOnly
+from groupkit.experiments.explore.arguments import check_down, checked_limits, checked_subject, model_of
+from groupkit.experiments.explore.deadline import Deadline, TooLate
+from groupkit.experiments.explore.live_run import STEP, run_live
+from groupkit.experiments.explore.liveness.settle import FEW
+from groupkit.experiments.explore.manual.cell import as_cell
+from groupkit.experiments.explore.manual.effects import effects
+from groupkit.experiments.explore.manual.position import Board, Position
+from groupkit.experiments.explore.models.copies import Copier
+from groupkit.experiments.explore.models.model import Action, Limits
+from groupkit.experiments.explore.result import Exploration, check_same, plot_steps
+from groupkit.experiments.explore.search import OutOfTime, Search, Subject
+from groupkit.experiments.explore.space import HandlerFailed, Left, allowed
+from groupkit.nodes.node import Nodes
+from groupkit.plain import attributes, short_repr
+from groupkit.printing import silence
+from groupkit.raft.config import Rules
+from groupkit.timeline.sentences import counted
+from groupkit.timeline.timeline import Timeline
+from groupkit.warning_types import ExploreWarning
+
+GLANCE: Final = 1.0  # processor seconds of a search that nobody has asked for
+
+
+@dataclass(frozen=True, repr=False)
+class Hint:
+    """``text`` says how far the nearest violation is away. ``steps`` lead there; None if no way is known."""
+
+    text: str
+    steps: list[str] | None = None
+
+    def __repr__(self) -> str:
+        return self.text
+
+
+class Stepping:
+    """A protocol by hand: you choose which message arrives, which timer runs out, and who crashes.
+
+    It takes the arguments of ``explore``, or its result: then ``redo()`` follows the steps that were found.
+    ``most_states`` and ``seconds`` limit the search for a hint, which never shows ``progress``.
+    ``groupkit_widgets.Stepper`` is the same with a picture.
+
+    >>> play = Stepping(timers=2, rules=Rules().without("one_vote_a_term", "pre_vote"))
+    >>> play.take("the election timeout runs out at a")
+    >>> play.nodes["a"].role
+    'candidate'
+    >>> play.hint()
+    The nearest violation is 5 steps away.
+    """
+
+    def __init__(
+        self,
+        node: Any = None,
+        peers: Any = 3,
+        *,
+        rules: Rules | None = None,
+        invariants: Sequence[Callable[..., Any]] = (),
+        requests: Mapping[str, Any] | Sequence[tuple[str, Any]] | None = None,
+        voters: Mapping[str, Iterable[str]] | None = None,
+        losses: int = 0,
+        duplicates: int = 0,
+        crashes: int = 0,
+        timers: int = 0,
+        settled: Callable[..., Any] | None = None,
+        down: int = 0,
+        ordered: bool = True,
+        ignore: str | Sequence[str] = (),
+        start: Exploration | None = None,
+        most_states: int = 200_000,
+        seconds: float = 10,
+        progress: bool = False,
+    ) -> None:
+        check_switch(progress, "progress")
+        result, node = (node, None) if isinstance(node, Exploration) else (None, node)
+        subject = checked_subject(node, peers, rules, ignore, ordered)
+        counts = {"losses": losses, "duplicates": duplicates, "crashes": crashes, "timers": timers, "down": down}
+        limits = checked_limits(subject, invariants, requests, voters, settled, **counts)
+        self._most, self._seconds = whole(most_states, "most_states"), checked_seconds(seconds, "seconds")
+        if result is not None and (start is not None or subject != Subject() or limits != Limits()):
+            raise TypeError("a result of explore has its own limits: for others, give start=result")
+        self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
+        self._turn = RLock()  # clicks may arrive on another thread
+        self._hints: dict[tuple[Action, ...], Hint] = {}
+        self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
+        with self._in_time():
+            self._positions = [self._board.first()]  # those behind ``_place`` are for ``redo``
+            for action in way:
+                self._positions.append(self._board.after(self._positions[-1], action))
+        self._place = earlier
+        self._opened()
+
+    @contextmanager
+    def _in_time(self) -> Iterator[None]:
+        try:
+            with self._turn, Deadline(self._seconds):
+                yield
+        except TooLate:
+            running = self._board.model.running()
+            raise TimeoutError(f"{running} did not end within seconds={self._seconds:g}") from None
+
+    @property
+    def _now(self) -> Position:
+        return self._positions[self._place]
+
+    def _opened(self) -> None:
+        """The first position is there."""
+
+    def _moved(self) -> None:
+        """The position is another one now."""
+
+    @property
+    def choices(self) -> list[str]:
+        """What can happen next, as sentences."""
+        return list(self._now.choices)
+
+    @property
+    def steps(self) -> list[str]:
+        """What has happened, as sentences."""
+        return [position.sentence for position in self._positions[1 : self._place + 1]]
+
+    @property
+    def effects(self) -> list[str]:
+        """What the last step did, as sentences: messages, timers, replies to clients, printed lines, an exception."""
+        with self._turn:
+            return [effect.text for effect in effects(self._positions[: self._place + 1])]
+
+    @property
+    def nodes(self) -> Nodes:
+        """Copies of the nodes that are alive: ``nodes["a"].term``."""
+        now, copier = self._now, Copier(self._board.model.shared)
+        copies = [
+            ReadOnly(node.id, {"id": node.id, **copier.copy(attributes(node), {id(node): node})}, type(node))
+            for node in now.judge.nodes(now.state)
+        ]
+        return Nodes(copies, now.judge.space.down)
+
+    @property
+    def violation(self) -> str:
+        """The first invariant that the steps have broken, or why the goal cannot be reached; else an empty text."""
+        why = self._violation()
+        if why is None:
+            text = f"the goal was not reached in {FEW:,} states after these steps, so it may be lost: ask hint()"
+            warnings.warn(text, ExploreWarning, stacklevel=2)
+        return why or ""
+
+    def _violation(self) -> str | None:
+        """None if it is not known whether the goal can be reached."""
+        now, board = self._now, self._board
+        if now.violation or board.goal is None or board.open_starts(now):
+            return now.violation
+        with self._in_time():
+            return board.stuck(now, FEW)
+
+    def take(self, *steps: str) -> None:
+        """Let these steps happen. Each is one of the ``choices``, or a beginning that only one of them has."""
+        with self._in_time():
+            positions = self._positions[: self._place + 1]
+            for step in steps:
+                positions.append(self._board.after(positions[-1], _chosen(positions[-1], step)))
+            place = len(positions) - 1
+            if self._positions[-1].actions[:place] != positions[-1].actions:  # else ``redo`` can go on
+                self._positions = positions
+            self._place = place
+        self._moved()
+
+    def undo(self, steps: int = 1) -> None:
+        """Take back so many steps, or all that there are."""
+        self._go(-whole(steps, "steps"))
+
+    def redo(self, steps: int = 1) -> None:
+        """Take steps again that were taken back, or the next ones of the result of ``explore``."""
+        self._go(whole(steps, "steps"))
+
+    def _go(self, steps: int) -> None:
+        with self._turn:
+            self._place = max(0, min(self._place + steps, len(self._positions) - 1))
+        self._moved()
+
+    def hint(self) -> Hint:
+        """How many steps the nearest violation is away. ``hint().steps`` has them."""
+        with self._turn:
+            if why := self._violation():
+                return Hint(f"You have found a violation: {self._board.titled(why)}.", [])
+            return self._hints.get(self._now.actions) or self._search(self._now)
+
+    def _search(self, now: Position, report: Callable[[int, int], None] = lambda *_: None) -> Hint:
+        board = self._board
+        limits = board.limits._replace(down=board.limits.down - len(now.judge.space.down))
+        try:
+            search = Search(now.judge, board.subject, limits, origins=list(board.origins(now)))
+        except HandlerFailed as error:
+            return self._keep_hints(now, [error.action], shortest=True)
+        with silence():
+            verdict, why, _ = search.run(self._most, self._seconds, report)
+        if verdict == "broken":
+            return self._keep_hints(now, search.way(), search.walks is None)
+        if verdict == "gave up":
+            return Hint(f"No violation was found, but there may be one: {why}.")
+        self._safe.add(now.actions)
+        undo = " Undo a step." if now.actions else ""
+        return Hint(f"No violation can be reached from here within the limits.{undo}{self._doubts()}")
+
+    def _doubts(self) -> str:
+        return "".join(f" But {text}." for text in self._board.warnings())
+
+    def _dead_end(self) -> int | None:
+        """The first step after which no violation can be reached, as far as is known; 0 for the beginning."""
+        return next((place for place in range(self._place + 1) if self._positions[place].actions in self._safe), None)
+
+    def _look_ahead(self) -> None:
+        """Search briefly whether this is a dead end, and if so, where it begins."""
+        end = time.process_time() + GLANCE
+
+        def in_time(states: int, walks: int) -> None:
+            if time.process_time() > end:
+                raise OutOfTime
+
+        with self._turn:
+            known = self._dead_end()
+            for position in reversed(self._positions[: self._place + 1 if known is None else known]):
+                if not position.violation and position.actions not in self._hints:
+                    self._search(position, in_time)
+                if position.actions not in self._safe:
+                    break
+
+    def _keep_hints(self, now: Position, way: Sequence[Action], shortest: bool) -> Hint:
+        """The hint for ``now``. Those for the rest of the way need no search."""
+        positions = [now]
+        for action in way:
+            if action not in positions[-1].choices.values():  # the way to the goal goes on behind the limits
+                break
+            positions.append(self._board.after(positions[-1], action))
+        for place, position in enumerate(positions):
+            steps = [later.sentence for later in positions[place + 1 :]]
+            text = f"The nearest violation is {'' if shortest else 'at most '}{counted(len(steps), 'step')} away."
+            text = text if steps else "The goal can no longer be reached."
+            self._hints[position.actions] = Hint(text, steps)
+        return self._hints[now.actions]
+
+    def as_cell(self) -> str:
+        """A test that repeats the steps, as Python."""
+        return as_cell(self._board, self.steps, self._violation() or "")
+
+    @property
+    def timeline(self) -> Timeline:
+        """The steps as a recorded run."""
+        now = self._now
+        cluster = run_live(self._board.model, now.actions, now.judge.invariants.fresh())
+        return cluster.timeline.until(STEP * len(now.actions))  # type: ignore[no-any-return]
+
+    def plot(self, **options: Any) -> Any:
+        """Draw the steps as a space-time diagram, see ``groupkit.plot.spacetime``."""
+        return plot_steps(self.timeline, self._place, options)
+
+    def __repr__(self) -> str:
+        head = f"{self._board.model.name} after {counted(self._place, 'step')}"
+        steps = [f"  {number}. {step}" for number, step in enumerate(self.steps, 1)]
+        violation = self._board.titled(self._now.violation)
+        return "\n".join([f"{head}: {violation}" if violation else head, *steps])
+
+
+def _chosen(position: Position, step: Any) -> Action:
+    if not isinstance(step, str):
+        raise TypeError(f"take takes sentences from choices, not {short_repr(step)}: for a list, write take(*steps)")
+    if step in position.choices:
+        return position.choices[step]
+    fitting = [text for text in position.choices if step and text.startswith(step)]
+    fitting = fitting or [text for text in position.choices if step and _begins_as(text, step)]
+    fitting = [text for text in fitting if position.choices[text].kind not in ("lose", "repeat")] or fitting
+    if len(fitting) == 1:
+        return position.choices[fitting[0]]
+    what = "fits several choices" if fitting else "cannot happen now"
+    others = "".join(f"\n  {text}" for text in fitting or position.choices)
+    way_out = f"Take one of these:{others}" if others else "Nothing can happen within the limits: undo a step"
+    raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {what}. {way_out}")
+
+
+def _begins_as(choice: str, step: str) -> bool:
+    return _any_version(choice).startswith(_any_version(step))
+
+
+def _any_version(step: str) -> str:
+    """Cells that version 0.3 has written say "1 entries", "1 commands", and "up to date" also without that rule."""
+    step = re.sub(r"its log \(.*\) is up to date$|the logs were not compared$", "", step)
+    return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
+
+
+Opening = tuple[Board, int, Sequence[Action]]  # so many of these steps are taken at first; the others are for ``redo``
+
+
+def _from_result(result: Exploration) -> Opening:
+    left = result._left or allowed(result._model, result._limits)
+    way = result._actions or result._earlier
+    return _widened(result, result._limits, left, result._earlier, way), 0, way
+
+
+def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
+    if start is not None and not isinstance(start, Exploration):
+        raise TypeError(f"start takes an earlier result of explore, not {short_repr(start)}")
+    model = model_of(subject) if start is None else start._model
+    check_down(limits, model)
+    if start is None:
+        return Board(model, subject, limits, allowed(model, limits)), 0, ()
+    check_same(subject, start._subject, Subject())
+    way = start._actions or start._earlier
+    return _widened(start, limits, allowed(model, limits), way, way), len(way), way
+
+
+def _widened(
+    result: Exploration, limits: Limits, left: Left, earlier: Sequence[Action], way: Sequence[Action]
+) -> Board:
+    """A board on which ``left`` may happen after the ``earlier`` steps, and on which the whole ``way`` is possible."""
+    model = result._model
+    free = {action for state in model.states.values for action, cost in state.due if not cost}
+    before, needed = [Counter(action.kind for action in steps if action not in free) for steps in (earlier, way)]
+    kinds = {"losses": "lose", "duplicates": "repeat", "crashes": "restart", "timers": "timer", "down": "stop"}
+    counts: Any = {name: max(getattr(limits, name) + before[kind], needed[kind]) for name, kind in kinds.items()}
+    limits = limits._replace(**counts)
+    requests = (
+        *sorted((one.event for one in earlier if one.kind == "request"), key=lambda one: one.what),
+        *left.requests,
+    )
+    left = Left(requests, limits.losses, limits.crashes, limits.timers, limits.duplicates)
+    return Board(model, result._subject, limits, left)

@@ -1,0 +1,276 @@
+"""Copies of a node's attributes, and keys that tell whether two nodes are in the same state."""
+
+from __future__ import annotations
+
+import copyreg
+import operator
+from collections.abc import Iterator, Mapping
+from dataclasses import is_dataclass
+from enum import Enum
+from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodType, ModuleType
+from typing import Any, Final
+
+from groupkit.experiments.explore.randomness.draws import Dice
+from groupkit.nodes.requests import Request
+from groupkit.plain import short_repr, stable_repr
+
+Shared = Mapping[int, Any]  # objects that several nodes can reach, by their ids: they are not copied
+PLAIN: Final = frozenset({int, str, type(None), bytes})
+ATOMS: Final = frozenset(
+    {
+        int, str, type(None), bytes, bool, float, complex, range, type, object, BuiltinFunctionType, ModuleType,
+        CodeType,
+    }
+)  # fmt: skip
+SETS: Final = "sets"  # a key in ``seen``: the number of elements of the largest set
+DICTS: Final = "dicts"  # the same for dicts
+
+
+class AnyOrder(set[Any]):
+    """A set in the opposite order; so are those that are made of it. Handlers must do the same with it."""
+
+    def __iter__(self) -> Iterator[Any]:
+        yield from reversed(list(super().__iter__()))
+
+    def pop(self) -> Any:
+        """Remove the first element in this order."""
+        if not self:
+            raise KeyError("pop from an empty set")
+        first = next(iter(self))
+        self.discard(first)
+        return first
+
+    def __repr__(self) -> str:
+        return stable_repr(set(self))
+
+
+class AnyFrozenOrder(frozenset[Any]):
+    """The same for a frozenset."""
+
+    def __iter__(self) -> Iterator[Any]:
+        yield from reversed(list(super().__iter__()))
+
+    def __repr__(self) -> str:
+        return stable_repr(frozenset(self))
+
+
+def _keep_order(kind: Any, base: Any) -> None:
+    """Let the methods that return a new set return one of this ``kind``."""
+    for name in ("and", "or", "sub", "xor"):
+        for method in (f"__{name}__", f"__r{name}__"):
+            setattr(kind, method, _returning(kind, getattr(base, method)))
+    for method in ("copy", "union", "intersection", "difference", "symmetric_difference"):
+        setattr(kind, method, _returning(kind, getattr(base, method)))
+
+
+def _returning(kind: Any, method: Any) -> Any:
+    def call(self: Any, *others: Any) -> Any:
+        found = method(self, *others)
+        return found if found is NotImplemented else kind(found)
+
+    return call
+
+
+_keep_order(AnyOrder, set)
+_keep_order(AnyFrozenOrder, frozenset)
+_OTHER_ORDER: Final[dict[type, type]] = {set: AnyOrder, frozenset: AnyFrozenOrder}
+_USUAL: Final[dict[type, type]] = {AnyOrder: set, AnyFrozenOrder: frozenset}
+_SETS: Final = frozenset({*_OTHER_ORDER, *_USUAL})
+_CONTAINERS: Final = frozenset({list, dict, *_SETS})
+
+
+def content(value: Any, seen: dict[Any, Any] | None = None, shared: Shared = {}, ordered: bool = True) -> Any:  # noqa: B006
+    """``value`` as something that can be hashed: equal for values that behave in the same way.
+
+    The order in a dict counts (unless ``ordered`` is False), that in a set does not. A list that stands in two places
+    is not the same as two equal lists: ``seen`` holds what can change, by its ``id``."""
+    kind = type(value)
+    if kind in PLAIN:
+        return value
+    if kind is bool or kind is float:
+        return kind, repr(value)  # True == 1 == 1.0
+    if kind is tuple:
+        return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
+    if kind not in _CONTAINERS:
+        if (kind in ATOMS and not _is_bound(value)) or isinstance(value, type):
+            return value
+        if kind is Dice:  # the search decides what it draws
+            return kind
+        if kind is FunctionType and not _holds(value) and id(value) not in shared:
+            return value.__code__
+    if id(value) in shared:
+        return "shared", id(value)
+    seen = {} if seen is None else seen
+    if kind is not frozenset and (kind in _CONTAINERS or _may_change(value)):
+        if id(value) in seen:
+            return "again", seen[id(value)][0]
+        seen[id(value)] = len(seen), value  # kept, or another object could get the same id
+    if kind is list:
+        return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
+    if kind is dict:
+        if len(value) > 1:
+            seen[DICTS] = True
+        items = [(content(k, seen, shared, ordered), content(v, seen, shared, ordered)) for k, v in value.items()]
+        return (kind, *items) if ordered else (kind, frozenset(items))
+    if kind in _SETS:
+        seen[SETS] = max(len(value), seen.get(SETS, 0))
+        parts = [part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
+        return _USUAL.get(kind, kind), frozenset(parts)
+    return kind, *[content(part, seen, shared, ordered) for part in _parts(value)]
+
+
+def _may_change(value: Any) -> bool:
+    """False for an object that is as good as each equal one."""
+    return not isinstance(value, Enum | Request) and not _is_frozen(type(value))
+
+
+def _parts(value: Any) -> list[Any]:
+    """What the content of an object consists of."""
+    kind = type(value)
+    if kind is FunctionType:
+        return [value.__code__, *_held(value)]
+    if kind is CellType:
+        return in_cell(value)
+    if kind is MethodType:
+        return [value.__name__ if type(value.__self__) is Dice else value.__func__, value.__self__]
+    if kind is BuiltinFunctionType:
+        return [value.__name__, value.__self__]
+    try:
+        made = value.__reduce_ex__(4)  # what a copy is made of
+    except TypeError:
+        raise TypeError(f"explore copies the attributes of nodes, but {short_repr(value)} cannot be copied") from None
+    if isinstance(made, str):  # a constant
+        return [made]
+    return [list(part) if isinstance(part, Iterator) else part for part in made]
+
+
+def _is_bound(value: Any) -> bool:
+    """Whether it is a method of an object, such as ``waiting.append``."""
+    return type(value) is BuiltinFunctionType and not isinstance(value.__self__, ModuleType | type | None)
+
+
+def _held(function: FunctionType) -> list[Any]:
+    return [function.__closure__, function.__defaults__, function.__kwdefaults__, function.__dict__]
+
+
+def _holds(function: FunctionType) -> bool:
+    """Whether a function has values of its own, which could change."""
+    return any(_held(function))
+
+
+def in_cell(cell: CellType) -> list[Any]:
+    """What a variable of an outer function contains, if it is set."""
+    try:
+        return [cell.cell_contents]
+    except ValueError:
+        return []
+
+
+def _is_frozen(kind: type) -> bool:
+    return is_dataclass(kind) and kind.__dataclass_params__.frozen  # type: ignore[attr-defined]
+
+
+class Copier:
+    """Copies values as ``copy.deepcopy`` does, and also functions with the variables that they use: a function that a
+    node keeps belongs to its state. What is ``shared`` stays as it is.
+
+    With ``reorder``, sets get the opposite order, and if ``dicts`` is set, dicts too."""
+
+    def __init__(self, shared: Shared, reorder: bool = False) -> None:
+        self._shared = shared
+        self._reorder = reorder
+        self.dicts = False
+
+    def copy(self, value: Any, memo: dict[int, Any]) -> Any:
+        """A copy. ``memo``: what has been copied already, by its id."""
+        kind = type(value)
+        if kind in ATOMS:
+            return getattr(self.copy(value.__self__, memo), value.__name__) if _is_bound(value) else value
+        if id(value) in memo:
+            return memo[id(value)]
+        if id(value) in self._shared or kind is Dice or isinstance(value, type):
+            return value
+        if kind is list:
+            new: list[Any] = []
+            memo[id(value)] = new
+            new.extend([part if type(part) in PLAIN else self.copy(part, memo) for part in value])
+            return new
+        if kind is dict:
+            return self._copy_dict(value, memo)
+        if kind in _SETS:
+            made: Any = (_OTHER_ORDER if self._reorder else _USUAL).get(kind, kind)
+            memo[id(value)] = found = made([part if type(part) in PLAIN else self.copy(part, memo) for part in value])
+            return found
+        if kind is tuple:
+            parts = [part if type(part) in PLAIN else self.copy(part, memo) for part in value]
+            return value if all(map(operator.is_, parts, value)) else memo.setdefault(id(value), tuple(parts))
+        return self._copy_object(value, memo)
+
+    def _copy_dict(self, value: dict[Any, Any], memo: dict[int, Any]) -> dict[Any, Any]:
+        new: dict[Any, Any] = {}
+        memo[id(value)] = new
+        for name, part in reversed(value.items()) if self._reorder and self.dicts else value.items():
+            new[self.copy(name, memo)] = self.copy(part, memo)
+        return new
+
+    def _copy_object(self, value: Any, memo: dict[int, Any]) -> Any:
+        if isinstance(value, Request):
+            inside = self.copy(value.value, memo)
+            if inside is value.value:
+                return value
+            new = memo[id(value)] = Request(value.client, value.key, inside, value.attempt)
+            return new
+        if isinstance(value, FunctionType):
+            return self._copy_function(value, memo) if _holds(value) else value
+        if isinstance(value, CellType):
+            cell = memo[id(value)] = CellType()
+            for found in in_cell(value):
+                cell.cell_contents = self.copy(found, memo)
+            return cell
+        if isinstance(value, MethodType):
+            function, owner = value.__func__, value.__self__
+            of_class = any(function in vars(base).values() for base in type(owner).__mro__)
+            return MethodType(function if of_class else self.copy(function, memo), self.copy(owner, memo))
+        own = getattr(value, "__deepcopy__", None)
+        if own is not None:
+            new = memo[id(value)] = own(memo)
+            return new
+        reduce = copyreg.dispatch_table.get(type(value))
+        made = value.__reduce_ex__(4) if reduce is None else reduce(value)
+        return value if isinstance(made, str) else self._make(value, made, memo)
+
+    def _copy_function(self, value: FunctionType, memo: dict[int, Any]) -> Any:
+        cells = tuple([self.copy(cell, memo) for cell in value.__closure__ or ()])
+        if id(value) in memo:  # one of its variables is the function itself
+            return memo[id(value)]
+        new = FunctionType(value.__code__, value.__globals__, value.__name__, None, cells or None)
+        memo[id(value)] = new
+        new.__defaults__ = self.copy(value.__defaults__, memo)
+        new.__kwdefaults__ = self.copy(value.__kwdefaults__, memo)
+        new.__dict__.update(self.copy(value.__dict__, memo))
+        new.__qualname__, new.__module__ = value.__qualname__, value.__module__
+        return new
+
+    def _make(self, value: Any, made: tuple[Any, ...], memo: dict[int, Any]) -> Any:
+        """An object from what ``__reduce_ex__`` returned."""
+        memo.setdefault(0, []).append(made)  # kept, or another object could get the same id
+        function, arguments, *more = made
+        state, items, pairs, set_state = [*more, None, None, None, None][:4]
+        new = function(*[self.copy(part, memo) for part in arguments])
+        memo[id(value)] = new
+        if state is not None:
+            state = self.copy(state, memo)
+            if set_state is not None:
+                set_state(new, state)
+            elif hasattr(new, "__setstate__"):
+                new.__setstate__(state)
+            else:
+                attributes, slots = state if type(state) is tuple else (state, None)
+                vars(new).update(attributes) if attributes else None
+                for name, part in (slots or {}).items():
+                    setattr(new, name, part)
+        for part in items or ():
+            new.append(self.copy(part, memo))
+        for name, part in pairs or ():
+            new[self.copy(name, memo)] = self.copy(part, memo)
+        return new

@@ -1,0 +1,176 @@
+"""What functions can change besides their arguments: global variables, class attributes, variables of outer functions.
+
+All branches of a search share these, so nothing in them may change."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from enum import EnumType
+from functools import partial
+from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType
+from typing import Any, Final, NamedTuple
+
+from groupkit.bytecode import global_paths, names_set
+from groupkit.experiments.explore.models.copies import content, in_cell
+from groupkit.plain.user_code import UserCode, module_of
+
+FEW: Final = 2_000  # objects that are compared after every event; more are compared only at the end
+
+
+class Place(NamedTuple):
+    """Something with a name. ``read()`` returns what is there now, in a list."""
+
+    name: str
+    read: Callable[[], list[Any]]
+
+
+class Outside:
+    """What ``functions`` reach. ``shared``: the objects there, by their ids.
+
+    Without ``variables``, what belongs to the functions themselves is left out: their defaults, and the variables of
+    the functions around them."""
+
+    def __init__(self, functions: Iterable[Any], common: Mapping[str, Any] = {}, variables: bool = True) -> None:
+        functions = list(functions)
+        self._user_code = UserCode(functions or common.values())
+        self._variables = variables
+        self._visited: dict[int, Any] = {}
+        self._classes: set[type] = set()
+        self._set: set[str] = set()  # names of variables and attributes that some function sets
+        self._found: dict[tuple[str, int], Place] = {}
+        self.shared: dict[int, Any] = {}
+        for function in functions:
+            self._visit(function)
+        for name, value in common.items():
+            if id(value) not in self._visited:
+                self._add(name, name, value, partial(_item, common, name))
+        self._places = [place for (name, _), place in self._found.items() if self._may_change(name, place)]
+        seen: dict[Any, Any] = {}
+        self._before = [_content(place, seen) for place in self._places]
+        self.shared.update({key: found[1] for key, found in seen.items() if type(key) is int})
+        self.many = len(seen) > FEW
+
+    def _may_change(self, name: str, place: Place) -> bool:
+        seen: dict[Any, Any] = {}
+        _content(place, seen)
+        return name in self._set or len(seen) > 1  # one is the list that ``read`` makes
+
+    def changed(self) -> str:
+        """The name of something that has changed, or an empty text."""
+        seen: dict[Any, Any] = {}
+        for place, before in zip(self._places, self._before):
+            if _content(place, seen) != before:
+                return place.name
+        return ""
+
+    # Finding the places.
+
+    def _visit(self, value: Any) -> None:
+        """Follow functions and classes."""
+        if id(value) in self._visited:
+            return
+        self._visited[id(value)] = value
+        if isinstance(value, staticmethod | classmethod | MethodType):
+            self._visit(value.__func__)
+        elif isinstance(value, property):
+            self._visit(value.fget)
+            self._visit(value.fset)
+        elif isinstance(value, partial):
+            self._visit(value.func)
+        elif isinstance(value, FunctionType):
+            if hasattr(value, "__wrapped__") and value.__globals__.get("__name__") not in self._user_code:
+                self._visit(value.__wrapped__)  # what a library's decorator keeps is not the user's state
+            elif value.__module__ in self._user_code:
+                self._visit_function(value)
+        elif hasattr(value, "__wrapped__"):  # such as a function with functools.cache
+            self._visit(value.__wrapped__)
+        elif not isinstance(value, ModuleType | BuiltinFunctionType):
+            self._visit_class(value if isinstance(value, type) else type(value))
+
+    def _visit_class(self, cls: type) -> None:
+        if isinstance(cls, EnumType):  # its members are fixed
+            return
+        for owner in cls.__mro__:
+            if owner.__module__ in self._user_code and owner not in self._classes:
+                self._classes.add(owner)
+                for name, value in list(vars(owner).items()):
+                    if not name.startswith("__") and not name.startswith("_abc_") and not hasattr(value, "__get__"):
+                        self._add(f"{owner.__name__}.{name}", name, value, partial(_item, owner, name))
+                    self._visit(value)
+
+    def _visit_function(self, function: FunctionType) -> None:
+        self.shared[id(function)] = function
+        self._set.update(names_set(function.__code__))
+        if function.__dict__:
+            name = function.__name__
+            self._found[name, id(function)] = Place(f"an attribute of {name}", lambda: [function.__dict__])
+        if self._variables:
+            if function.__defaults__ or function.__kwdefaults__:
+                place = Place(f"a default argument of {function.__name__}", partial(_defaults, function))
+                self._found["", id(function)] = place
+            for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
+                self.shared[id(cell)] = cell
+                for value in in_cell(cell):
+                    self._add(name, name, value, partial(in_cell, cell))
+        for names in global_paths(function.__code__):
+            self._follow(function.__globals__, names)
+
+    def _follow(self, owner: Any, names: tuple[str, ...]) -> None:
+        """Find a global variable, or an attribute of a module or a class: ``settings.limits``."""
+        for place, name in enumerate(names, 1):
+            if place == 1 and name not in owner:  # a builtin
+                return
+            (value,) = _item(owner, name)
+            self._add(".".join(names[:place]), name, value, partial(_item, owner, name))
+            if not isinstance(value, ModuleType | type) or module_of(value) not in self._user_code:
+                return
+            owner = value
+
+    def _add(self, shown: str, name: str, value: Any, read: Callable[[], list[Any]]) -> None:
+        if not isinstance(value, type | FunctionType | BuiltinFunctionType | ModuleType | property):
+            self._found[name, id(read.args[0])] = Place(shown, read)  # type: ignore[attr-defined]
+        self._visit(value)
+
+
+def _content(place: Place, seen: dict[Any, Any]) -> Any:
+    try:
+        return content(place.read(), seen)
+    except Exception:  # what cannot be copied, such as a file
+        return repr(place.read())
+
+
+def _defaults(function: FunctionType) -> list[Any]:
+    return [function.__defaults__, function.__kwdefaults__]
+
+
+def _item(owner: Any, name: str) -> list[Any]:
+    names: Mapping[str, Any] = owner if isinstance(owner, dict) else vars(owner)
+    return [names.get(name)]
+
+
+def _methods(cls: type) -> list[CodeType]:
+    """The methods that a user wrote for ``cls``."""
+    return [
+        value.__code__
+        for owner in cls.__mro__
+        if not owner.__module__.startswith("groupkit.nodes.")
+        for value in vars(owner).values()
+        if isinstance(value, FunctionType)
+    ]
+
+
+def functions_of(users: Iterable[Any]) -> list[FunctionType]:
+    """The user's functions and methods that these functions, classes and objects reach."""
+    return [value for value in Outside(users).shared.values() if isinstance(value, FunctionType)]
+
+
+def code_of(users: Sequence[Any]) -> Iterator[CodeType]:
+    """The code of these functions and objects, and of the user's functions that they call."""
+    for one in users:
+        yield from [one.__code__] if isinstance(one, FunctionType) else _methods(type(one))
+    yield from (function.__code__ for function in functions_of(users))
+
+
+def takes_elements(cls: type) -> bool:
+    """Whether a method may take single elements out of a set."""
+    return any(not {"pop", "next", "iter", "list", "tuple"}.isdisjoint(code.co_names) for code in _methods(cls))

@@ -1,0 +1,247 @@
+"""groupkit's own Raft, as the search sees it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from copy import deepcopy
+from itertools import combinations
+from typing import Any, Final, NamedTuple
+
+from groupkit.check import Operation
+from groupkit.cluster.cluster import Cluster
+from groupkit.cluster.invariants import ReadOnly, UnderWay
+from groupkit.cluster.network import raft_of, run_of
+from groupkit.experiments.explore.live_run import STEP, pass_message
+from groupkit.experiments.explore.models.copies import content
+from groupkit.experiments.explore.models.model import Action, History, Link, Model, Numbers, Outcome, Wanted
+from groupkit.nodes.node import Nodes
+from groupkit.plain import checked, opened, short_repr
+from groupkit.raft.config import ConsensusConfig, Rules
+from groupkit.raft.messages import ChangeVoters, Forward
+from groupkit.raft.protocol import HEARD, LEADER, SPREAD, Raft
+from groupkit.sim import faults, links
+
+
+def one_leader_a_term(nodes: Nodes) -> None:
+    """At most one peer leads in a term (Raft 5.2)."""
+    leaders: dict[int, str] = {}
+    for node in nodes:
+        if node.role == LEADER and leaders.setdefault(node.term, node.id) != node.id:
+            raise AssertionError(f"{leaders[node.term]} and {node.id} both lead in term {node.term}")
+
+
+def committed_entries_equal(nodes: Nodes) -> None:
+    """What two peers have committed at the same index is equal (Raft 5.4.3)."""
+    for one, other in combinations(nodes, 2):
+        both = min(one.committed, other.committed)
+        if one.log[:both] != other.log[:both]:
+            raise AssertionError(f"{one.id} and {other.id} have committed different entries")
+
+
+def leader_has_committed_entries(nodes: Nodes) -> None:
+    """A leader has all entries that were committed up to its term (Raft 5.4)."""
+    for leader in nodes:
+        for node in nodes if leader.role == LEADER else ():
+            if node.term <= leader.term and leader.log[: node.committed] != node.log[: node.committed]:
+                raise AssertionError(
+                    f"{leader.id} leads in term {leader.term} without all entries that {node.id} has committed"
+                )
+
+
+class _RaftState(NamedTuple):
+    """One state of one peer. Nothing in it is ever changed."""
+
+    peer: Raft
+    node: ReadOnly
+    due: Sequence[tuple[Action, int]]
+
+
+ELECTION: Final = 0  # the number of a timer: the election timeout
+LEASE: Final = 1  # a whole election timeout without the leader: others can get this peer's vote
+
+
+class RaftModel(Model):
+    """groupkit's Raft as a ``Model``.
+
+    - A leader sends heartbeats only when it is elected. What is lost is not sent again.
+    - A command is lost if its peer does not know a leader.
+    - A crash is so short that the other peers do not notice it: messages on their way still arrive."""
+
+    name = "Raft"
+    hint = "allow timers=1, so that a peer stands for election"
+    shared: Mapping[int, Any] = {}
+    invariants: Sequence[Callable[..., Any]] = (
+        one_leader_a_term,
+        committed_entries_equal,
+        leader_has_committed_entries,
+    )
+
+    def __init__(self, peers: Sequence[str], rules: Rules) -> None:
+        self.peers = peers
+        self._rules = rules
+        self._config = ConsensusConfig(voters=tuple(peers))
+        self.states = Numbers()
+        self._messages = Numbers()
+        self._commands: list[Any] = []
+        self.known = {}
+        self._begun = {name: {Action("start", name): self._settle(self._make(name))} for name in peers}
+
+    def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
+        """See ``Model``."""
+        return self._begun
+
+    def _make(self, name: str) -> Raft:
+        peer = Raft(name, self._config, self._rules)
+        for other in self.peers:
+            if other != name:
+                peer.connected(other)
+        return peer
+
+    def act(self, state: int, action: Action) -> dict[Action, Outcome]:
+        """See ``Model``."""
+        before: Raft = self.states.values[state].peer
+        if action.kind == "restart":  # with what is on its disk
+            peer = self._make(before.id)
+            peer.term, peer.vote = before.term, before.vote if self._rules.votes_persisted else None
+            peer.log.extend(before.log.entries)
+            peer.log.find_voters(1)
+            peer.use_voters()
+            return {action: self._settle(peer)}
+        peer = deepcopy(before, {id(same): same for same in (self._config, self._rules)})
+        if action.kind == "deliver":
+            peer.receive(action.sender, self._messages.values[action.what])
+        else:
+            self._happen(peer, action)
+        return {action: self._settle(peer)}
+
+    def _happen(self, peer: Raft, action: Action) -> None:
+        """A timer runs out, or a client submits a command."""
+        if action.kind == "request":
+            command = self._commands[action.what]
+            if isinstance(command, Wanted):
+                self._change(peer, command, action.what)
+            elif peer.role == LEADER:
+                peer.propose(((peer.entry_term, command, None),))
+            elif peer.leader is not None:
+                peer.out.append((peer.leader, Forward(peer.term, [(0, command, (peer.id, action.what))])))
+        elif peer.role == LEADER:
+            peer.quorum_timeout()
+        else:
+            peer.leader_timeout()
+            if action.what == ELECTION:
+                peer.election_timeout()
+
+    def _change(self, peer: Raft, wanted: Wanted, number: int) -> None:
+        """A client wants other voters than those that this peer believes in."""
+        voters = peer.voters or ()
+        add, remove = set(wanted).difference(voters), set(voters).difference(wanted)
+        message = ChangeVoters(peer.term, (peer.id, number + 1), tuple(sorted(add)), tuple(sorted(remove)))
+        if peer.role == LEADER:
+            peer.receive(peer.id, message)
+        elif peer.leader is not None:
+            peer.out.append((peer.leader, message))
+
+    def _settle(self, peer: Raft) -> Outcome:
+        """What the host of a peer does after an event, as far as others notice it."""
+        sent: list[tuple[str, int]] = []
+        timer = [("timer",)] if peer.news & HEARD else []
+        while peer.out or peer.news & SPREAD:
+            sent += [(receiver, self._number(message)) for receiver, message in peer.out]
+            peer.out = []
+            if peer.news & SPREAD:
+                peer.news = 0
+                peer.end_moment()
+        notes, peer.notes = (*(peer.notes or ()), *timer), []
+        peer.news, peer.lowest, peer.cut_log = 0, -1, False
+        peer.changes, peer.steps, peer.placed, peer.reads = [], [], [], []
+        attributes: dict[str, Any] = peer.__getstate__()[1]  # type: ignore[index]
+        for name in ("config", "rules", "last_append"):  # the same for all, and a cache
+            del attributes[name]
+        attributes["log"] = peer.log.entries  # without its caches
+        due = []
+        if peer.role != LEADER or self._rules.check_quorum:
+            due.append((Action("timer", peer.id, ELECTION), 1))
+        if peer.fresh and (self._rules.check_quorum or self._rules.pre_vote):
+            due.append((Action("timer", peer.id, LEASE), 0))
+        log = [(int(term), opened(command)) for term, command, _ in peer.log.entries]
+        shown = {"id": peer.id, "role": peer.role, "term": peer.term, "leader": peer.leader, "log": log}
+        view = ReadOnly(peer.id, {**shown, "committed": peer.commit})
+        return Outcome(self.states.of(content(attributes), _RaftState(peer, view, due)), sent, notes=notes)
+
+    def _number(self, message: Any) -> int:
+        return self._messages.of((message.kind, int(message.term), content(message.payload)), message)
+
+    def request(self, peer: str, value: Any) -> Action:
+        """See ``Model``."""
+        self._commands.append(value if isinstance(value, Wanted) else checked(value))
+        return Action("request", peer, len(self._commands) - 1)
+
+    def asked(self, request: Action) -> Any:
+        """See ``Model``."""
+        return opened(self._commands[request.what])
+
+    def attributes(self, state: int) -> dict[str, str]:
+        """See ``Model``. Also the vote, which invariants do not see."""
+        return {**super().attributes(state), "vote": short_repr(self.states.values[state].peer.vote)}
+
+    def under_way(self, link: Link, message: int) -> UnderWay:
+        """See ``Model``."""
+        found = self._messages.values[message]
+        return UnderWay(*link, found.kind, found.payload)
+
+    def operations(self, history: History) -> list[Operation]:
+        """See ``Model``."""
+        raise TypeError("an invariant asks for history, which is not known in a search of groupkit's own Raft")
+
+    def assumptions(self) -> list[str]:
+        """See ``Model``."""
+        return ["a leader sends heartbeats only when it is elected, and sends nothing again"]
+
+    def describe(self, action: Action) -> str:
+        """See ``Model``."""
+        if action.kind == "timer":
+            what = "the election timeout" if action.what == ELECTION else "the lease of the leader"
+            return f"{what} runs out at {action.peer}"
+        if action.kind == "request":
+            command = self._commands[action.what]
+            if isinstance(command, Wanted):
+                return f"the voters {', '.join(command)}"
+            return short_repr(opened(command))
+        message = self._messages.values[action.what]
+        if message.kind == "vote_reply" and message.granted and not self._rules.log_up_to_date:
+            return f"{message.brief().partition(':')[0]}: the logs were not compared"
+        return str(message.brief())
+
+    # The same in a live cluster.
+
+    def live(self, invariants: Sequence[Callable[..., Any]], starts: Sequence[Action]) -> Any:
+        """See ``Model``."""
+        return Cluster(self.peers, rules=self._rules, seed=0, pace=math.inf, latency=STEP, invariants=invariants)
+
+    def find(self, message: links.InFlight) -> int | None:
+        """See ``Model``."""
+        kind = "append" if message.kind == "heartbeat" else message.kind
+        return self._messages.find((kind, message.term, content(message.payload)))
+
+    def repeat(self, cluster: Any, action: Action, message: int) -> None:
+        """See ``Model``."""
+        host, world = raft_of(cluster).host(action.peer), run_of(cluster).world
+        if action.sender:
+            pass_message(world, action, message)
+        elif action.kind == "stop":
+            faults.kill(world, action.peer)
+        elif action.kind == "restart":
+            bonds = dict(host.bonds)
+            faults.kill(world, action.peer)
+            faults.restart(world, action.peer)
+            for name, bond in bonds.items():  # nobody noticed
+                host.bonds[name] = bond
+                host.node.connected(name)
+                host.record("bond", name, True, ("cluster",))
+        else:
+            self._happen(host.node, action)
+            host.settle()
+        for other in raft_of(cluster).led():
+            if other.ending:
+                other.end_moment()

@@ -1,0 +1,161 @@
+"""Notes whether an app reads the exception of one of its tasks.
+
+asyncio has a flag for this, but ``cancel``, ``wait`` and ``gather`` clear it although the app has seen nothing. So this
+module looks at the ways in which an exception reaches the app:
+
+- ``await task`` and ``task.result()`` raise it there. That adds a frame of the app to its traceback.
+- ``task.exception()`` returns it. The task gets a stand-in for that method, which looks at its caller.
+- ``gather`` and ``shield`` pass it on to a future of their own, which then gets the same stand-in.
+- ``gather(return_exceptions=True)`` puts it into a list. It is read when the app takes that list.
+
+Only these futures refer to the stand-in. When Python frees it, the app has dropped them all.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import sys
+import weakref
+from collections.abc import Callable
+from functools import cache
+from types import FrameType, TracebackType
+from typing import Any, Final
+
+from groupkit.runtime import asyncio_internals
+
+PASS_IT_ON: Final = ("asyncio.tasks", "asyncio.futures", "groupkit.runtime.apps.tasks")  # modules between task and app
+
+
+def is_excusable(error: BaseException) -> bool:
+    """False for a failed ``assert``, also in a group of exceptions, and for the like of ``pytest.fail``."""
+    group = BaseExceptionGroup("", [error])
+    return isinstance(group, Exception) and group.subgroup(AssertionError) is None
+
+
+class TaskError:
+    """The exception ``error``, which ``task`` has raised at the virtual ``time``.
+
+    ``dropped`` is called when the app has no future with that exception any more."""
+
+    def __init__(self, task: Any, error: BaseException, time: float, dropped: Callable[[TaskError], None]) -> None:
+        self.error, self.time = error, time
+        self._traceback = error.__traceback__
+        self._settled = False
+        _clear_frames_of_timeouts(error.__traceback__)
+
+        def exception() -> BaseException:
+            self._asked_by(sys._getframe(1))
+            return error
+
+        # The garbage collector runs at other moments in each run. What only it can free counts as kept by the app.
+        collector = _collector()
+        self._stand_in = weakref.ref(exception, lambda _: None if collector.running else dropped(self))
+        self._follow(task)
+
+    @property
+    def unread(self) -> bool:
+        """Whether the app has not read it, and is not excused."""
+        entry = self.error.__traceback__
+        while not self._settled and entry is not self._traceback:
+            if entry is None or entry.tb_frame.f_globals.get("__name__") not in PASS_IT_ON:
+                self._settled = True
+            else:
+                entry = entry.tb_next
+        return not self._settled
+
+    def excuse(self) -> None:
+        """The app had no chance to read it."""
+        if is_excusable(self.error):
+            self.settle()
+
+    def settle(self) -> None:
+        """It is not unread any more."""
+        self._settled = True
+
+    def reported(self) -> BaseException:
+        """Returns the exception, with a note on why it fails the app."""
+        self.settle()
+        self.error.add_note(
+            f"A task raised this at {self.time:.3f} s, and the app has not read it: await the task, or catch the error "
+            "inside it."
+        )
+        return self.error
+
+    def _follow(self, future: Any) -> None:
+        """``future`` gets the exception."""
+        future.exception = self._stand_in()
+        if any(asyncio_internals.task_of(callback) for callback, _ in asyncio_internals.callbacks_of(future)):
+            self.excuse()  # a task awaits it, but a cancellation at this same moment would take its place
+        future.add_done_callback(keep_from_log)
+
+    def _asked_by(self, caller: FrameType) -> None:
+        """``caller`` has called ``exception()``."""
+        if caller.f_globals is not vars(asyncio.tasks):
+            self.settle()
+            return
+        outer = caller.f_locals.get("outer")  # the future of gather or shield; ``wait`` has none
+        if outer is None or outer.cancelled():
+            return
+        if outer.done():  # a gather raises only its first exception
+            self.excuse()
+        elif not caller.f_locals.get("return_exceptions"):
+            self._follow(outer)
+        elif outer._cancel_requested:  # it is going to raise CancelledError instead
+            self.excuse()
+        else:
+            self._follow_list(outer)
+
+    def _follow_list(self, gathered: Any) -> None:
+        """The exception is going to be in the list that is the result of ``gathered``."""
+        if not hasattr(gathered, "on_read"):
+            gathered.__class__, gathered.on_read = _noting_reads(gathered.__class__), []
+        gathered.on_read.append((self.settle, self._stand_in()))
+
+
+@cache
+def _noting_reads(base: Any) -> Any:
+    """A class for the future of a ``gather`` that is done. ``on_read`` has what to call when its list is taken, each
+    with the stand-in that this future keeps alive."""
+
+    class Gathered(base):  # type: ignore[misc]
+        def result(self) -> Any:
+            for settle, _ in self.on_read:
+                settle()
+            return super().result()
+
+        def __await__(self) -> Any:
+            self.result()  # asyncio's own ``__await__`` does not call it
+            return super().__await__()
+
+    return Gathered
+
+
+def keep_from_log(future: asyncio.Future[Any]) -> None:
+    """Keep asyncio from logging the exception of ``future``: groupkit reports it."""
+    if not future.cancelled():
+        type(future).exception(future)
+
+
+def _clear_frames_of_timeouts(entry: TracebackType | None) -> None:
+    """A frame of ``asyncio.timeout`` refers to its task, so it would seem that the app has kept that task."""
+    while entry is not None:
+        if entry.tb_frame.f_globals is vars(asyncio.timeouts):
+            entry.tb_frame.clear()
+        entry = entry.tb_next
+
+
+class _Collector:
+    """Whether Python's garbage collector is ``running``."""
+
+    running = False
+
+    def __call__(self, phase: str, details: object) -> None:
+        self.running = phase == "start"
+
+
+@cache
+def _collector() -> _Collector:
+    collector = _Collector()
+    gc.callbacks.append(collector)
+    return collector

@@ -1,0 +1,36 @@
+"""Python in a browser (Pyodide), where no thread can be started: an event loop inside the running one."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from inspect import unwrap
+from typing import Any, Final
+
+from groupkit.runtime import asyncio_internals
+
+IN_BROWSER: Final = sys.platform == "emscripten"
+
+
+@contextmanager
+def suspend_running_loop() -> Iterator[None]:
+    """Let another event loop run in this thread, although one runs already. Its tasks wait meanwhile.
+
+    Pyodide's own ``time.sleep`` lets them run, which asyncio does not expect, so the plain one takes its place."""
+    sleep, time.sleep = time.sleep, unwrap(time.sleep)
+    try:
+        with asyncio_internals.no_running_loop():
+            yield
+    finally:
+        time.sleep = sleep
+
+
+def progress_bar(**options: Any) -> Any:
+    """A progress bar of tqdm. In a browser it has no monitor, which would be a thread."""
+    from tqdm.auto import tqdm
+
+    if IN_BROWSER:
+        tqdm.monitor_interval = 0
+    return tqdm(**options)

@@ -1,0 +1,89 @@
+"""A run as one HTML page that plays it in any browser, without a kernel and without a network."""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import hashlib
+import html
+import json
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+from groupkit.arguments import seconds
+from groupkit.timeline.pictures import still
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.recording import Recording, rules_note
+
+BUNDLES: Final = Path(__file__).parents[1] / "bundles"
+
+
+def page(timeline: Recording, at: float | None = None) -> str:
+    """The whole page. Its content security policy allows its own scripts only, and no requests. Text that users chose
+    is escaped. Without JavaScript it shows the still picture.
+
+    The program and the run are compressed, which makes the page half as large.
+    """
+    loader, program = _bundle("page_loader.min.js"), _bundle("replay_page.min.js")
+    style = _bundle("replay_page.min.css")
+    for text, end in ((loader, "</script"), (style, "</style")):
+        assert end not in text.lower()
+    policy = (
+        f"default-src 'none'; script-src {_allowed(loader)} {_allowed(program)}; style-src 'unsafe-inline'; "
+        "base-uri 'none'; form-action 'none'"
+    )
+    title = html.escape(_title(timeline))
+    opens = "" if at is None else f' data-at="{seconds(at, "at", zero=True)}"'
+    return (
+        '<!DOCTYPE html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
+        f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n'
+        '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
+        '<meta name="referrer" content="no-referrer">\n'
+        f"<title>{title}</title>\n<style>\n{style}</style>\n</head>\n"
+        f'<body class="gk-page">\n<h1>{title}</h1>\n'
+        f'<main id="replay"{opens}>\n{_without_script(timeline)}</main>\n'
+        "<footer hidden>Space: play or pause · ← →: step (with Shift: further) · ↑ ↓: speed · "
+        "Page keys: next or previous leader · Home, End · or drag the timeline</footer>\n"
+        f'<script type="text/plain" id="program">{_packed(program)}</script>\n'
+        f'<script type="text/plain" id="run">{_packed(data(timeline))}</script>\n'
+        f"<script>{loader}</script>\n</body>\n</html>\n"
+    )
+
+
+@cache
+def _bundle(name: str) -> str:
+    return (BUNDLES / name).read_text(encoding="utf-8")
+
+
+def _allowed(script: str) -> str:
+    """The source expression of the policy that allows this script."""
+    return f"'sha256-{base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()}'"
+
+
+def _packed(text: str) -> str:
+    """Reversed by ``unpack`` in ``js/page_loader.js``."""
+    return base64.b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
+
+
+def _title(timeline: Recording) -> str:
+    names = timeline.peers
+    who = ", ".join(names) if len(names) <= 7 else f"{len(names)} peers"
+    return f"A run of {who}: {timeline.end - timeline.start:.4g} s"
+
+
+def _without_script(timeline: Recording) -> str:
+    """What the page shows until its script has started, or without JavaScript."""
+    off = rules_note(timeline.meta)
+    rules = f'<p class="off">{html.escape(off)}</p>\n' if off else ""
+    text = "".join(f"<p>{html.escape(line)}</p>\n" for line in (still.headline(timeline), timeline.note) if line)
+    return (
+        f'{rules}{text}<div class="still">{still.still(timeline)}</div>\n'
+        "<noscript><p>With JavaScript this page plays the run; nothing is loaded for that.</p></noscript>\n"
+    )
+
+
+def data(timeline: Recording) -> str:
+    """The run as JSON: plain ASCII, and safe inside a ``<script>`` whatever its peers and commands are called."""
+    text = json.dumps(whole_run(timeline), separators=(",", ":"), allow_nan=False)
+    return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

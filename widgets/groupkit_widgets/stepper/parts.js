@@ -1,0 +1,81 @@
+// Parts of the stepper: icons, the row of a peer, and the diagram.
+
+import { h } from "../../../groupkit/timeline/js/drawing.js";
+
+/** @import { Entry, Peer, Value, View } from "./types.js" */
+
+/** @type {Record<string, string>} */
+const ICONS = {
+  open: "M2 4l4 4 4-4",
+  state: "M4.5 3l3 3-3 3",
+  message: "M1 2.5h10v7H1zM1 3l5 3.5L11 3",
+  timer: "M6 1a5 5 0 1 0 .01 0M6 3v3l2 1.5",
+  request: "M6 1a2.2 2.2 0 1 0 .01 0M1.5 11a4.5 4 0 0 1 9 0z",
+  answer: "M1.5 6.5l3 3 6-7",
+  refusal: "M6 1a5 5 0 1 0 .01 0M2.5 9.5l7-7",
+  lost: "M2.5 2.5l7 7m0-7l-7 7",
+  print: "M1.5 3h9m-9 3h9m-9 3h5",
+  error: "M6 1l5 10H1zM6 5v2.5m0 1.5v.2",
+};
+
+/**
+ * @param {string} inside SVG, in which the kernel has escaped all texts
+ * @param {Record<string, string | number>} attributes
+ */
+function svg(inside, attributes) {
+  // Nothing runs in a parsed document, and only shapes leave it: a text that was not escaped can do no harm.
+  const element = new DOMParser().parseFromString(`<svg>${inside}</svg>`, "text/html").getElementsByTagName("svg")[0];
+  for (const part of element.querySelectorAll("*")) {
+    const isShape = part.matches("svg, g, path, line, rect, circle, marker, text, title");
+    if (!isShape || part.getAttributeNames().some((name) => name.startsWith("on"))) part.remove();
+  }
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
+  return element;
+}
+
+/** @param {string} kind of an effect or of a choice */
+export const icon = (kind) => svg(`<path d="${ICONS[kind] ?? ICONS.state}"/>`, { class: "gk-icon", viewBox: "0 0 12 12", "aria-hidden": "true" });
+
+/**
+ * @param {Peer} peer
+ * @param {number} longest the length of the longest log
+ * @param {HTMLElement[]} buttons
+ */
+export function peerRow({ name, token, role, term, acted, log, values }, longest, buttons) {
+  const cells = log ? Array.from({ length: longest }, (_, place) => cell(log[place], place + 1)) : [];
+  return h("div", { class: "gk-row", "data-name": name, "data-role": role, "data-acted": acted },
+    h("strong", {}, name),
+    svg(token, { class: "gk-token", viewBox: "-12 -12 24 24", role: "img", "aria-label": term === null ? name : `term ${term}` }),
+    h("div", { class: "gk-values" }, role ? h("div", { class: "gk-role" }, role) : null, ...values.map(attribute)),
+    h("div", { class: "gk-cells" }, ...cells),
+    h("div", { class: "gk-crashes" }, ...buttons));
+}
+
+/** @param {Value} what */
+function attribute({ name, value, before }) {
+  const changed = value !== before;
+  const old = changed && before !== "–" ? [" ", h("del", {}, before)] : [];
+  return h("div", { "data-changed": changed }, h("span", {}, name), ` ${value}`, ...old);
+}
+
+/**
+ * @param {Entry | undefined} entry
+ * @param {number} index
+ */
+function cell(entry, index) {
+  if (!entry) return h("div", { "data-entry": "missing", title: `the log has no entry at index ${index}` });
+  const state = entry.committed ? "committed" : "not committed";
+  const title = `index ${index}, term ${entry.term}: ${entry.text} (${state})`;
+  return h("div", { class: entry.colour, "data-entry": state, title }, h("span", {}, entry.text === "no-op" ? "–" : entry.text));
+}
+
+/**
+ * The names, which stay in view, and beside them the diagram.
+ * @param {View} view
+ */
+export function diagramOf({ peers, diagram: { svg: inside, lane, width, height } }) {
+  return [
+    h("div", { style: `line-height: ${lane}px; height: ${height}px` }, ...peers.map(({ name }) => h("div", {}, name))),
+    svg(inside, { style: `flex: 1 0 ${width}px; height: ${height}px` }),
+  ];
+}

@@ -1,0 +1,255 @@
+// The stepper: the peers, what can happen next, and the diagram. The kernel decides everything; this only shows it.
+
+import { h, setData, setText, themeOf } from "../../../groupkit/timeline/js/drawing.js";
+import { backToCell, keepReadersCell } from "../../../groupkit/timeline/js/picture.js";
+import { hideStill, saveStill } from "../saved.js";
+import { Place, SidePanel } from "../side_panel.js";
+import { diagramOf, icon, peerRow } from "./parts.js";
+
+/** @import { Choice, Fault, Outlook, View } from "./types.js" */
+
+const LATE = 1000; // milliseconds without an answer, until the page says so
+const LOOK = 250; // milliseconds without a step, until the kernel looks whether a violation can still be reached
+const SAVE = 700; // milliseconds without a step, until the picture for the saved notebook is made
+const SIGNS = { holds: "✓", broken: "✗", open: "…" };
+
+/** @param {string} step */
+const pretty = (step) => step.replace(" -> ", " → ");
+
+class Board {
+  /** @type {View | null} */
+  view = null;
+  store = { ended: "" }; // for the panel beside the text
+  page = String(Math.random());
+  late = 0;
+
+  /** @param {(content: object) => void} send */
+  constructor(send) {
+    this.send = send;
+    this.undo = this.tool("Undo", "u", () => this.go(-1));
+    this.redo = this.tool("Redo", "r", () => this.go(1));
+    this.reset = this.tool("Start again", "s", () => this.goTo(0));
+    const hint = this.tool("Hint", "h", () => this.ask({ do: "hint" }, "Searching…"));
+    const copy = this.tool("Copy as cell", "c", () => this.ask({ do: "cell", page: this.page }));
+    this.last = h("select", { "aria-label": "The steps so far", onchange: () => this.goTo(this.last.selectedIndex) });
+    this.checks = h("div", { class: "gk-checks" });
+    this.violation = h("div", { class: "gk-violation", role: "alert" });
+    this.says = h("div", { class: "gk-says", role: "status" });
+    this.step = h("span", { role: "status" });
+    this.outlook = h("div", { class: "gk-outlook", role: "status" });
+    this.peers = h("div", { class: "gk-rows", role: "group", "aria-label": "Peers" });
+    this.effects = h("ul", { class: "gk-effects", "aria-label": "What this step did", "aria-live": "polite" });
+    this.left = h("span");
+    this.events = h("div", { class: "gk-events", role: "group", "aria-label": "What happens next" });
+    this.diagram = h("div", { class: "gk-diagram", role: "img", "aria-label": "Space-time diagram of the steps", onclick: (/** @type {any} */ event) => {
+      const place = event.target.closest("[data-to]")?.dataset.to;
+      if (place) this.goTo(Number(place));
+    } });
+    /** @type {HTMLElement} */
+    this.root = h("div", { class: "gk gk-stepper", tabindex: "-1", hidden: true, "data-lm-suppress-shortcuts": "true" },
+      h("div", { class: "gk-tools" }, this.undo, this.redo, this.reset, hint, copy),
+      h("div", { class: "gk-halves" },
+        h("div", { class: "gk-so-far" }, this.checks, this.peers, this.diagram),
+        h("div", { class: "gk-moves" }, h("div", { class: "gk-did" }, h("div", { class: "gk-last" }, this.step, icon("open"), this.last), this.effects),
+          this.violation, h("div", { class: "gk-title" }, "Choose what happens next", this.left), this.says, this.events, this.outlook)));
+    keepReadersCell(this.root);
+    this.root.addEventListener("keydown", (event) => this.key(event));
+  }
+
+  /**
+   * @param {string} text
+   * @param {string} key
+   * @param {() => void} onclick
+   * @returns {HTMLButtonElement}
+   */
+  tool(text, key, onclick) {
+    return h("button", { type: "button", "aria-keyshortcuts": key, onclick }, text);
+  }
+
+  /** @param {number} steps */
+  go(steps) {
+    this.ask({ do: "go", steps });
+  }
+
+  /** @param {number} place */
+  goTo(place) {
+    this.go(place - (this.view?.place ?? 0));
+  }
+
+  /** @param {object} content */
+  ask(content, ifLate = "The kernel is busy. If it was restarted, run the cell again.") {
+    this.late ||= window.setTimeout(() => setText(this.says, ifLate), LATE);
+    this.send(content);
+  }
+
+  /** @param {any} content */
+  receive(content) {
+    clearTimeout(this.late);
+    this.late = 0;
+    this.root.hidden = false;
+    if (content.k === "view") this.show(content);
+    else if (content.k === "error") setText(this.says, content.text);
+    else if (content.k === "cell" && content.page === this.page) this.copy(content.text);
+  }
+
+  /** @param {View & Outlook} view */
+  show(view) {
+    const { place, steps } = view;
+    const focused = this.root.contains(document.activeElement) ? document.activeElement : null;
+    this.view = view;
+    this.undo.disabled = this.reset.disabled = !place;
+    this.redo.disabled = place === steps.length;
+    const lines = [`${view.name}: no step yet`, ...steps.map((step, at) => `Step ${at + 1}: ${pretty(step)}`)];
+    this.last.replaceChildren(...lines.map((line, at) => h("option", { selected: at === place }, line)));
+    setText(this.step, lines[place]);
+    this.checks.replaceChildren(...view.checks.map(({ text, state }) => h("span", { "data-check": state, title: state }, `${SIGNS[state]} ${text}`)));
+    this.effects.replaceChildren(...view.effects.map(({ kind, text }) => h("li", { "data-kind": kind }, icon(kind), h("span", {}, text))));
+    if (!place && view.off.length) this.effects.append(h("li", { "data-kind": "lost" }, icon("lost"), `rules off: ${view.off.join(", ")}`));
+    setText(this.violation, view.violation && [`Violation: ${view.violation}`, ...view.notes].join("\n"));
+    this.showOutlook(view);
+    const possible = view.events.some(({ waits }) => !waits);
+    setText(this.says, view.hint ? pretty(view.hint) : possible || view.violation ? "" : "No message, request or timer is left within the limits.");
+    setText(this.left, view.left && `left: ${view.left}`);
+    const longest = Math.max(1, ...view.peers.map(({ log }) => log?.length ?? 0));
+    this.peers.replaceChildren(...view.peers.map((peer) => peerRow(peer, longest, peer.faults.map((fault) => this.button(fault)))));
+    this.events.replaceChildren(...view.events.map((choice, at) => this.row(choice, at)));
+    setData(this.root, { place });
+    this.diagram.replaceChildren(...diagramOf(view));
+    this.followTheme();
+    this.diagram.scrollLeft = this.diagram.scrollWidth;
+    this.events.scrollTop = 0;
+    reveal(this.peers, this.peers.querySelector("[data-acted]"));
+    reveal(this.effects, this.effects.querySelector("[data-kind=error]"));
+    const marked = this.root.querySelector("[data-marked]");
+    if (focused && marked instanceof HTMLElement) marked.focus();
+    else if (focused?.matches(":disabled") || focused?.isConnected === false) (this.events.querySelector("button:enabled") ?? this.root).focus();
+  }
+
+  /** @param {Outlook} what */
+  showOutlook({ outlook, back }) {
+    if (outlook === (this.outlook.firstChild?.textContent ?? "")) return;
+    this.outlook.replaceChildren(...(outlook ? [h("span", {}, outlook)] : []));
+    if (back !== null) this.outlook.append(h("button", { type: "button", title: `Undo step ${back + 1} and all later ones`, onclick: () => this.goTo(back) }, "Go back"));
+  }
+
+  /**
+   * @param {Choice} choice
+   * @param {number} place
+   */
+  row({ step, kind, faults, waits }, place) {
+    const key = !waits && place < 9 ? String(place + 1) : null;
+    const main = this.button({ label: "", step }, { class: "gk-choice", disabled: Boolean(waits), "aria-keyshortcuts": key });
+    const text = pretty(step);
+    const link = kind === "deliver" ? text.indexOf(": ") + 1 : 0;
+    const words = h("span", {}, h("b", {}, text.slice(0, link)), text.slice(link), waits ? h("i", {}, ` (${waits})`) : null);
+    main.append(icon(kind === "deliver" ? "message" : kind), words, h("kbd", {}, key));
+    return h("div", {}, main, ...faults.map((fault) => this.button(fault)));
+  }
+
+  /** @param {Fault} what */
+  button({ label, step }, more = {}) {
+    const marks = { "data-step": step, "data-marked": step === this.view?.marked };
+    return h("button", { type: "button", title: step, "aria-label": step, onclick: () => this.ask({ do: "take", step }), ...marks, ...more }, label);
+  }
+
+  followTheme() {
+    if (this.root.isConnected) setData(this.root, { theme: themeOf(this.root).dark ? "dark" : "light" });
+  }
+
+  /**
+   * Also shows the text, to be copied by hand: some pages may not write to the clipboard.
+   * @param {string} text
+   */
+  copy(text) {
+    const area = h("textarea", { readonly: true, rows: "2", wrap: "off", "aria-label": "Python, to paste into a cell" }, text);
+    const label = h("div", {}, "Copy this into a cell:");
+    this.says.replaceChildren(label, area);
+    area.focus();
+    area.select();
+    navigator.clipboard?.writeText(text).then(() => setText(label, "Copied. Paste it into a cell."), () => {});
+  }
+
+  /**
+   * Plain keys stay here. Escape goes back to the notebook, and keys that run a cell run the selected one.
+   * @param {any} event
+   */
+  key(event) {
+    const modified = event.ctrlKey || event.metaKey || event.altKey;
+    const runs = event.key === "Enter" && (modified || event.shiftKey);
+    const leaves = runs || event.key === "Escape";
+    if (leaves ? backToCell(this.root, runs ? event : null) : !modified && this.shortcut(event.key, event.target)) event.preventDefault();
+    if (!modified || event.defaultPrevented) event.stopPropagation();
+  }
+
+  /**
+   * Returns whether the key means something.
+   * @param {string} key
+   * @param {HTMLElement} target
+   */
+  shortcut(key, target) {
+    const button = [...this.root.querySelectorAll("button")].find((one) => one.getAttribute("aria-keyshortcuts") === key.toLowerCase());
+    button?.click();
+    if (!["ArrowDown", "ArrowUp"].includes(key) || target.matches("select, textarea")) return Boolean(button);
+    const choices = [...this.events.querySelectorAll(".gk-choice:enabled")];
+    const at = choices.findIndex((one) => one.parentElement.contains(target));
+    choices.at(key === "ArrowDown" ? (at + 1) % choices.length : Math.max(at, 0) - 1)?.focus();
+    return true;
+  }
+}
+
+/**
+ * Scrolls `box`, and nothing around it, until `part` can be seen.
+ * @param {HTMLElement} box
+ * @param {Element | null} part
+ */
+function reveal(box, part) {
+  if (!part) return;
+  const [outer, inner] = [box.getBoundingClientRect(), part.getBoundingClientRect()];
+  if (inner.top < outer.top || inner.bottom > outer.bottom) box.scrollTop += inner.top - outer.top;
+}
+
+export default {
+  /** @param {{model: any, el: HTMLElement}} view */
+  render({ model, el }) {
+    const channel = model.get("_channel") ? new BroadcastChannel(model.get("_uid")) : null;
+    const board = new Board((content) => (channel ? channel.postMessage(content) : model.send(content)));
+    const waiting = h("div", { class: "gk-waiting", role: "status" }, "The kernel is busy. The peers appear as soon as it answers.");
+    const still = el.matches(".jupyter-widgets-disconnected") ? null : hideStill(model.get("_uid"));
+    /** @type {Place | null} */
+    let place = null;
+    let [saving, asking, ahead] = [0, 0, 0];
+    const settle = () => {
+      const panel = !place && board.view && el.isConnected ? SidePanel.around(el) : null;
+      if (panel) place = new Place(panel, board, el, model.get("_shown"));
+    };
+    /** @param {any} content */
+    const receive = (content) => {
+      if (content.k === "still") return saveStill(model, el, content.data);
+      if (content.k === "outlook") return board.showOutlook(content);
+      waiting.remove();
+      board.receive(content);
+      settle();
+      for (const timer of [asking, saving, ahead]) clearTimeout(timer);
+      if (content.k !== "error" && board.view?.place && !board.view.violation) ahead = window.setTimeout(() => board.send({ do: "look" }), LOOK);
+      if (content.k !== "error" && model.widget_manager?.context) saving = window.setTimeout(() => board.send({ do: "save" }), SAVE);
+    };
+    // JupyterLab may lose a message while it connects to the kernel, so the page asks again, ever less often.
+    const open = (pause = 2000) => {
+      asking = window.setTimeout(open, pause, 2 * pause);
+      board.send({ do: "open" });
+    };
+    const looking = setInterval(() => { // a cell may come onto the page late, and the theme may change
+      settle();
+      board.followTheme();
+    }, 500);
+    el.append(board.root, waiting);
+    model.on("msg:custom", receive);
+    open();
+    return () => {
+      model.off("msg:custom", receive);
+      for (const timer of [looking, saving, asking, ahead, board.late]) clearTimeout(timer);
+      for (const element of [still, waiting, board.root]) element?.remove();
+      for (const part of [channel, place]) part?.close();
+    };
+  },
+};
