@@ -1,6 +1,6 @@
 """Questions that only private names of asyncio can answer, and the one use of ctypes.
 
-``tests/runtime/test_internals.py`` asks each of them, so it fails on a Python that has changed such a name.
+``tests/runtime/test_asyncio_internals.py`` asks each of them, so it fails on a Python that has changed such a name.
 """
 
 from __future__ import annotations

@@ -6,8 +6,8 @@ import pytest
 
 from groupkit_widgets import Stepper
 from tests.browser.test_stand_ins import RENDER, THEMES, UNREADABLE
-from tests.experiments.test_stepping_effects import SHORT
-from tests.widgets.test_stepper import page_of
+from tests.experiments.explore.test_stepping_effects import SHORT
+from tests.widgets.stepper.test_stepper import page_of
 
 SETUP = """
 import asyncio

@@ -1,0 +1,80 @@
+"""A table for a platform gives points only to those who have earned them."""
+
+import csv
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from groupkit.exercises import __main__ as command
+from groupkit.exercises.classroom.gradebooks import Participant, for_canvas, for_moodle, read_worksheet
+from tests.exercises.classroom.test_submissions import DISK, found, packed, table
+
+# in the worksheet, and in the names of files
+PEOPLE = [("Zoë Lee", "Zoë Lee"), ("Al O'Hara", "Al OHara"), ("Ray, Bob", "Ray, Bob"), ("Jo_Kim", "Jo Kim")]
+GROUPS = [("Group A", "Group A"), ("R&D", "Ramp;D"), ("1.1", "1.1"), ("11", "11"), ("Zoë Lee", "Zoë Lee")]
+
+
+def graded(folder, names):
+    """In place of points, each submission has the name of its first file."""
+    return [(one, min(one.files)) for one in found(folder, names).submissions]
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_with_a_worksheet_everybody_gets_the_points_of_their_own_file(seed, tmp_path):
+    random, kind, anonymous = Random(seed), ("alone", "groups", "members")[seed % 3], seed % 2
+    sheet, own = [["Identifier", "Full name", "Group"]], {}
+    for number in random.sample(range(12), 8):  # participants and groups share numbers
+        name, written = ("", "Participant") if anonymous else random.choice(PEOPLE)
+        place, (group, as_file) = random.choice([*enumerate(GROUPS)])
+        folder = {
+            "alone": f"{written}_{number}",
+            "groups": f"{as_file}_{place}" if place else as_file,  # the default group has no number
+            "members": f"{as_file}-{written}_{number}",
+        }[kind]
+        sheet.append([f"Participant {number}", name, "" if kind == "alone" else group])
+        own[f"Participant {number}"] = f"{folder}_assignsubmission_file/a.py"
+    sheet.append(["Participant 99", "Zoë Lee", "" if kind == "alone" else "Absent"])
+    with open(tmp_path / "sheet", "w", newline="", encoding=random.choice(["utf-8-sig", "cp1252", "utf-16"])) as file:
+        csv.writer(file, delimiter=random.choice(",;\t")).writerows(sheet)
+    rows, _ = for_moodle(graded(tmp_path, own.values()), read_worksheet(tmp_path / "sheet"))
+    assert {row[0]: row[2] for row in rows[1:]} == own
+
+
+def test_who_is_not_clearly_in_the_worksheet_is_named(tmp_path):
+    sheet = [Participant("1", "Al", ""), Participant("2", "Bo", "x_y"), Participant("3", "Cy", "x y")]
+    names = [f"{one}_assignsubmission_file/a.py" for one in ("Owls_1", "x y_2")]
+    rows, notes = for_moodle(graded(tmp_path, names), sheet)
+    assert not rows[1:] and "'Owls' is not in the worksheet" in notes[0] and "several groups" in notes[1]
+
+
+@pytest.mark.parametrize("name", ["aB3xZ", "17abc", "12345"])
+def test_anonymous_files_of_canvas_stay_together_and_get_no_table(name, tmp_path):
+    names = [f"anon_{name}_901_05_raft.py", f"anon_{name}_902_helper.py", "LATE_anon_Zz9Zz_903_a.py"]
+    marks = graded(tmp_path, [*names, "anon_zZ9zZ_text.html"])
+    assert {one.student: [path.name for path in one.files.values()] for one, _ in marks} == {
+        f"anon_{name}": ["05_raft.py", "helper.py"], "anon_Zz9Zz": ["a.py"], "anon_zZ9zZ": ["text.html"],
+    }  # fmt: skip
+    rows, (note,) = for_canvas(marks, "Sheet 2")
+    assert not rows and "anonymous" in note
+
+
+def test_a_number_in_the_name_of_a_team_is_no_student(tmp_path):
+    assert not for_canvas(graded(tmp_path, ["team_1_23_456_a.py", "owls_24_457_a.py"]), "Sheet 2").rows
+
+
+def test_the_command_asks_for_the_worksheet_of_groups(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("all.zip").write_bytes(packed({"Group A_17_assignsubmission_file/a.py": DISK}))
+    call = ["class", "disk", "all.zip"]
+    assert command.main([*call, "--file", "none"]) == 0
+    assert "--worksheet" in capsys.readouterr().out and not Path("grades-moodle.csv").exists()
+    sheet = "Identifier,Full name,Group\nParticipant 17,Al,Group B\nParticipant 3,Bo,Group A\n"
+    Path("sheet.csv").write_text(sheet, encoding="utf-8")
+    assert command.main([*call, "--worksheet", "sheet.csv"]) == 0
+    assert table("grades-moodle.csv")[1:] == [["Participant 3", "Bo", "10", ""]]
+    assert "Allow updating records" in capsys.readouterr().out
+    for wrong, words in {"all.zip": "column 'Identifier'", "grades-moodle.csv": "would be overwritten"}.items():
+        with pytest.raises(SystemExit):
+            command.main([*call, "--worksheet", wrong])
+        assert words in capsys.readouterr().err

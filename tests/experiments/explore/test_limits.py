@@ -1,0 +1,168 @@
+"""What ``explore`` does when it cannot try everything, and what it says about a result that means little."""
+
+import subprocess
+import sys
+import threading
+from contextlib import suppress
+
+import pytest
+
+from groupkit import Node, Rules, explore
+from groupkit.textbook import Raft
+from tests.experiments.explore.test_explore import PROPOSALS, Hasty, Paxos, agreement, same_history
+
+WEAK = Rules().without("pre_vote", "check_quorum")
+
+
+@pytest.mark.parametrize(
+    ("given", "steps"),
+    [
+        ({"node": Hasty, "invariants": [agreement], "requests": PROPOSALS}, 10),
+        ({"rules": WEAK.without("log_up_to_date"), "timers": 2, "requests": {"a": "x"}}, 12),
+    ],
+)
+def test_random_walks_find_what_a_search_does_not_reach(given, steps):
+    """The way that is shown is the shortest one, if a little more search finds it."""
+    result = explore(**given, most_states=300, progress=False)
+    assert (result.verdict, len(result.steps)) == ("broken", steps)
+
+
+def test_what_a_walk_finds_is_made_shorter():
+    """A walk has up to 120 steps. The same budget gives the same steps."""
+
+    class IgnoresTheLog(Raft):
+        def grants_vote(self, candidate, term, last_index, last_term):
+            return self.vote in (None, candidate)
+
+    limits = {"timers": 4, "requests": {"a": "x", "b": "y"}, "most_states": 300}
+    first, second = (explore(IgnoresTheLog, invariants=[same_history], **limits, progress=False) for _ in range(2))
+    assert first.verdict == "broken" and len(first.steps) <= 20
+    assert first.steps == second.steps
+    assert first.cluster.violations
+    assert "walks of up to 120 steps found this; " in first.notes[0]
+
+
+def test_walks_that_find_nothing():
+    result = explore(Paxos, invariants=[agreement], requests=PROPOSALS, most_states=300, progress=False)
+    assert result.why == "not everything was tried within 300 states"
+    (note,) = result.notes
+    assert "walks of up to 120 steps found nothing; 30" in note
+    assert note in repr(result) and note in result._repr_html_()
+    assert explore(start=result, progress=False).states == 2_068
+
+
+def test_a_walk_finds_an_exception():
+    class Careless(Node):
+        def __init__(self):
+            self.count = 0
+
+        def on_client_request(self, request, value):
+            self.broadcast("ping")
+
+        def on_ping(self, sender):
+            self.count += 1
+            assert self.count < 20
+            self.send(sender, "ping")
+
+    result = explore(Careless, 2, requests={"a": 1}, most_states=10, progress=False)
+    assert result.why.startswith("b has stopped: Careless.on_ping raised AssertionError")
+    assert len(result.steps) == 40 and not result.cluster["b"].alive
+
+
+def on_a_thread(call):
+    results = []
+    thread = threading.Thread(target=lambda: results.append(call()))
+    thread.start()
+    thread.join(20)
+    return results[0]
+
+
+@pytest.mark.parametrize("where", [lambda call: call(), on_a_thread])
+def test_a_handler_that_never_returns_ends_with_the_search(where):
+    class Endless(Node):
+        def on_client_request(self, request, value):
+            while value:
+                with suppress(Exception):
+                    value += 1
+
+    result = where(lambda: explore(Endless, 1, requests={"a": 1}, seconds=0.1, progress=False))
+    assert result.why == "the event 'a client asks a for 1' did not end within 0.1 seconds"
+
+
+def test_a_debugger_works_after_a_search():
+    script = "import sys, groupkit; groupkit.explore(timers=1); sys.settrace(lambda *_: None); print((lambda: 7)())"
+    assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60).stdout == "7\n"
+
+
+# -- Notes
+
+
+class Clock(Node):
+    def __init__(self):
+        self.late = False
+
+    def on_start(self):
+        self.after(1, self.look)
+
+    def look(self):
+        self.late = self.random.random() > 0.5 and self.now > 3
+
+
+class Counts(Node):
+    def __init__(self):
+        self.count = 0
+
+    def on_client_request(self, request, value):
+        self.send("b", "ping", number=0)
+
+    def on_ping(self, sender, number):
+        self.count += 1
+        self.send(sender, "ping", number=number + 1)
+
+
+def in_time(nodes):
+    return not nodes["a"].late
+
+
+def forgets_return(nodes):
+    len(nodes) == 2  # noqa: B015
+
+
+@pytest.mark.parametrize(
+    ("given", "note"),
+    [
+        ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.now, which stands still: what"),
+        ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.random, and only samples of random()"),
+        ({"node": Raft, "requests": {"a": 1}}, "no timer ran out: timers=1 allows one"),
+        ({"node": Raft, "requests": {"a": 1}}, "there are no invariants: only an exception in a handler"),
+        ({"node": Raft, "timers": 1, "invariants": [forgets_return]}, "forgets_return cannot fail: it returns nothing"),
+        ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "with ignore='count'"),
+        ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "the field 'number' of 'ping' has"),
+    ],
+)
+@pytest.mark.filterwarnings("ignore:explore says 'holds', but Clock", "ignore:explore says 'holds', but no timer")
+def test_a_result_says_why_it_may_mean_little(given, note):
+    assert [one for one in explore(**given, progress=False).notes if note in one]
+
+
+def test_a_search_from_a_violation_says_where_it_began():
+    def no_leader(nodes):
+        return all(node.role != "leader" for node in nodes)
+
+    led = explore(timers=1, invariants=[no_leader], progress=False)
+    result = explore(start=led, requests={"a": "x"}, timers=0, progress=False)
+    assert f"the search began after the {len(led.steps)} steps of start: it says nothing about" in repr(result)
+
+
+def test_time_and_chance_are_noticed_inside_a_generator_or_a_lambda():
+    class Gambler(Node):
+        def __init__(self):
+            self.late = False
+
+        def on_client_request(self, request, value):
+            self.late = any(self.now > limit for limit in (1, 2))
+            self.answer(request, min(self.peers, key=lambda peer: self.random.random()))
+
+    with pytest.warns(RuntimeWarning, match=r"Gambler uses self\.(now|random)"):
+        notes = " ".join(explore(Gambler, requests={"a": 1}, progress=False).notes)
+    assert "Gambler uses self.now" in notes and "Gambler uses self.random" in notes

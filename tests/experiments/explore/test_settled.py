@@ -1,0 +1,182 @@
+"""``explore(settled=...)``: the goal can be reached from every state, once the faults have ended."""
+
+from itertools import count
+
+import pytest
+
+from groupkit import Node, explore, textbook
+from groupkit.experiments.explore import search
+from groupkit.experiments.explore.liveness import settle
+from tests.experiments.explore import course
+from tests.experiments.explore.course import a_leader, all_arrived, nobody_blocked, nobody_waits
+
+A, AB = {"a": 1}, {"a": 1, "b": 1}
+
+
+class Token(Node):
+    """The network is never quiet, and only a timer leads to the goal."""
+
+    leads = False
+
+    def on_start(self):
+        if self.id == "a":
+            self.send("b", "token")
+            self.after(1, self.lead)
+
+    def on_token(self, sender):
+        self.send(sender, "token")
+
+    def lead(self):
+        self.leads = True
+
+
+def led(nodes):
+    return any(node.role == "leader" for node in nodes)
+
+
+@pytest.mark.parametrize(
+    ("node", "goal", "limits", "waiting"),
+    [
+        (course.Ricart, nobody_waits, {"requests": AB, "timers": 1}, ""),
+        (course.RicartDeadlock, nobody_waits, {"requests": AB, "timers": 1}, "ab"),
+        (course.Ricart, nobody_waits, {"requests": A, "timers": 1, "down": 1}, "a"),
+        (course.TwoPhase, nobody_blocked, {"requests": A, "timers": 1, "crashes": 1}, ""),
+        (course.TwoPhase, nobody_blocked, {"peers": 2, "requests": A, "timers": 1, "losses": 1}, "b"),
+        (course.TwoPhaseAsking, nobody_blocked, {"requests": A, "timers": 1, "losses": 1}, ""),
+        (course.TwoPhaseAsking, nobody_blocked, {"requests": A, "timers": 1, "down": 1}, "bc"),
+        (course.ThreePhase, nobody_blocked, {"requests": A, "timers": 1, "down": 1}, ""),
+        (course.Bit, all_arrived, {"peers": 2, "timers": 2, "losses": 1}, ""),
+        (course.BitSilent, all_arrived, {"peers": 2, "timers": 2, "losses": 1}, "a"),
+        (course.Ring, a_leader, {"requests": AB}, ""),
+        (course.RingSwallows, a_leader, {"requests": AB}, "abc"),
+        (course.RingForever, a_leader, {"requests": AB}, "abc"),
+        (course.Polite, a_leader, {"peers": 2, "requests": AB, "timers": 2}, ""),
+        (Token, a_leader, {"peers": 2, "timers": 0}, ""),
+        (textbook.Raft, led, {"timers": 1, "down": 1}, ""),
+        (None, led, {"timers": 1, "down": 1}, ""),
+        (None, led, {"timers": 1, "down": 2}, "c"),
+    ],
+)
+def test_protocols_of_courses(node, goal, limits, waiting):
+    result = explore(node, settled=goal, **limits)
+    assert (result.verdict, result.waiting) == ("broken" if waiting else "holds", tuple(waiting)), result
+    assert f"{goal.__name__} can {'no longer' if waiting else 'always'} be reached" in result.why
+    assert "eventually" not in repr(result)
+
+
+def blocked():
+    return explore(course.TwoPhaseAsking, requests=A, settled=nobody_blocked, down=1)
+
+
+def test_the_result_shows_the_way_in_and_who_waits():
+    result = blocked()
+    assert sorted(result.steps) == [
+        "a -> b: prepare()", "a -> c: prepare()", "a client asks a for 1", "a crashes and stays down",
+    ]  # fmt: skip
+    assert "b and c wait, and only this happens again and again: the timer ask of b runs out" in result.why
+    assert "b waits with state='prepared'" in repr(result)
+    assert [peer.alive for peer in result.cluster] == [False, True, True]
+
+
+def test_a_search_goes_on_from_a_violation_and_a_peer_stays_down():
+    prepared = explore(course.TwoPhase, requests=A, invariants=[nobody_blocked])
+    assert explore(start=prepared, settled=nobody_blocked, timers=0)
+    assert explore(start=prepared, settled=nobody_blocked, losses=1).steps[:2] == prepared.steps
+    assert explore(start=blocked(), timers=1, crashes=1, invariants=[lambda nodes: len(nodes) == 2])
+    assert explore(start=blocked(), settled=nobody_blocked).waiting == ("b", "c")
+
+
+def test_an_incomplete_search_finds_a_trap_and_never_holds():
+    assert explore(course.RicartDeadlock, requests=AB, settled=nobody_waits, most_states=12).verdict == "broken"
+    part = explore(course.Ricart, requests=AB, settled=nobody_waits, most_states=12, timers=0)
+    assert part.verdict == "gave up" and "can always be reached" in explore(start=part).why
+
+
+class Counts(Node):
+    def on_start(self):
+        self.count = 0
+        self.after(1, self.tick)
+
+    def tick(self):
+        self.count += 1
+        self.after(1, self.tick)
+
+
+def far(nodes):
+    return nodes[0].count > 1_500
+
+
+def test_a_goal_that_is_too_far_away_is_no_verdict():
+    result = explore(Counts, 1, timers=0, settled=far, most_states=10)
+    assert (result.verdict, result.why) == ("gave up", "far was not reached in the 1,000 states tried after the start")
+    assert explore(start=result)
+
+
+def test_the_seconds_and_the_stop_button_end_it_and_it_can_go_on(monkeypatch):
+    def press(*arguments, **named):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(search, "time", type("Clock", (), {"monotonic": count().__next__}))
+        late = explore(Counts, 1, timers=0, settled=far, seconds=4)
+        patch.setattr(settle, "way_back", press)
+        stopped = explore(Counts, 1, timers=0, settled=far)
+    assert late.why == "not everything was tried within 4 seconds" and "it was stopped" in stopped.why
+    assert explore(start=late) and explore(start=stopped)
+
+
+def test_an_exception_behind_the_limits_is_a_violation():
+    class Fails(Counts):
+        def tick(self):
+            super().tick()
+            assert self.count < 3
+
+    result = explore(Fails, 1, timers=0, settled=far)
+    assert result.why.startswith("a has stopped: Fails.tick raised") and len(result.steps) == 3
+
+
+def test_a_trap_must_hold_a_live_cluster_too():
+    class Polls(Counts):
+        def tick(self):
+            self.count = 2_000 * (self.now > 10)
+            self.after(1, self.tick)
+
+    result = explore(Polls, 1, timers=0, settled=far)
+    assert result.verdict == "gave up" and "by the clock" in result.why
+
+
+def test_a_goal_may_assert_and_take_messages_or_the_history():
+    def answered(nodes, history):
+        assert all(one.ret is not None for one in history)
+
+    read = {"a": ("get", "x")}
+    assert explore(course.ABD, requests=read, settled=answered, losses=1)
+    assert explore(course.ABD, requests=read, settled=answered, losses=2).verdict == "broken"
+    assert explore(course.Ring, requests=A, settled=lambda nodes, messages: not messages)
+    assert explore(course.RingForever, requests=A, settled=lambda nodes, messages: not messages).verdict == "broken"
+
+
+def test_a_goal_about_a_peer_that_is_down_is_named():
+    with pytest.warns(RuntimeWarning, match="counted as reached"):
+        result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1, timers=0)
+    assert "assumed: the goal counts as reached where it asks for a peer that is down" in repr(result)
+
+
+@pytest.mark.parametrize(
+    ("given", "text"),
+    [
+        ({"settled": [a_leader]}, "settled takes one function of the nodes"),
+        ({"settled": True}, "settled takes one function of the nodes"),
+        ({"settled": lambda: True}, "settled takes one function of the nodes"),
+        ({"settled": lambda nodes: {}.get("done")}, "must return True or False, not None"),
+        ({"settled": lambda nodes: (node.leads for node in nodes)}, "must return True or False, not <gen"),
+        ({"settled": lambda nodes, seen=[]: not seen.append(1)}, "a goal must only read"),
+        ({"settled": lambda nodes: not setattr(nodes[0], "leads", 5)}, "the goal has changed a node"),
+        ({"down": 1}, "down=1 needs settled=goal"),
+        ({"settled": a_leader, "down": 3}, "down=3 leaves none of the 3 peers"),
+        ({"settled": a_leader, "down": "a"}, "down"),
+    ],
+)
+def test_wrong_arguments(given, text):
+    with pytest.raises((TypeError, ValueError), match=text):
+        explore(course.Ring, requests=A, **given)

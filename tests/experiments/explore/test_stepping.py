@@ -1,0 +1,153 @@
+"""``Stepping``: a protocol by hand."""
+
+from inspect import signature
+from random import Random
+
+import pytest
+
+from groupkit import Node, Rules, Stepping, check, explore
+from tests.experiments.explore import course
+from tests.experiments.explore.test_against_a_plain_search import case, logs
+from tests.experiments.explore.test_settled import Counts, far
+
+TWICE = {"rules": Rules().without("pre_vote", "check_quorum", "one_vote_a_term"), "timers": 2}
+BLOCKS = {"node": course.TwoPhaseAsking, "requests": {"a": 1}, "settled": course.nobody_blocked, "down": 1}
+
+
+class Coin(Node):
+    def __init__(self):
+        self.decided, self.seen = self.random.choice((0, 1)), []
+
+    def on_client_request(self, request, value):
+        self.answer(request, 1 / self.random.choice(value))
+
+
+class NeverTwo:
+    """Remembers who was inside."""
+
+    def __init__(self):
+        self.seen = set()
+
+    def __call__(self, nodes):
+        self.seen |= {node.id for node in nodes if node.inside}
+        return len(self.seen) < 2
+
+
+class Alone(Node):
+    def on_client_request(self, request, value):
+        self.answer(request)
+
+
+BROKEN = [
+    TWICE,
+    BLOCKS,
+    {"node": course.BitSilent, "peers": 2, "losses": 1, "settled": course.all_arrived},
+    {"node": course.Bit, "peers": 2, "duplicates": 1, "ordered": False, "invariants": [course.in_order]},
+    {"node": course.Ricart, "peers": 2, "requests": {"a": 1, "b": 1}, "timers": 1, "invariants": [NeverTwo()]},
+    {"node": Coin, "invariants": [course.agreed]},
+    {"peers": {"x": Coin}, "requests": [("x", (1, 0)), ("x", (1, 0))], "crashes": 1},
+    {
+        "node": Alone,
+        "requests": {"a": ("put", "x", 1), "b": ("get", "x")},
+        "invariants": [check.Linearizable(check.KeyValueModel)],
+    },
+    {"timers": 1, "voters": {"a": ["a", "c"]}, "invariants": [lambda nodes: not nodes["a"].log]},
+]
+
+
+def test_it_takes_the_arguments_of_explore():
+    assert list(signature(Stepping).parameters) == list(signature(explore).parameters)
+
+
+@pytest.mark.parametrize("given", BROKEN)
+def test_hints_lead_to_a_violation_and_the_cell_repeats_it(given):
+    play = Stepping(**given)
+    for left in range(len(play.hint().steps), 0, -1):
+        assert not play.violation and f"is {left} step" in play.hint().text
+        play.take(play.hint().steps[0])
+    assert play.violation and play.hint().steps == []
+    assert repr(play.violation) in play.as_cell()
+    exec(play.as_cell(), {})
+
+
+@pytest.mark.parametrize("given", BROKEN)
+def test_redo_follows_a_result(given):
+    result = explore(**given)
+    play = Stepping(result)
+    assert play.steps == []
+    play.take(result.steps[0])
+    play.redo(99)
+    assert (play.steps, play.violation) == (result.steps, result.why)
+    exec(play.as_cell(), {})
+
+
+def test_a_search_in_stages():
+    first = explore(course.TwoPhase, requests={"a": 1}, invariants=[course.nobody_blocked])
+    second = explore(start=first, losses=1, settled=course.nobody_blocked)
+    play = Stepping(second)
+    play.redo(99)
+    assert play.violation == second.why
+    exec(play.as_cell(), {})
+    play = Stepping(start=first, crashes=1)
+    assert play.steps == first.steps and "b crashes and restarts" in play.choices
+
+
+def test_undo_and_another_way():
+    play = Stepping(**TWICE, losses=1)
+    play.take("the election timeout runs out at a", "a -> b", "b -> a")
+    assert play.nodes["a"].role == "leader" and len(play.timeline.leadership()) == 1
+    assert play.plot().figure
+    play.undo(2)
+    assert play.nodes["a"].role == "candidate"
+    play.take("the election timeout runs out at a")
+    play.redo()
+    assert len(play.steps) == 2 and play.hint().steps is None and "Undo a step" in play.hint().text
+
+
+def test_a_search_that_gives_up_does_not_say_safe():
+    assert "there may be one" in Stepping(course.Ring, requests={"a": 1}, most_states=2).hint().text
+
+
+def test_a_goal_that_is_too_far_away_does_not_pass_silently():
+    with pytest.warns(RuntimeWarning, match="not reached in 1,000 states"):
+        assert not Stepping(Counts, 1, settled=far).violation
+
+
+def test_nodes_are_copies():
+    play = Stepping(Coin)
+    play.nodes["a"].seen.append(1)
+    assert play.nodes["a"].seen == []
+
+
+@pytest.mark.parametrize(
+    ("step", "text"),
+    [("b -> c", "step 2, 'b -> c', cannot happen now. Take one"), ("a -> ", "fits several"), (0, "takes sentences")],
+)
+def test_a_wrong_step_changes_nothing(step, text):
+    play = Stepping(**BLOCKS)
+    with pytest.raises((TypeError, ValueError), match=text):
+        play.take("a client", step)
+    assert play.steps == []
+
+
+def test_wrong_arguments():
+    class Endless(Node):
+        def on_client_request(self, request, value):
+            while value:
+                value += 1
+
+    with pytest.raises(TypeError, match="for others, give start=result"):
+        Stepping(explore(**BLOCKS), losses=1)
+    with pytest.raises(TimeoutError, match="'a client asks a for 1' did not end"):
+        Stepping(Endless, requests={"a": 1}, seconds=0.01)
+
+
+def test_hints_agree_with_the_plain_search():
+    found = 0
+    for seed in range(40):
+        given, _, states = case(Random(seed), 0.15, 0.2)
+        nearest = next((steps for state, steps in states if sum(logs(state)) > 1), None)
+        steps = Stepping(**given, invariants=[lambda nodes: sum(node.log for node in nodes) < 2]).hint().steps
+        assert nearest == (steps and sum(" starts" not in step for step in steps)), seed
+        found += nearest is not None
+    assert found > 10

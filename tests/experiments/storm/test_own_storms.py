@@ -1,0 +1,426 @@
+"""Storms over protocols and state machines of one's own: sound ones hold, and planted mistakes are found."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from groupkit import ApplyFailed, Cluster, KeyValue, Node, NodeFailed, StateMachine, run, storm
+from groupkit.check import KeyValueModel, Linearizable, RegisterModel, linearizable
+from groupkit.textbook import Raft
+
+DOCS = Path(__file__).parents[3] / "docs"
+
+
+class OneLeaderATerm:
+    """Election Safety (Raft 5.2)."""
+
+    def __init__(self) -> None:
+        self.leaders: dict[int, str] = {}
+
+    def __call__(self, nodes: Any) -> bool:
+        return all(self.leaders.setdefault(node.term, node.id) == node.id for node in nodes if node.role == "leader")
+
+
+class SameCommits:
+    """State Machine Safety (Raft 5.4.3)."""
+
+    def __init__(self) -> None:
+        self.log: list[Any] = []
+
+    def __call__(self, nodes: Any) -> None:
+        for node in nodes:
+            both = min(node.committed, len(self.log))
+            assert not both or node.log[both - 1] == self.log[both - 1], f"{node.id} committed another entry at {both}"
+            self.log += node.log[len(self.log) : node.committed]
+
+
+def settled(nodes: Any) -> bool:
+    """All follow one leader, and have its log."""
+    leader = nodes[0].leader
+    return leader is not None and all(
+        node.leader == leader and node.log[: len(nodes[leader].log)] == nodes[leader].log for node in nodes
+    )
+
+
+class Register(Raft):
+    """One value, replicated."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.value: Any = None
+
+    def apply(self, index: int, command: Any) -> Any:
+        if command[0] == "write":
+            self.value = command[1]
+        return self.value if command[0] == "read" else None
+
+
+def reads_and_writes(random: Random) -> Any:
+    return ("write", random.randrange(100)) if random.random() < 0.5 else ("read",)
+
+
+def raft_storm(seed: int, node: Any, **options: Any) -> Any:
+    return storm(
+        seed, node=node, peers=3 + 2 * (seed % 2), invariants=[OneLeaderATerm(), SameCommits()],
+        requests=reads_and_writes, settled=settled, **options,
+    )  # fmt: skip
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in range(10, 60, 10))])
+def test_the_raft_of_the_textbook_holds(first: int) -> None:
+    answered = 0
+    for seed in range(first, first + 10):
+        found = raft_storm(seed, Register)
+        assert found, str(found)
+        history = found.cluster.history()
+        verdict = linearizable(history, RegisterModel())
+        assert verdict.linearizable, f"{found}\n{verdict}"  # a single storm may get no answer: they are counted
+        answered += sum(operation.ret is not None for operation in history)
+    assert answered > 20
+
+
+def in_a_cell(found: Any, **names: Any) -> Any:
+    """What the cell of a storm ends with."""
+    *lines, last = found.cell.splitlines()
+    future = lines.pop(0) if lines[0].startswith("from __future__") else ""
+    code = "\n    ".join([f"{future}\nasync def cell():", *lines, f"return {last}"])
+    names = {**globals(), **names}
+    exec(code, names)
+    return run(names["cell"])
+
+
+@pytest.mark.slow
+def test_a_vote_that_is_not_on_the_disk_is_found_and_shrunk() -> None:
+    class Forgetful(Raft):
+        durable = ("term", "log")
+
+    found = next(found for found in (raft_storm(seed, Forgetful, shrink=False) for seed in range(60)) if not found)
+    assert "OneLeaderATerm violated at" in found.harm
+    found = raft_storm(found.plan.seed, Forgetful)
+    assert len(found.smallest.actions) < len(found.plan.actions) / 4
+    assert f"groupkit.storm({found.plan.seed}, peers=" in str(found)
+    assert "node=Forgetful, " in found.replay_line and found.replay_line.endswith(
+        "requests=reads_and_writes, settled=settled, invariants=[OneLeaderATerm(), SameCommits()])"
+    )
+    violations, _ = in_a_cell(found, Forgetful=Forgetful)
+    assert violations[0].property == "OneLeaderATerm"
+
+
+async def figure_8(node: Any) -> Any:
+    """Raft 5.4.2: an entry of an old term reaches a majority, and is overwritten by the leader of a later one."""
+    async with Cluster(5, node=node, seed=1, invariants=[SameCommits()]) as cluster:
+        when, names = cluster.when, {str(peer.id) for peer in cluster}
+        first = str(await when().leader_elected())
+        second = min(names - {first})
+        cluster.partition([first, second])
+        cluster[first].request("old")  # type: ignore[attr-defined]
+        await when().holds(lambda nodes: len(nodes[second].log) == 1)
+        cluster.kill(first)
+        await when().holds(lambda nodes: any(node.role == "leader" and node.id != first for node in nodes))
+        other = next(str(peer.id) for peer in cluster if peer.alive and peer.node.role == "leader")
+        cluster.isolate(other)
+        cluster[other].request("new")  # type: ignore[attr-defined]
+        cluster.kill(other)
+        cluster.heal()
+        cluster.restart(first)
+        await when().holds(lambda nodes: all(len(node.log) == 1 for node in nodes))
+        await cluster.clock.advance(0.2)
+        cluster.kill(first)
+        cluster.kill(second)
+        cluster.restart(other)
+        await when().holds(lambda nodes: nodes[other].role == "leader")
+        await cluster[other].request("newer")  # type: ignore[attr-defined]
+        return cluster.violations
+
+
+def test_entries_of_old_terms_must_not_be_committed_by_counting() -> None:
+    class Counting(Raft):
+        def can_commit(self, index: int) -> bool:
+            return 2 * sum(self.match[server] >= index for server in self.peers) > len(self.peers)
+
+    assert run(figure_8, Raft) == []
+    (violation,) = run(figure_8, Counting)
+    assert "committed another entry at 1" in violation.text
+
+
+@pytest.fixture(scope="module")
+def documented() -> dict[str, Any]:
+    """The classes of docs/protocols.md."""
+    found: dict[str, Any] = {"__name__": "__main__"}
+    for block in re.findall(r"```python\n(.*?)```", (DOCS / "protocols.md").read_text(encoding="utf-8"), re.DOTALL):
+        if "class " in block and "explore" not in block:
+            exec(re.sub(r"^assert .*|^first, .*", "", block, flags=re.MULTILINE), found)
+    return found
+
+
+def word(random: Random) -> str:
+    return random.choice(["x", "y", "z"])
+
+
+@pytest.mark.slow
+def test_paxos_of_the_documentation_agrees(documented: dict[str, Any]) -> None:
+    Paxos, agreement = documented["Paxos"], documented["agreement"]
+    chosen = 0
+    for seed in range(40):
+        found = storm(seed, node=Paxos, peers=3, invariants=[agreement], requests=word)
+        assert found, str(found)
+        chosen += any(peer.node.chosen for peer in found.cluster or ())
+    assert chosen > 20
+
+
+def atomic(nodes: Any) -> bool:
+    """No worker commits while another one aborts."""
+    return not {"commit", "abort"} <= {node.state for node in nodes if hasattr(node, "state")}
+
+
+@pytest.mark.slow
+def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documented: dict[str, Any]) -> None:
+    peers = {"boss": documented["Coordinator"], "a": documented["Worker"], "b": documented["Worker"]}
+    for seed in range(40):
+        found = storm(seed, peers=peers, invariants=[atomic], requests=word)
+        assert found, str(found)
+
+    def decided(nodes: Any) -> bool:
+        return all(nodes[name].state in ("commit", "abort") for name in "ab")
+
+    storms = (storm(seed, peers=peers, requests=word, settled=decided, shrink=False) for seed in range(40))
+    blocked = next(found for found in storms if not found)
+    assert blocked.harm == "decided did not become true within 60 virtual seconds after the last fault"
+    small = storm(blocked.plan.seed, peers=peers, requests=word, settled=decided)
+    assert small.smallest is not None and any(action[1] == "request" for action in small.smallest.actions)
+    assert "Cluster({'boss': Coordinator, 'a': Worker, 'b': Worker}, seed=" in small.cell
+    with pytest.raises(TimeoutError):
+        in_a_cell(small, **documented, decided=decided)
+
+
+@pytest.mark.slow
+def test_the_examples_of_the_documentation_run() -> None:
+    for block in re.findall(r"```python\n(.*?)```", (DOCS / "storms.md").read_text(encoding="utf-8"), re.DOTALL):
+        exec(block, {"__name__": "__main__"})
+
+
+class Echo(Node):
+    def on_client_request(self, request: Any, value: Any) -> None:
+        print("never seen")
+        self.broadcast("echo", value=value)
+
+    def on_echo(self, sender: str, value: Any) -> None:
+        if value == 7:
+            raise ZeroDivisionError("planted")
+
+
+def test_an_exception_in_a_handler_is_a_finding(capsys: pytest.CaptureFixture[str]) -> None:
+    found = storm(1, node=Echo, requests=lambda random: random.randrange(10), faults=["crash"])
+    assert "raised ZeroDivisionError: planted" in found.harm and found.smallest is not None
+    assert [action[3] for action in found.smallest.actions] == [7]
+    assert (
+        ".request(7)" in found.cell
+        and "requests=lambda random: random.randrange(10), faults=['crash'])" in found.replay_line
+    )
+    assert capsys.readouterr().out == "", "hundreds of runs would print"
+    with pytest.raises(NodeFailed, match="planted"):
+        exec(found.script, {"__name__": "__main__"})
+
+
+def test_the_same_seed_gives_the_same_storm_over_a_protocol() -> None:
+    one, other = raft_storm(4, Register), raft_storm(4, Register)
+    assert one.cluster.timeline.digest() == other.cluster.timeline.digest() and str(one) == str(other)
+
+
+def test_faults_are_drawn_from_the_kinds_that_are_given() -> None:
+    for options in ({"node": Raft, "invariants": []}, {}, {"machine": Bank, "commands": transfers}):
+        assert set(storm(4, faults=("crash", "loss"), **options).plan.kinds) <= {"crash", "loss"}
+        calm = storm(4, faults=(), **options)
+        assert calm.plan.kinds == () and calm.replay_line.endswith(", faults=[])")
+
+
+@dataclass(frozen=True)
+class Transfer:
+    src: str
+    dst: str
+    amount: int
+
+
+class Bank(StateMachine):
+    commands = Transfer
+
+    def __init__(self) -> None:
+        self.accounts = {"ann": 100, "bob": 100}
+
+    def apply(self, command: Any, ctx: Any) -> None:
+        if self.accounts[command.src] >= command.amount:
+            self.accounts[command.src] -= command.amount
+            self.accounts[command.dst] += command.amount
+
+
+def transfers(random: Random) -> Transfer:
+    src, dst = random.sample(["ann", "bob"], 2)
+    return Transfer(src, dst, random.randint(1, 150))
+
+
+def nothing_is_lost(nodes: Any) -> bool:
+    return all(sum(node.machine.accounts.values()) == 200 for node in nodes)
+
+
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 30), marks=pytest.mark.long)])
+@pytest.mark.parametrize("quorum", ["members", "bonded"])
+def test_a_bank_keeps_its_money(quorum: str, seeds: range) -> None:
+    for seed in seeds:
+        found = storm(seed, machine=Bank, commands=transfers, invariants=[nothing_is_lost], quorum=quorum)
+        assert found, str(found)
+
+
+def test_a_snapshot_that_forgets_something_is_found() -> None:
+    class Charging(Bank):
+        """Each third transfer costs 1. Its snapshot has only the accounts."""
+
+        def __init__(self) -> None:
+            super().__init__()
+            self.count = 0
+
+        def apply(self, command: Any, ctx: Any) -> None:
+            self.count += 1
+            self.accounts["ann"] -= self.count % 3 == 0
+            super().apply(command, ctx)
+
+        def snapshot(self) -> Any:
+            return dict(self.accounts)
+
+        def restore(self, data: Any) -> None:
+            self.accounts, self.count = data, 0
+
+    storms = (storm(seed, machine=Charging, commands=transfers, shrink=False) for seed in range(40))
+    assert "after a restart: snapshot() and restore() must keep all state" in next(storms).harm
+    found = next(found for found in storms if not found and not found.compared)  # inside the group
+    found = storm(found.plan.seed, machine=Charging, commands=transfers)
+    assert "Machines Equal violated" in found.harm and "machine=Charging, commands=transfers)" in found.replay_line
+    assert in_a_cell(found, Charging=Charging)[0][0].property == "Machines Equal"
+
+
+class Unlucky(Bank):
+    """Its ``apply`` raises an error for large amounts."""
+
+    def apply(self, command: Any, ctx: Any) -> None:
+        if command.amount > 140:
+            raise ValueError("too much")
+        super().apply(command, ctx)
+
+
+def test_an_error_in_apply_is_a_finding_with_a_script_that_raises_it() -> None:
+    storms = (storm(seed, machine=Unlucky, commands=transfers, shrink=False) for seed in range(20))
+    found = next(found for found in storms if not found)
+    assert re.search(r"\w has stopped: its Unlucky raised ValueError\('too much'\) when it applied", found.harm)
+    assert "was killed: its machine raised ValueError('too much')" in found.events[-1]
+    found = storm(found.plan.seed, machine=Unlucky, commands=transfers)
+    assert len(found.smallest.actions) <= 1 and "as a script:\n" in str(found)
+    with pytest.raises(ApplyFailed, match="too much"):
+        exec(found.script, {"__name__": "__main__"})
+
+
+class Overdrawn:
+    """An invariant that is an object."""
+
+    def __call__(self, nodes: Any) -> bool:
+        return all(min(node.machine.accounts.values()) >= 60 for node in nodes)
+
+
+def test_a_script_imports_what_it_needs_and_prints_the_violation(capsys: pytest.CaptureFixture[str]) -> None:
+    found = storm(1, machine=Bank, commands=transfers, invariants=[Overdrawn()], faults=["crash"])
+    *_, home = [line for line in found.script.splitlines() if line.startswith("from ")]
+    assert home.endswith("test_own_storms import Bank, Overdrawn, Transfer")
+    exec(found.script, {"__name__": "__main__"})
+    assert capsys.readouterr().out.startswith("[<Overdrawn violated at")
+    assert storm(1).script == storm(1).cell == ""
+
+
+class Store(Node):
+    """Two servers that both answer reads, and copy writes to each other. Copies can be lost."""
+
+    def __init__(self) -> None:
+        self.data: dict[str, Any] = {}
+
+    def on_client_request(self, request: Any, value: Any) -> None:
+        if value[0] == "put":
+            self.data[value[1]] = value[2]
+            self.broadcast("copy", key=value[1], new=value[2])
+        self.answer(request, self.data.get(value[1]))
+
+    def on_copy(self, sender: str, key: str, new: Any) -> None:
+        self.data[key] = new
+
+
+def puts_and_gets(random: Random) -> Any:
+    return ("put", "x", random.randrange(100)) if random.random() < 0.5 else ("get", "x")
+
+
+def test_what_clients_saw_is_judged() -> None:
+    options = {"node": Store, "peers": 2, "requests": puts_and_gets, "faults": ["loss"]}
+    found = storm(1, invariants=[Linearizable(KeyValueModel)], **options)
+    assert re.match(r"Linearizable violated at \S+ s: .*: client: get 'x' -> \S+ \(called", found.harm)
+    assert found.smallest is not None and len(found.smallest.actions) <= 3
+    assert "from groupkit.check import Linearizable, KeyValueModel\n" in found.cell
+    violations, _ = in_a_cell(found)
+    assert violations[0].property == "Linearizable"
+
+
+def test_a_weak_read_of_old_data_violates_linearizability() -> None:
+    class Counted(KeyValueModel):
+        steps = 0
+
+        def step(self, state: Any, input: Any, output: Any) -> Any:
+            Counted.steps += 1
+            return super().step(state, input, output)
+
+    async def main() -> list[str]:
+        async with Cluster(3, machine=KeyValue, invariants=[Linearizable(Counted)]) as cluster:
+            leader = str(await cluster.when().leader_elected())
+            cluster.isolate(follower := next(str(peer.id) for peer in cluster if peer.id != leader))
+            await cluster[leader].group.execute(KeyValue.Put("x", 1))
+            before = Counted.steps
+            await cluster.clock.advance(1)
+            assert before == Counted.steps > 0, "nothing was answered meanwhile"
+            await cluster[follower].group.query(KeyValue.Get("x"), "weak")
+            await cluster.clock.advance(1)
+            return [violation.property for violation in cluster.violations]
+
+    assert run(main) == ["Linearizable"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "text"),
+    [
+        (
+            {"node": Echo, "commands": word},
+            r"commands=.*word.* belongs to groupkit's own Raft: leave it out with node=",
+        ),
+        ({"requests": word}, r"requests=.*word.* belongs to protocols of your own: give node="),
+        (
+            {"machine": Bank},
+            r"machine=.*Bank.* and commands=None are given together: commands\(random\) makes the next",
+        ),
+        ({"node": Echo, "requests": "x"}, r"requests takes a function of a random.Random that makes one, not 'x'"),
+        ({"node": Echo, "settled": True}, r"settled takes a function of the nodes, not True"),
+        ({"node": Node, "requests": word}, r"no peer takes any: define on_client_request\(self, request, value\)"),
+        ({"node": Echo, "invariants": atomic}, r"write invariants=\[atomic\]"),
+    ],
+)
+def test_arguments_that_do_not_fit_are_refused(arguments: dict[str, Any], text: str) -> None:
+    with pytest.raises(TypeError, match=text):
+        storm(1, **arguments)
+
+
+def test_an_unknown_kind_of_fault_is_refused() -> None:
+    with pytest.raises(ValueError, match="there is no kind of fault 'rain'; the kinds are restarts, crash, freeze, "):
+        storm(1, node=Echo, faults="rain")
+
+
+def test_a_mistake_in_the_settled_condition_is_raised() -> None:
+    with pytest.raises(AttributeError, match="'Echo' object has no attribute 'sttled'"):
+        storm(1, node=Echo, settled=lambda nodes: nodes[0].sttled)

@@ -1,0 +1,205 @@
+"""Seeded storms: safety under faults, progress after them. A failure prints the line that plays it again."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+from groupkit import Group, KeyValue, OutcomeUnknown, Rules, schedules, storm
+from groupkit.experiments.storm.faults import possible
+from groupkit.experiments.storm.plan import draw_plan
+from groupkit.experiments.storm.script import raft_code
+from groupkit.raft.safety import Watchdog
+from groupkit.raft.storage import FailingDisk
+from tests.experiments.storm.test_own_storms import in_a_cell
+from tests.repository.tree import ROOT
+
+SEEDS = 200
+
+
+LONG = pytest.mark.long
+
+
+@pytest.mark.parametrize("start", [0, *(pytest.param(start, marks=LONG) for start in range(20, 120, 20))])
+def test_a_members_group_holds_in_storms(start: int) -> None:
+    for seed in range(start, start + 20):
+        found = storm(seed)
+        assert found, str(found)
+
+
+@pytest.mark.parametrize("start", [0, *(pytest.param(start, marks=LONG) for start in range(20, 60, 20))])
+def test_the_peers_of_a_bonded_group_end_equal_after_storms(start: int) -> None:
+    for seed in range(start, start + 20):
+        found = storm(seed, quorum="bonded")
+        assert found, str(found)
+
+
+def test_the_same_seed_gives_the_same_storm() -> None:
+    one, other = storm(3), storm(3)
+    assert one.plan == other.plan
+    assert one.cluster is not None and other.cluster is not None
+    assert one.cluster.timeline.digest() == other.cluster.timeline.digest()
+
+
+def test_arguments_out_of_range_are_refused() -> None:
+    with pytest.raises(ValueError, match="seconds must be at most 3600, got 5000; run several seeds instead"):
+        storm(1, seconds=5000)
+    with pytest.raises(ValueError, match="peers is a count from 1 to 100, not 0"):
+        storm(1, peers=0)
+
+
+def first_fall(rule: str) -> int:
+    """The first seed whose storm finds that the rule is off, from the table in docs/storms.md."""
+    page = (ROOT / "docs" / "storms.md").read_text(encoding="utf-8")
+    return int(re.search(rf"^\| `{rule}` \| (\d+) \|$", page, re.MULTILINE)[1]) - 1
+
+
+@LONG
+@pytest.mark.parametrize("rule", sorted(schedules.ALL))
+def test_the_documentation_names_the_first_storm_that_finds_each_bug(rule: str) -> None:
+    first = next(seed for seed in range(SEEDS) if not storm(seed, rules=Rules().without(rule), shrink=False))
+    assert first == first_fall(rule), f"write {first + 1} into docs/storms.md"
+
+
+@pytest.mark.parametrize("rule", sorted(schedules.ALL))
+def test_every_planted_bug_is_found(rule: str) -> None:
+    seed = first_fall(rule)
+    again = storm(seed, rules=Rules().without(rule), shrink=False)
+    assert not again, "if a group sends other messages now, `dev.py test --long` finds the numbers for docs/storms.md"
+    assert again.replay_line.endswith(f"rules=Rules().without('{rule}'))") and str(seed) in again.replay_line
+
+
+@pytest.mark.parametrize(
+    "rule", ["one_vote_a_term", "log_matching", pytest.param("stale_ignored", marks=LONG), "pre_vote"]
+)
+def test_a_planted_bug_is_shrunk(rule: str) -> None:
+    seed = first_fall(rule)
+    small = storm(seed, rules=Rules().without(rule))
+    assert small.smallest is not None and len(small.smallest.actions) <= len(small.plan.actions)
+    text = str(small)
+    assert f"groupkit.storm({seed}" in text and f"without('{rule}')" in text
+    compile(small.cell.replace("await ", ""), "cell", "exec")
+    assert small.isolated or rule != "pre_vote"  # which matters only for what comes after the faults
+    assert small.cell == raft_code(small.smallest, small.isolated).cell
+
+
+def test_a_storm_ends_with_the_first_violation() -> None:
+    """What a broken group does after it may never come to an end: refusals, and copies of them, multiply."""
+    rule = "conflicts_removed"
+    found = storm(first_fall(rule), rules=Rules().without(rule), shrink=False)
+    assert found.cluster is not None and found.cluster.violations
+    assert found.cluster.clock.now == found.cluster.violations[0].time
+
+
+def test_an_error_inside_an_event_is_a_finding(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It ends the storm, and the report says where it came from."""
+
+    def broken(watch: Watchdog, host: object, old: int, new: int) -> None:
+        raise ZeroDivisionError("planted")
+
+    monkeypatch.setattr(Watchdog, "committed", broken)
+    found = storm(3, shrink=False)
+    assert not found and "an event raised ZeroDivisionError('planted')" in str(found)
+
+
+@pytest.mark.slow
+def test_a_disk_that_loses_writes_without_a_word_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Storms have disks that fill up: a peer that went on all the same would be noticed."""
+
+    def write(disk: FailingDisk, *arguments: Any) -> None:
+        if disk.left:
+            disk.left -= 1
+            disk.disk.write(*arguments)
+
+    monkeypatch.setattr(FailingDisk, "write", write)
+    found = next(found for found in map(storm, range(SEEDS)) if not found)
+    assert "full disk" in found.plan.kinds and "c.fail_disk(" in found.cell
+    assert found.smallest is not None and len(found.smallest.actions) < len(found.plan.actions)
+
+
+def nobody_knows(monkeypatch: pytest.MonkeyPatch, times: int) -> list[float]:
+    """From now on so many first writes after the faults end as ``OutcomeUnknown``; returns when they were tried."""
+    real, tries = Group.execute, []
+
+    def execute(group: Group, command: Any, **options: Any) -> Any:
+        answer = real(group, command, **options)
+        if command == KeyValue.Put("faults", "ended"):
+            tries.append(group.network.clock.now)
+            if len(tries) <= times:
+                answer.fail(OutcomeUnknown("a snapshot has taken the place of its index", [command]))
+        return answer
+
+    monkeypatch.setattr(Group, "execute", execute)
+    return tries
+
+
+def test_a_client_with_an_unknown_outcome_tries_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An honest answer to a client is no lack of progress."""
+    tries = nobody_knows(monkeypatch, 3)
+    assert storm(3) and len(tries) == 4 and tries == sorted(set(tries))
+
+
+def test_no_write_within_the_stated_time_is_a_lack_of_progress(monkeypatch: pytest.MonkeyPatch) -> None:
+    nobody_knows(monkeypatch, 10**9)
+    found = storm(3, shrink=False)
+    assert not found
+    assert re.search(r"no progress within \S+ s after the faults ended: a snapshot has taken the place", found.harm)
+
+
+def test_a_plan_names_the_kinds_of_its_faults() -> None:
+    plan = draw_plan(3, peers=5, seconds=10.0, quorum="members", rules=None)
+    assert plan.kinds and ", ".join(plan.kinds) in str(plan)
+    alone = draw_plan(3, peers=1, seconds=10.0, quorum="members", rules=None)
+    assert not {"old entries", "partition"} & set(alone.kinds)
+
+
+@pytest.mark.parametrize(
+    ("rule", "text"),
+    [("pre_vote", r"was isolated for \S+ s and came back; that ended term \d+ of .: now \d+"),
+     ("check_quorum", r"was isolated for \S+ s and did not step down")],
+)  # fmt: skip
+def test_rules_that_matter_only_for_progress_are_checked_after_the_faults(rule: str, text: str) -> None:
+    found = storm(0, peers=3, rules=Rules().without(rule), shrink=False)
+    assert re.search(text, found.harm), found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "rule", [pytest.param("one_change_at_a_time", marks=LONG), "own_term_before_change", "joint_consensus"]
+)
+def test_a_cell_shows_how_a_change_of_the_voters_went_wrong(rule: str) -> None:
+    found = storm(first_fall(rule), rules=Rules().without(rule))
+    assert "members" in found.plan.kinds and "_voter" in found.cell
+    violations, *_ = in_a_cell(found)
+    assert violations
+
+
+def test_a_cell_shows_a_violation_after_the_faults() -> None:
+    """Nothing is left to do in this one: it fails when single peers are isolated."""
+    found = storm(0, seconds=10, rules=Rules().without("log_matching"))
+    shown = in_a_cell(found)
+    assert shown if found.isolated else shown[0]
+
+
+def test_a_new_peer_that_is_dead_gets_no_vote() -> None:
+    """Otherwise the group needs it, and stops when one more peer fails."""
+    rule = "newcomers_catch_up"
+    found = storm(first_fall(rule), rules=Rules().without(rule), shrink=False)
+    assert "came back; that ended term" in found.harm and "c[leader].group.add_voter('new')" in found.cell
+
+
+def test_peers_join_before_they_do_anything_else() -> None:
+    """Also in a plan that was shrunk: a cell must not fail because it names a peer that is not there."""
+    join, leave, kill, ask = ("add_peer", "new1"), ("leave", "a"), ("kill", "new1"), ("kill", "a")
+    actions = [(3, *leave), (1, *kill), (2, *join), (2, *kill), (2, *ask), (4, *ask)]
+    assert possible(actions) == ((2, *join), (2, *kill), (2, *ask), (3, *leave))
+    assert possible(actions[:2]) == ((3, *leave),)
+
+
+def test_the_members_of_a_bonded_group_change_in_storms() -> None:
+    plans = [draw_plan(seed, peers=3, seconds=10.0, quorum="bonded", rules=None) for seed in range(20)]
+    verbs = {verb for plan in plans for _, verb, *_ in plan.actions}
+    assert {"add_peer", "leave"} <= verbs
+    assert "administer" not in verbs  # a request for other voters

@@ -1,0 +1,345 @@
+"""``storm(setup=)`` finds the mistakes of apps, and what it prints repeats them."""
+
+import asyncio
+import gc
+import logging
+import random
+import sys
+import time
+import timeit
+import uuid
+from contextlib import suppress
+from datetime import datetime
+from functools import partial
+from random import uniform
+from time import monotonic
+
+import pytest
+import tenacity
+
+from groupkit import AppFailed, Counter, KeyValue, StateMachine, run, storm, textbook
+from groupkit.experiments.storm.apps import culprit_of
+from groupkit.experiments.storm.command import main
+from tests.experiments.storm import jobs
+from tests.repository.cells import run_cell
+
+CASES = {
+    "reports": (jobs.reports, {}),
+    "lease": (jobs.lease, {}),
+    "retries": (jobs.retries, {"machine": Counter, "peers": 3, "seconds": 10}),
+    "nodes": (jobs.reports, {"node": textbook.Raft, "seconds": 10}),
+    "clients": (jobs.reports, {"machine": Counter, "commands": lambda random: Counter.Increment(1)}),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 15), marks=pytest.mark.long)], ids=str)
+def test_the_mistake_is_found_and_its_cell_and_script_repeat_it(case, seeds):
+    setup, given = CASES[case]
+    assert all(storm(seed, setup=partial(setup, sound=True), **given) for seed in seeds)
+    failed = [seed for seed in seeds if not storm(seed, setup=setup, shrink=False, **given)]
+    assert len(failed) >= len(seeds) / 5
+    found, names = storm(failed[0], setup=setup, **given), {}
+    assert len(found.smallest.actions) <= 6 and "app_time='virtual'" in found.cell
+    for again in (lambda: run(run_cell, found.cell, "cell", names), lambda: exec(found.script, {})):
+        with pytest.raises(AppFailed if case == "lease" else AssertionError) as raised:
+            again()
+        assert str(raised.value) in found.shrunk().harm
+
+
+KEPT = []
+log = logging.getLogger("jobs")
+
+
+def each_second(work):
+    def setup(cluster):
+        @cluster.on_each_peer
+        async def app(group):
+            while True:
+                await asyncio.sleep(1)
+                await work(group)
+
+    return setup
+
+
+def checked_by(check):
+    def setup(cluster):
+        jobs.reports(cluster)
+        return lambda: check(cluster)
+
+    return setup
+
+
+async def keeps(group):
+    KEPT.append(1)
+
+
+@pytest.mark.parametrize(
+    ("setup", "text"),
+    [
+        (lambda cluster: None, "has started no app"),
+        (lambda cluster: lambda: True, "has started no app"),
+        (each_second(keeps), "has changed KEPT"),
+        (checked_by(lambda cluster: {}.get("done")), "returned None, and has no assert"),
+        (each_second(lambda group: asyncio.sleep(uniform(0, 1))), "does not repeat"),
+        (each_second(lambda group: asyncio.sleep(random.Random().random())), "does not repeat"),
+        (each_second(lambda group: asyncio.sleep(0, monotonic())), r"uses time\.monotonic"),
+        (each_second(lambda group: asyncio.sleep(0, datetime.now())), r"uses datetime\.now"),
+        (each_second(lambda group: asyncio.sleep(0, time.strftime("%H"))), r"uses time\.strftime"),
+        (each_second(lambda group: asyncio.sleep(0, time.sleep(0))), r"test_storms_with_apps uses time\.sleep"),
+        (each_second(lambda group: asyncio.sleep(0, timeit.timeit(number=1))), r"in timeit uses time\.perf_counter"),
+        (checked_by(lambda cluster: time.time() > 0), r"uses time\.time"),
+    ],
+)
+def test_a_setup_that_says_little_is_named(setup, text):
+    with pytest.warns(RuntimeWarning, match=text):
+        storm(0, setup=setup, peers=1, seconds=1)
+
+
+@tenacity.retry(wait=tenacity.wait_fixed(1), retry=tenacity.retry_if_exception_type(Exception))
+async def usual(group):
+    log.info("it writes")
+    log.warning("at %s, %s", time.strftime("%H", time.gmtime(time.time())), datetime.fromtimestamp(time.time()))
+    await asyncio.sleep(random.Random(1).random() + random.random())
+    await asyncio.to_thread(time.time)
+    await group.execute(KeyValue.Put("request", uuid.uuid4()))
+
+
+def test_usual_habits_cause_no_warning():
+    assert storm(0, setup=each_second(usual), peers=3, seconds=3)
+
+
+def test_a_failure_that_does_not_repeat_is_not_shrunk():
+    numbers = iter(range(10**6))
+    found = storm(0, setup=each_second(lambda group: asyncio.sleep(1 / next(numbers))), peers=1, seconds=1)
+    assert "ZeroDivisionError" in found.harm and "does not repeat" in found.harm and found.smallest is None
+
+
+class Divides(StateMachine):
+    def apply(self, command, ctx):
+        return 1 / command
+
+
+def divide(cluster):
+    @cluster.on_leader
+    async def job(group):
+        await group.execute(0)
+
+
+def test_a_machine_that_an_app_stops():
+    found = storm(0, setup=divide, machine=Divides, peers=3, seconds=3)
+    assert "ZeroDivisionError" in found.harm
+    with pytest.raises(Exception, match="ZeroDivisionError"):
+        exec(found.script, {})
+
+
+@pytest.mark.parametrize("setup", [keeps, lambda: None, lambda cluster: True, lambda cluster: lambda nodes: True])
+def test_a_wrong_setup_is_refused(setup):
+    with pytest.raises(TypeError, match="setup"):
+        storm(0, setup=setup)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "status"),
+    [("from tests.experiments.storm.jobs import Counter, retries as setup", 1), ("def setup(cluster): pass", 2)],
+)
+def test_the_command_takes_the_setup_of_a_file(text, status, tmp_path, capsys):
+    (file := tmp_path / f"apps_{status}.py").write_text(text, encoding="utf-8")
+    assert main([str(file), "--seeds", "3", "--seconds", "10"]) == status
+    assert ("check_end = retries(c)" if status == 1 else "started no app") in "".join(capsys.readouterr())
+
+
+def with_a_task(cluster):
+    jobs.reports(cluster)
+    return asyncio.create_task(asyncio.sleep(5)).done
+
+
+@pytest.mark.parametrize("given", [{}, {"node": textbook.Raft}], ids=["machine", "node"])
+@pytest.mark.parametrize(
+    ("setup", "text"),
+    [
+        (with_a_task, "a task outside its apps"),
+        (checked_by(lambda cluster: []), r"returned \[\]"),
+        (checked_by(lambda cluster: 0), "returned 0"),
+        (checked_by(lambda cluster: asyncio.Event().wait()), "waits for something other than the cluster"),
+        (checked_by(lambda cluster: asyncio.wait_for(asyncio.Event().wait(), 5)), "something other than the cluster"),
+        (checked_by(lambda cluster: cluster.clock.sleep(1e6)), "has not ended in 600 virtual seconds"),
+    ],
+)
+def test_what_a_storm_cannot_judge_is_refused(setup, text, given):
+    with pytest.raises(TypeError, match=text):
+        storm(0, setup=setup, peers=1, seconds=1, **given)
+
+
+async def in_a_group():
+    async def child():
+        raise AssertionError("job 7 ran twice")
+
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(child())
+
+
+@pytest.mark.parametrize(
+    "setup",
+    [
+        each_second(lambda group: in_a_group()),
+        checked_by(lambda cluster: in_a_group()),
+        checked_by(lambda cluster: pytest.fail("job 7 ran twice")),
+    ],
+)
+def test_the_failure_has_the_text_of_the_user(setup):
+    assert "job 7 ran twice" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
+
+
+@pytest.mark.parametrize("style", ["assert", "return", "and"])
+def test_the_smallest_storm_has_the_same_failure(style):
+    def setup(cluster):
+        in_order, started = jobs.reports(cluster), set()
+
+        @cluster.on_each_peer
+        async def hello(group):
+            started.add(group.peer_id())
+
+        def asserts():
+            assert len(started) >= 3, "too few"
+            assert in_order()
+
+        if style == "and":  # with fewer peers it returns a set
+            return lambda: started - {"a", "b"} and in_order()
+        return asserts if style == "assert" else lambda: len(started) >= 3 and in_order()
+
+    found = next(one for seed in range(9) if not (one := storm(seed, setup=setup, peers=3, faults=["frozen leader"])))
+    assert found.smallest.peers == 3 and "freeze" in found.cell
+
+
+def test_apps_get_calm_time_before_the_check():
+    def setup(cluster):
+        @cluster.on_each_peer
+        async def app(group):
+            pass
+
+        return lambda: cluster.clock.now > 15
+
+    assert storm(0, setup=setup, peers=1, seconds=1, shrink=False)
+
+
+def test_an_app_that_fails_while_the_check_runs_fails_the_storm():
+    def setup(cluster):
+        checking = asyncio.Event()
+
+        @cluster.on_each_peer
+        async def app(group):
+            await checking.wait()
+            raise AssertionError("at the very end")
+
+        async def check():
+            checking.set()
+            for _ in range(5):
+                await asyncio.sleep(0)
+            return True
+
+        return check
+
+    failed = storm(0, setup=setup, peers=1, seconds=1, shrink=False)
+    assert not failed and failed.culprit.part == "app" and "at the very end" in str(failed)
+
+
+def test_two_asserts_of_one_function_are_two_failures():
+    def check(number):
+        assert number != 0
+        assert number != 1
+
+    def culprit(number):
+        with pytest.raises(AssertionError) as caught:
+            check(number)
+        return culprit_of("check", caught.value)
+
+    assert culprit(0) == culprit(0) != culprit(1)
+
+
+async def raises_soon():
+    await asyncio.sleep(0.1)
+    raise KeyError("lost")
+
+
+def never_reads(cluster):
+    @cluster.on_each_peer
+    async def app(group):
+        task = asyncio.create_task(raises_soon())
+        await asyncio.wait([task])
+        task.cancel()
+        await asyncio.sleep(1000)
+
+
+def test_an_exception_that_is_unread_at_the_end_fails_the_storm_and_its_script():
+    found = storm(0, setup=never_reads, peers=1, seconds=1, faults=["drift"])
+    assert "KeyError: 'lost'" in found.harm and "has not read it" in found.harm
+    with pytest.raises(AppFailed, match="has not read it"):
+        exec(found.script, {})
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_an_app_that_is_about_to_read_one_holds(seed):
+    async def reads_late(group):
+        task = asyncio.create_task(raises_soon())
+        await asyncio.sleep(7)
+        with suppress(KeyError):
+            await task
+
+    assert storm(seed, setup=each_second(reads_late), peers=3, seconds=3)
+
+
+async def exits(group=None):
+    sys.exit(0)
+
+
+@pytest.mark.parametrize("setup", [each_second(exits), checked_by(sys.exit), checked_by(exits)])
+def test_sys_exit_fails_the_storm(setup):
+    assert "SystemExit" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("setup", "status"), [("each_second(exits)", 1), ("lambda cluster: sys.exit()", 2)])
+def test_sys_exit_does_not_end_the_command_in_silence(setup, status, tmp_path, capsys):
+    text = f"import sys\nfrom tests.experiments.storm.test_storms_with_apps import each_second, exits\nsetup = {setup}"
+    (file := tmp_path / f"exits_{status}.py").write_text(text, encoding="utf-8")
+    assert main([str(file), "--seeds", "1", "--seconds", "1"]) == status
+    assert "SystemExit" in "".join(capsys.readouterr())
+
+
+def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
+    def setup(cluster):
+        @cluster.on_leader
+        async def hello(group):
+            log.warning("leads in term %d", group.term())
+
+        return jobs.reports(cluster)
+
+    given = {"setup": setup, "peers": 3, "faults": ["frozen leader"]}
+    seed = next(seed for seed in range(9) if not storm(seed, shrink=False, **given))
+    caplog.clear()
+    found = storm(seed, **given)
+    assert found.events == found.shrunk().events and "the faults of the shrunk run" in str(found)
+    assert len(caplog.messages) == sum(row[1] == "print" for row in found.cluster.recorder.rows) > 1
+    assert sum("was frozen" in line for line in found.events) == found.cell.count("freeze") == 1
+    assert all(("frozen" in line or "goes on" in line or "WARNING jobs: leads" in line) for line in found.events)
+
+
+def test_a_callback_of_the_garbage_collector_may_read_the_real_clock():
+    gc.callbacks.append(lambda phase, details: time.perf_counter())  # as that of Hypothesis does
+    try:
+        assert storm(0, setup=each_second(lambda group: asyncio.sleep(0, gc.collect(0))), peers=1, seconds=1)
+    finally:
+        gc.callbacks.pop()
+
+
+def test_apply_that_formats_the_real_time_is_named():
+    class Stamps(StateMachine):
+        def apply(self, command, ctx):
+            time.strftime("%Y") if command else time.strftime("%Y", time.gmtime(0))
+
+    assert storm(0, machine=Stamps, commands=lambda random: 0, peers=1, seconds=1)
+    with pytest.warns(RuntimeWarning, match=r"Stamps\.apply calls time\.strftime"):
+        storm(0, machine=Stamps, commands=lambda random: 1, peers=1, seconds=1)

@@ -1,0 +1,243 @@
+"""Generated values go through a restart, timers, statuses, two processes and a printed script, and stay the same."""
+
+import collections
+import copy
+import os
+import subprocess
+import sys
+from dataclasses import InitVar, dataclass
+from pathlib import Path
+from random import Random
+
+import numpy as np
+import pytest
+
+from groupkit import Cluster, Node, PeerId, Register, check, run
+from groupkit.cluster.as_python import written
+from groupkit.experiments.storm.script import Code
+from groupkit.plain import stable_repr
+from tests.plain import values
+from tests.plain.values import Job, Pair, described
+
+ROOT = Path(__file__).parents[2]
+
+
+class Keeper(Node):
+    durable = ("value", "log", "table")
+
+    def __init__(self):
+        self.value, self.log, self.table, self.fired = None, [], {}, []
+
+    def on_client_request(self, request, call):
+        getattr(self, call[0])(*call[1:])
+        self.answer(request, None)
+
+    def keep(self, value):
+        self.value, self.table["key"] = copy.deepcopy(value), copy.deepcopy(value)
+        self.log[:1] = [value]
+
+    def crash(self):
+        self.value = self.table["key"] = self.log[0] = "half done"
+        raise ZeroDivisionError
+
+    def start(self, value):
+        self.after(1, self.fire, value)
+
+    def stop(self, value):
+        self.cancel(self.fire, value)
+
+    def fire(self, value):
+        self.fired.append(value)
+
+
+@pytest.mark.parametrize("disk", ["sound", "slow", "handler raises"])
+def test_an_acknowledged_change_survives_a_restart(disk):
+    async def main():
+        for seed in range(80):
+            before, after = values.twins(Random(seed))
+            async with Cluster(1, node=Keeper) as cluster:
+                if disk == "slow":
+                    cluster.slow_disk("a", 0.1)
+                await cluster["a"].request(("keep", before))
+                began = cluster.clock.now
+                await cluster["a"].request(("keep", after))
+                assert disk != "slow" or cluster.clock.now - began > 0.09, (before, after)
+                if disk == "handler raises":
+                    with pytest.raises(Exception, match="ZeroDivisionError"):
+                        await cluster["a"].request(("crash",))
+                else:
+                    cluster.kill("a")
+                cluster.restart("a")
+                node = cluster["a"].node
+                assert described([node.value, node.log, node.table]) == described([after, [after], {"key": after}])
+
+    run(main)
+
+
+def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():
+    async def main():
+        for seed in range(80):
+            one, other = values.twins(Random(seed))
+            async with Cluster(1, node=Keeper) as cluster:
+                for call in [("start", one), ("start", other), ("start", other), ("stop", one), ("start", one)]:
+                    await cluster["a"].request(call)
+                await cluster.clock.advance(2)
+                assert sorted(map(str, map(described, cluster["a"].node.fired))) == sorted(
+                    map(str, map(described, [one, other]))
+                )
+
+    run(main)
+
+
+@pytest.mark.parametrize("padding", [0, 40])  # a long list is compared before it is copied
+def test_a_status_differs_exactly_if_a_value_does(padding):
+    async def main():
+        async with Cluster(1, node=Keeper) as cluster:
+            for seed in range(80):
+                one, other = values.twins(Random(seed))
+                statuses = []
+                for value in (one, other, other):
+                    await cluster["a"].request(("keep", [value, *range(padding)]))
+                    statuses.append(cluster.status())
+                assert statuses[0] != statuses[1] == statuses[2]
+                assert described(statuses[1]["a"].value[0]) == described(other)
+
+    run(main)
+
+
+def test_timers_with_names_of_peers_and_with_objects_that_change():
+    class Task:
+        def __init__(self, steps):
+            self.steps = steps
+
+        def __repr__(self):
+            return "Task"
+
+    class Works(Keeper):
+        def on_start(self):
+            first, second = Task(1), Task(2)
+            for value in (first, second, "a", 3):
+                self.start(value)
+            first.steps += 5
+            for value in (first, PeerId("a"), np.int64(3)):
+                self.stop(value)
+
+        def fire(self, value):
+            self.fired.append(value.steps)
+
+    async def main():
+        async with Cluster(1, node=Works) as cluster:
+            await cluster.clock.advance(2)
+            return cluster["a"].node.fired
+
+    assert run(main) == [2]
+
+
+def test_a_register_swaps_exactly_where_its_model_does():
+    pairs = [([1, 2], (1, 2)), ({1}, frozenset({1})), (float("nan"), float("nan"))]
+    pairs += [values.twins(Random(seed)) for seed in range(200)]
+    for held, expected in [*pairs, *[(held, copy.deepcopy(held)) for held, _ in pairs]]:
+        register = Register()
+        register.value = held
+        swapped = register.apply(Register.CompareAndSet(expected, "new"), None)
+        assert check.RegisterModel().step(held, ("cas", expected, "new"), swapped)[0], (held, expected)
+
+
+def python(*arguments, hash_seed="0", cwd=ROOT):
+    environment = os.environ | {"PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT), "PYTHONUTF8": "1"}
+    done = subprocess.run([sys.executable, *arguments], env=environment, cwd=cwd, capture_output=True, encoding="utf-8")
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+DIGEST = """
+from random import Random
+from groupkit import Cluster, run
+from tests.plain.values import value
+
+async def main():
+    async with Cluster(3, seed=1) as cluster:
+        await cluster["a"].group.execute_many([value(Random(seed)) for seed in range(300)])
+        print(cluster.timeline.digest())
+
+run(main)
+"""
+
+
+@pytest.mark.slow
+def test_a_digest_is_the_same_under_any_hash_seed():
+    assert python("-c", DIGEST, hash_seed="1") == python("-c", DIGEST, hash_seed="2")
+
+
+def test_a_text_that_was_stable_stays_as_stored_runs_have_it():
+    for value in [
+        Pair(PeerId("a"), {10, 2, 8}),
+        Pair({"only"}, np.int64(3)),
+        collections.OrderedDict(a={(2, 1), (10,)}),
+    ]:
+        assert stable_repr(value) == repr(value)
+
+
+def executed(value):
+    names = {}
+    exec(Code(["Cluster"], [value], [f"made = {written(value)}"]).cell, names)
+    return names["made"]
+
+
+def test_a_cell_makes_the_same_values():
+    more = [
+        collections.deque([1], 3),
+        Path("a"),
+        complex("inf"),
+        np.str_("a"),
+        np.True_,
+        np.eye(2, dtype="int8"),
+    ]
+    for value in [*values.LEAVES, *more, *[values.twins(Random(seed)) for seed in range(200)]]:
+        assert described(executed(value)) == described(value)
+
+
+def test_a_cell_names_what_it_lacks():
+    @dataclass(frozen=True)
+    class Salted:
+        salt: InitVar[int]
+
+    made_here = collections.namedtuple("MadeHere", "x")
+    endless = [1]
+    endless.append(endless)
+    for value, text in [
+        (made_here(1), "# define here: MadeHere"),
+        (Job(Salted(1)), "cannot be written as Python: test_a_cell_names_what_it_lacks.<locals>.Salted()"),
+        (endless, "cannot be written as Python: [1, [...]]"),
+    ]:
+        assert text in Code(["Cluster"], [value], [written(value)]).cell
+
+
+STORM = """
+{imports}
+from groupkit import KeyValue, storm
+from tests.plain.values import twins
+
+class Store(KeyValue):
+    pass
+
+def few(nodes):
+    assert {now}.year > 2000
+    return all(len(node.machine.items) < 3 for node in nodes)
+
+def commands(random):
+    return KeyValue.Put(random.random(), (twins(random), {now}.date().replace(2026, 1, 1)))
+
+print(storm(1, machine=Store, commands=commands, invariants=[few], faults=["crash"], shrink=False).script)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("imports", "now"),
+    [("from datetime import datetime", "datetime(2026, 1, 1)"), ("import datetime", "datetime.datetime(2026, 1, 1)")],
+)
+def test_the_script_of_a_failed_storm_runs(tmp_path, imports, now):
+    (tmp_path / "own.py").write_text(STORM.format(imports=imports, now=now), encoding="utf-8")
+    (tmp_path / "printed.py").write_text(python("own.py", cwd=tmp_path), encoding="utf-8")
+    assert python("printed.py", cwd=tmp_path).startswith("[<few violated at ")

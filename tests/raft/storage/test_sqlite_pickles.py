@@ -1,0 +1,221 @@
+"""A disk opens with any data in it. One that would call a function is refused before it does."""
+
+from __future__ import annotations
+
+import collections
+import datetime
+import enum
+import heapq
+import itertools
+import logging
+import operator
+import os
+import pickle
+import random
+import shutil
+import subprocess
+import sys
+import uuid
+from dataclasses import dataclass
+from decimal import Decimal
+from fractions import Fraction
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple
+from zoneinfo import ZoneInfo
+
+import networkx as nx
+import numpy as np
+import pandas as pd
+import pytest
+from dateutil import tz
+from dateutil.relativedelta import relativedelta
+from packaging.version import Version
+from rich.table import Column
+from sortedcontainers import SortedDict, SortedList
+
+from groupkit import Counter, Cursor, DamagedLog, Index, IndexRange, PeerId, SqliteLog, Term
+from groupkit.plain import Packed, checked, from_bytes, opened, to_bytes
+from groupkit.raft.disk_pickles import NotData, check_pickle
+from tests.raft.storage.disks import snapshot
+
+
+class Colour(enum.Enum):
+    RED = 1
+
+
+class Point(NamedTuple):
+    x: int
+
+
+@dataclass
+class Account:
+    balance: int = 0
+
+    def pay(self) -> None:
+        self.balance -= 1
+
+
+def zero() -> int:
+    return 0
+
+
+class Calls:
+    """Its pickle is a call."""
+
+    def __init__(self, function: Any, *arguments: Any) -> None:
+        self.call = function, arguments
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self.call
+
+
+COMMANDS = [
+    (1j, range(3), ..., Decimal("1.5"), Fraction(1, 3), uuid.UUID(int=5), frozenset({1})),
+    [bytearray(b"a"), {1}, collections.OrderedDict(a=1), collections.Counter("aab")],
+    (Colour.RED, Point(1), Counter.Increment(1), PeerId("a"), Index(1), Term(2), np.int64(3), np.float64(1)),
+    *[datetime.datetime(2026, 1, 1, tzinfo=zone) for zone in (datetime.UTC, ZoneInfo("Europe/Rome"), tz.tzutc())],
+]
+STATES = [
+    *COMMANDS,
+    (Account(3), Account(3).pay, Counter(), Cursor(1, 2), IndexRange(1, 2), KeyError("a"), Path("a")),
+    (collections.deque([1], 3), *[collections.defaultdict[str, Any](make, a=1) for make in (list, zero, Account)]),
+    [collections.defaultdict[str, Any](partial(make, 0)) for make in (Decimal, Account, np.zeros)],
+    collections.defaultdict[str, Any](partial(collections.defaultdict, int)),
+    (logging.getLogger("bank"), operator.add, operator.attrgetter("a"), max, str.lower, list[int], type(None), pd.NaT),
+    (np.arange(6).reshape(2, 3)[:, 1], np.zeros(2)),
+    pd.DataFrame({"n": [1], "name": ["a"], "day": [pd.Timestamp(2026, 1, 1)]}),
+]
+
+
+def written(folder: Path, command: Any = 1, **fields: Any) -> Path:
+    kept = snapshot(1, 1)
+    for name, value in fields.items():
+        setattr(kept, name, value)
+    disk = SqliteLog(folder / "peer.db")
+    disk.write(1, None, [(1, [(1, 0, None), (1, command, None)])], kept)
+    disk.close()
+    return disk.path
+
+
+def read(path: Path, trusted: bool | None = False) -> tuple[Any, Any]:
+    disk = SqliteLog(path, trusted=trusted)
+    *_, entries, kept = disk.read()
+    disk.close()
+    assert kept is not None and kept.data is not None
+    return opened(entries[0][1]), from_bytes(kept.data)
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_commands_of_plain_data_are_read(command: Any, tmp_path: Path) -> None:
+    assert read(written(tmp_path, checked(command)))[0] == command
+
+
+@pytest.mark.parametrize("state", STATES)
+def test_usual_states_are_read(state: Any, tmp_path: Path) -> None:
+    assert repr(read(written(tmp_path, data=to_bytes(state)))[1]) == repr(state)
+
+
+def test_random_generators_are_read(tmp_path: Path) -> None:
+    state: list[Any] = [random.Random(1), np.random.default_rng(1), np.random.RandomState(1)]
+    assert [one.random() for one in read(written(tmp_path, data=to_bytes(state)))[1]] == [one.random() for one in state]
+
+
+@pytest.mark.parametrize("place", ["command", "packed", "data", "latest", "index_term"])
+def test_a_call_is_refused_wherever_it_stands(place: str, tmp_path: Path) -> None:
+    class Stamped(Calls):
+        def __int__(self) -> int:
+            return 1
+
+    call = Stamped(os.mkdir, str(tmp_path / "made"))
+    special: dict[str, Any] = {"packed": {"command": Packed([call])}, "data": {"data": to_bytes(call)}}
+    path = written(tmp_path, **special.get(place, {place: call}))
+    before = path.read_bytes()
+    with pytest.raises(DamagedLog, match=r"peer.db was not opened: .*mkdir, which is not plain data.*trusted=True"):
+        SqliteLog(path)
+    assert not (tmp_path / "made").exists() and path.read_bytes() == before
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        Calls(zero),
+        Calls(partial(zero)),
+        Calls(iter, zero, 0),
+        Calls(max, 1, 2),
+        Calls(type, "Made", (), {}),
+        partial(os.getcwd),
+        partial(getattr, Account),
+        operator.attrgetter("__class__"),
+        Calls(Account),
+        Calls(from_bytes, b"N."),
+        Calls(getattr, Account, "__dict__"),
+        collections.defaultdict(os.getcwd),
+        (Packed([1]), Decimal(1)),
+        SqliteLog,
+        np.load,
+    ],
+)
+def test_what_is_no_data_is_refused(value: Any) -> None:
+    with pytest.raises(NotData):
+        check_pickle(to_bytes(value))
+
+
+def test_a_file_causes_no_import() -> None:
+    with pytest.raises(NotData, match="if this is your module, import it first"):
+        check_pickle(b"cthis\ns\n.")
+    assert "this" not in sys.modules
+
+
+def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
+    path = written(tmp_path, data=to_bytes(partial(max, 3)))
+    with pytest.raises(DamagedLog, match=r"the snapshot in it has a call of functools.partial"):
+        SqliteLog(path, trusted=False)
+    assert read(path, trusted=True)[1](2) == 3
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 12), reason="Python has deprecated pickles of itertools")
+def test_iterators_are_read(tmp_path: Path) -> None:
+    state = itertools.cycle("ab"), iter([7]), collections.defaultdict[str, int](itertools.count(3).__next__)
+    turns, rest, numbers = read(written(tmp_path, data=to_bytes(state)))[1]
+    assert (next(turns), next(rest), numbers["new"]) == ("a", 7, 3)
+
+
+OF_LIBRARIES = [
+    pd.DataFrame({"at": pd.date_range("2026-01-01", periods=2, tz="UTC")}),
+    pd.Series(pd.cut([1, 2], 2), pd.period_range("2026", periods=2, freq="Q")),
+    (pd.to_timedelta([1], "s"), np.ma.array([1, 2], mask=[0, 1]), np.add, np.poly1d([1, 2])),
+    (SortedList([2, 1]), SortedDict(a=1), SortedList([(1,)], key=operator.itemgetter(0))),
+    nx.path_graph(3).edges,
+    (Column("a dataclass of an installed package"), Version("1.2"), relativedelta(days=1)),
+    (partial(max, 3), heapq.heappush, operator.methodcaller("lower"), pickle.PickleError("a")),
+]
+
+
+@pytest.mark.parametrize("state", OF_LIBRARIES)
+def test_by_default_objects_of_imported_packages_are_read(state: Any, tmp_path: Path) -> None:
+    path = written(tmp_path, Packed([state]), data=to_bytes([state, STATES]))
+    assert repr(read(path, None)) == repr(([state], [state, STATES]))
+    with pytest.raises(DamagedLog, match="trusted=True"):
+        read(path, False)
+
+
+RUNNING = [os.system, os.popen, os.remove, eval, exec, open, __import__, subprocess.Popen, shutil.rmtree, pickle.loads]
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        *[
+            to_bytes([SortedList(), one])
+            for one in [*RUNNING, pd.eval, pd.read_pickle, np.load, from_bytes, Path.unlink]
+        ],
+        to_bytes(Calls(getattr, zero, "__globals__")),
+        b"\x80\x04crandom\n_os.system\n.",
+        b"cthis\ns\n.",
+    ],
+    ids=lambda data: "",
+)
+def test_by_default_what_runs_code_is_refused(data: bytes, tmp_path: Path) -> None:
+    with pytest.raises(DamagedLog, match="could run code"):
+        SqliteLog(written(tmp_path, data=data))

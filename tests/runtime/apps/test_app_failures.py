@@ -1,0 +1,453 @@
+"""The failure of an app belongs to the run, however its tasks are made and whoever else catches exceptions."""
+
+import asyncio
+import gc
+import logging
+import subprocess
+import sys
+import warnings
+from collections import Counter
+from contextlib import nullcontext, suppress
+from functools import partial
+
+import pytest
+
+from groupkit import AppFailed, AppFailureWarning, Cluster, SafetyViolated, run
+from groupkit.runtime.diagnostics.pending_errors import UnreadViolations
+from tests.front_end import front_end
+from tests.helpers import virtual
+from tests.runtime.apps.app_programs import judge
+
+
+async def directly(work):
+    await work
+
+
+async def forgotten(work):
+    return asyncio.create_task(work)
+
+
+async def discarded(work):
+    tasks = {task := asyncio.create_task(work)}
+    task.add_done_callback(tasks.discard)
+
+
+async def never_read(work):
+    await asyncio.wait([asyncio.create_task(work)])
+
+
+async def gathered(work):
+    await asyncio.gather(work)
+
+
+async def limited(work):
+    await asyncio.wait_for(work, 1000)
+
+
+async def grouped(work):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(work)
+
+
+async def read_after_wait(work):
+    (task,), _ = await asyncio.wait([asyncio.create_task(work)])
+    task.result()
+
+
+async def awaited_with_callback(work):
+    task = asyncio.create_task(work)
+    task.add_done_callback(id)
+    await task
+
+
+RAISING = [directly, gathered, limited, grouped, read_after_wait, awaited_with_callback]
+
+
+async def fails(cluster, error):
+    await cluster.clock.sleep(1)
+    raise error
+
+
+async def careless_client(cluster):
+    for _ in range(10):
+        with suppress(Exception):
+            await cluster.clock.sleep(0.3)
+
+
+@pytest.mark.parametrize("start", [*RAISING, forgotten, discarded, never_read])
+@pytest.mark.parametrize("error", [AssertionError, KeyError])
+@pytest.mark.parametrize("end", ["run", "close"])
+def test_a_client_that_catches_everything_hides_no_failure(start, error, end):
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            await start(fails(cluster, error))
+
+        await asyncio.gather(careless_client(cluster), careless_client(cluster))
+        if end == "close":
+            await cluster.close()
+
+    with pytest.raises(AppFailed, match=r"on a at 1\.000 s"):
+        run(main) if end == "run" else asyncio.run(main())
+
+
+@pytest.mark.parametrize("where", ["gather", "finally"])
+def test_an_assert_fails_the_run_though_the_app_never_comes_to_it(where):
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            workers = asyncio.gather(*[fails(cluster, AssertionError) for _ in range(2 * (where == "gather"))])
+            try:
+                await cluster.clock.sleep(100)
+                await workers
+            finally:
+                assert where != "finally"
+
+        await cluster.clock.sleep(5)
+
+    with pytest.raises(AppFailed, match="AssertionError"):
+        run(main)
+
+
+@pytest.mark.parametrize("later", [0, 1])
+@pytest.mark.parametrize("error", [AssertionError, KeyError])
+def test_a_gather_that_has_failed_already_drops_no_assert(later, error):
+    async def second(cluster):
+        await cluster.clock.sleep(later)
+        await fails(cluster, error)
+
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            with suppress(KeyError):
+                await asyncio.gather(fails(cluster, KeyError), second(cluster))
+
+        await cluster.clock.sleep(5)
+
+    with pytest.raises(AppFailed) if error is AssertionError else nullcontext():
+        run(main)
+
+
+def test_an_app_does_not_end_in_silence_because_it_awaits_a_cancelled_task():
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            helper = asyncio.create_task(fails(cluster, KeyError))
+            await asyncio.sleep(0)
+            helper.cancel()
+            await helper
+
+        await cluster.clock.sleep(5)
+
+    with pytest.raises(AppFailed, match="was not cancelled itself"):
+        run(main)
+
+
+def test_nor_does_it_hide_a_violation():
+    async def main():
+        cluster = Cluster(3, strict=True, invariants=[lambda nodes: len(nodes) == 3])
+        cluster.at(1, "kill", "a")
+        await asyncio.create_task(careless_client(cluster))
+
+    with pytest.raises(SafetyViolated):
+        run(main)
+
+
+@pytest.mark.parametrize("start", RAISING)
+@pytest.mark.parametrize("error", [AssertionError, KeyError])
+@virtual
+async def test_an_exception_that_the_app_handles_is_no_failure(start, error):
+    cluster, handled = Cluster(1), []
+
+    @cluster.on_each_peer
+    async def app(group):
+        try:
+            await start(fails(cluster, error))
+        except* error:
+            handled.append(cluster.clock.now)
+
+    await cluster.clock.sleep(2)
+    assert handled == [1]
+
+
+@pytest.mark.parametrize("wait", RAISING)
+@pytest.mark.parametrize("peers", [1, 3])
+@virtual
+async def test_a_failure_that_the_main_task_has_received_is_not_raised_again(wait, peers):
+    async with Cluster(peers) as cluster:
+
+        @cluster.on_each_peer
+        async def app(group):
+            await fails(cluster, KeyError)
+
+        client = asyncio.create_task(careless_client(cluster))
+        with pytest.raises(ExceptionGroup if wait is grouped else AppFailed):
+            await wait(directly(cluster.clock.sleep(5)))
+        client.cancel()
+
+
+async def client(key, group):
+    await group.when().changed()
+
+
+def closure(key):
+    async def client(group):
+        return key
+
+    return client
+
+
+class Client:
+    def __init__(self, key):
+        self.key = key
+
+    async def client(self, group):
+        pass
+
+
+@pytest.mark.parametrize("make", [lambda key: partial(client, key), closure, lambda key: Client(key).client])
+@virtual
+async def test_an_app_that_replaces_another_one_says_so(make):
+    cluster = Cluster(1)
+    for _ in range(2):  # as a cell that runs twice
+        cluster.on_each_peer(make("x"))
+        await cluster.clock.sleep(1)
+    with pytest.warns(RuntimeWarning, match=r'replaces another one .* name="client 2"'):
+        cluster.on_each_peer(make("y"))
+    cluster.on_each_peer(make("x"), name="x")
+    cluster.on_leader(name="z")(make("z"))
+    cluster.on_leader(name="z")(make("other"))
+    assert list(cluster.apps) == ["client", "x", "z"]
+
+
+def test_reading_the_failure_of_a_second_cluster_hides_no_first():
+    async def failed_wait():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            raise AssertionError
+
+        await asyncio.wait([wait := cluster.clock.sleep(1)])
+        return wait
+
+    async def main():
+        await failed_wait()
+        with pytest.raises(AppFailed):
+            await (await failed_wait())
+
+    with pytest.raises(AppFailed):
+        run(main)
+
+
+def test_reading_the_violations_of_one_cluster_hides_no_others():
+    unread, of_first, of_second = UnreadViolations(), ["x"], ["y"]
+    unread.begin()
+    unread.added(of_first)
+    unread.added(of_second)
+    unread.read(of_second)
+    assert unread.end() == ["x"]
+
+
+@pytest.mark.parametrize("killed", [False, True])
+@pytest.mark.parametrize("seeds", [range(60), pytest.param(range(60, 1000), marks=pytest.mark.long)], ids=str)
+def test_generated_programs_get_the_verdict_of_plain_asyncio(seeds, killed, caplog):
+    caplog.set_level(logging.CRITICAL, "groupkit")
+    verdicts = {seed: judge(seed, killed) for seed in seeds}
+    assert not {seed: verdict for seed, verdict in verdicts.items() if verdict not in ("right", "wrong")}
+    assert min(Counter(verdicts.values())[kind] for kind in ("right", "wrong")) >= len(seeds) / 20
+
+
+def with_app(body, end=lambda cluster: None):
+    """Runs ``body(cluster)`` as an app for five seconds, and then calls ``end(cluster)``."""
+
+    async def main():
+        cluster = Cluster(1, app_time="virtual")
+
+        @cluster.on_each_peer
+        async def app(group):
+            kept = await body(cluster)
+            await asyncio.sleep(100)
+            return kept
+
+        await cluster.clock.sleep(5)
+        end(cluster)
+        await cluster.clock.sleep(1)
+
+    run(main)
+
+
+async def waits_and_cancels(error, cluster):
+    task = asyncio.create_task(fails(cluster, error))
+    await asyncio.wait([task, cluster.clock.sleep(50)], return_when=asyncio.FIRST_COMPLETED)
+    task.cancel()
+    return task
+
+
+def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():
+    def kill(cluster):
+        cluster.kill("a")
+
+    with pytest.warns(AppFailureWarning, match=r"a task of app on a raised KeyError: .* at 1\.000 s"):
+        with_app(partial(waits_and_cancels, KeyError))
+    with warnings.catch_warnings(action="error"), pytest.raises(AppFailureWarning):
+        with_app(partial(waits_and_cancels, KeyError))
+    with_app(partial(waits_and_cancels, KeyError), kill)
+    for end in (kill, id):
+        for error in (AssertionError, pytest.fail.Exception):
+            with pytest.raises(AppFailed, match="has not read it"):
+                with_app(partial(waits_and_cancels, error), end)
+
+
+def test_a_gather_that_a_timeout_cancels_drops_no_assert():
+    async def body(error, cluster):
+        with suppress(TimeoutError):
+            await asyncio.wait_for(asyncio.gather(fails(cluster, error), asyncio.sleep(9), return_exceptions=True), 2)
+
+    with_app(partial(body, KeyError))
+    with pytest.raises(AppFailed, match="AssertionError"):
+        with_app(partial(body, AssertionError))
+
+
+@pytest.mark.parametrize("awaits", [False, True])
+def test_the_work_of_a_thread_counts_as_a_task(awaits):
+    def work():
+        raise AssertionError("in a thread")
+
+    async def body(cluster):
+        future = asyncio.get_running_loop().run_in_executor(None, work)
+        with suppress(AssertionError):
+            await (future if awaits else asyncio.wait([future]))
+
+    with nullcontext() if awaits else pytest.raises(AppFailed, match="in a thread"):
+        with_app(body)
+
+
+def test_a_forgotten_task_that_times_out_fails_at_once():
+    async def waits():
+        async with asyncio.timeout(1):
+            await asyncio.sleep(2)
+
+    async def body(cluster):
+        await forgotten(waits())
+
+    with pytest.raises(AppFailed, match=r"at 1\.000 s: it raised TimeoutError"):
+        with_app(body)
+
+
+@pytest.mark.parametrize("collects", [False, True])
+def test_the_garbage_collector_changes_no_verdict(collects):
+    async def body(cluster):
+        cycle = [asyncio.create_task(fails(cluster, KeyError))]
+        cycle.append(cycle)
+        await asyncio.sleep(2)
+        del cycle
+        if collects:
+            gc.collect()
+
+    with pytest.warns(AppFailureWarning):
+        with_app(body)
+
+
+async def exits():
+    sys.exit(3)
+
+
+@pytest.mark.parametrize("app_time", ["real", "virtual"])
+@pytest.mark.parametrize("where", ["app", "task", "call_soon", "call_later", "done_callback"])
+@virtual
+async def test_sys_exit_is_a_failure_of_the_app(where, app_time):
+    cluster = Cluster(1, app_time=app_time)
+
+    @cluster.on_each_peer
+    async def app(group):
+        loop = asyncio.get_running_loop()
+        match where:
+            case "app":
+                await exits()
+            case "task":
+                await asyncio.gather(exits(), return_exceptions=True)
+            case "call_soon":
+                loop.call_soon(sys.exit, 3)
+            case "call_later":
+                loop.call_later(0, sys.exit, 3)
+            case "done_callback":
+                cluster.clock.sleep(1).add_done_callback(lambda _: sys.exit(3))
+
+    with pytest.raises(AppFailed, match="it raised SystemExit: 3"):
+        for _ in range(5):  # a timer of the wall clock is late at pace inf
+            await cluster.clock.sleep(1)
+
+
+def test_create_task_refuses_a_future_as_it_does_outside():
+    async def body(cluster):
+        await asyncio.create_task(cluster["a"].group.execute(1))
+
+    with pytest.raises(AppFailed, match="TypeError: a coroutine was expected, got <Wait for execute"):
+        with_app(body)
+
+
+NESTED = """
+import nest_asyncio2
+from tests.runtime.apps.app_programs import judge
+
+nest_asyncio2.apply()
+print(*sorted({judge(seed) for seed in range(60)}))
+"""
+NEVER_CLOSED = """
+import asyncio, groupkit
+
+cluster = groupkit.Cluster(1)
+
+async def fails():
+    assert False, "it is lost"
+
+@cluster.on_each_peer
+async def app(group):
+    task = asyncio.create_task(fails())
+    await cluster.clock.sleep(100)
+
+groupkit.run_sync(cluster.clock.sleep(1))
+"""
+
+
+@pytest.mark.slow
+def test_the_rule_holds_with_nest_asyncio_and_with_run_sync(pytestconfig):
+    def python(code):
+        return subprocess.run([sys.executable, "-c", code], cwd=pytestconfig.rootpath, capture_output=True, text=True)
+
+    assert python(NESTED).stdout == "right wrong\n"
+    assert "app has ended on a at 1.000 s: it raised AssertionError: it is lost" in python(NEVER_CLOSED).stderr
+
+
+CELL = """
+@cluster.on_each_peer
+async def app(group):
+    task = asyncio.create_task(work())
+    await cluster.clock.sleep(100)
+"""
+
+
+@pytest.mark.slow
+def test_a_notebook_shows_an_unread_exception_and_survives_sys_exit(tmp_path):
+    with front_end(tmp_path) as page:
+        page.run("import asyncio, sys, functools, groupkit; cluster = groupkit.Cluster(1, pace=float('inf'))")
+        page.run("async def work(): raise KeyError('lost')")
+        cell = page.finish(page.start(CELL))
+        page.run("await cluster.clock.advance(2)")
+        page.wait_text(cell, "KeyError: 'lost'")
+        assert "app on a has not read this exception" in page.text(cell) and "tasks.py" not in page.text(cell)
+        page.run("app.stop()\nasync def work(): sys.exit()")
+        page.wait_text(page.finish(page.start(CELL)), "it raised SystemExit")
+        page.run("async def client(key, group): pass")
+        start = "_ = cluster.on_each_peer(functools.partial(client, key))"
+        assert [page.run(f"key = {key}; {start}") for key in (1, 2)] == ["", ""]
+        assert "AppReplacedWarning" in page.run(f"for key in (3, 4): {start}")

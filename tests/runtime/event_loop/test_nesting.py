@@ -1,0 +1,92 @@
+"""The tests of callbacks, hints and app failures again, after each way of applying nest-asyncio.
+
+It cannot be undone, so each way has a process and a kernel of its own."""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.front_end import front_end
+from tests.repository.tree import ROOT
+from tests.widgets.bindings import test_callbacks as callbacks
+
+pytestmark = pytest.mark.slow
+
+IMPORT = "from groupkit import Cluster, run_sync"
+WAYS = {
+    "run_sync": f"import asyncio; {IMPORT}\nasync def nest(): run_sync(asyncio.sleep(0))\nrun_sync(nest())",
+    "nest_asyncio2 later": f"{IMPORT}; import nest_asyncio2; nest_asyncio2.apply()",
+    "nest_asyncio first": f"import nest_asyncio; nest_asyncio.apply(); {IMPORT}",
+    "nest_asyncio later": f"{IMPORT}; import nest_asyncio; nest_asyncio.apply()",
+}
+OF_SCRIPTS = ["tests/runtime/diagnostics/test_stuck_waits.py", "tests/runtime/apps/test_app_failures.py"]
+ITS_OWN_WARNINGS = ["-Wignore::ResourceWarning", "-Wignore:'asyncio.get_event_loop_policy':DeprecationWarning"]
+STORM = """
+from groupkit import storm
+def setup(cluster):
+    @cluster.on_leader
+    async def wrong(group):
+        assert not group.is_leader()
+assert storm(1, seconds=5) and not storm(1, seconds=5, setup=setup, shrink=False)
+"""
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_in_a_script(way):
+    options = ["-q", "-n0", "--assert=plain", "-m", "not slow", *ITS_OWN_WARNINGS, *OF_SCRIPTS]
+    code = f"{WAYS[way]}\n{STORM}\nimport pytest; raise SystemExit(pytest.main({options}))"
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False, cwd=ROOT)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.fixture(scope="module", params=WAYS)
+def kernel(request, tmp_path_factory):
+    with front_end(tmp_path_factory.mktemp("kernel")) as front:
+        front.run(WAYS[request.param])
+        front.run(
+            f"{callbacks.IMPORTS}from groupkit.runtime.diagnostics import stuck_waits; stuck_waits.CHECK_EVERY = 0.001"
+        )
+        yield front
+
+
+front = callbacks.front
+test_a_failure_stands_below_the_cell_of_the_widget = callbacks.test_a_failure_stands_below_the_cell_of_the_widget
+test_a_failure_that_the_user_handles_is_not_shown = callbacks.test_a_failure_that_the_user_handles_is_not_shown
+
+
+def test_a_posted_write_that_fails_is_shown(front):
+    home = front.start("other = Cluster(1, machine=Counter); other.kill('a')")
+    front.run("other.post(other['a'].group.execute, ONE)")
+    front.wait_text(home, "post(execute) has failed")
+
+
+@pytest.mark.parametrize(
+    "nested",
+    [
+        "asyncio.run(main())",
+        "asyncio.get_running_loop().run_until_complete(cluster.when().leader_elected())",
+        "asyncio.get_running_loop().run_until_complete(asyncio.gather(main(), main()))",
+        "run_sync(main())",
+    ],
+)
+def test_a_nested_wait_that_cannot_end_gets_its_hint(front, nested):
+    front.run("""
+cluster.clock.pace = float("inf")
+cluster.kill(cluster.leader(), next(peer for peer in cluster if peer.id != cluster.leader()))
+async def main(): return await cluster.when().leader_elected()
+
+import logging
+class Repair(logging.Handler):
+    def emit(self, record):
+        logging.getLogger("groupkit").removeHandler(self)
+        print(record.getMessage())
+        cluster.post("recover")
+logging.getLogger("groupkit").addHandler(Repair())""")
+    hint = "still waiting for leader_elected() of the cluster: 2 of 3 peers are down"
+    assert front.run(f"{nested};").startswith(hint)
+
+
+def test_a_failed_assert_of_an_app_reaches_the_cell(front):
+    cell = front.start("@cluster.on_leader\nasync def app(group): assert 1 == 2\nawait cluster.clock.sleep(20)")
+    assert "AppFailed" in front.text(front.finish(cell))

@@ -1,0 +1,53 @@
+"""``timeline.last``: its frames are those of the whole run, cut at its start; and it reads only what is new."""
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, Counter, Timeline, replay, run
+from tests.plot.test_figure import generated
+from tests.widgets.dashboard.test_long_runs import CountedRows
+
+
+def stretches(frame, start, *names):
+    later = frame[(frame["end"] > start) & (frame["duration"] > 0)]
+    return sorted(map(str, later.assign(start=later["start"].clip(lower=start))[[*names, "start", "end"]].to_numpy()))
+
+
+@pytest.mark.parametrize("seed", [0, 1])
+@pytest.mark.parametrize("duration", [3.3, 12.1, 21.7])
+def test_its_frames_are_the_end_of_those_of_the_run(seed, duration, tmp_path):
+    whole = generated(seed)
+    last, start = whole.last(duration), whole.end - duration
+    assert (last.start, last.end, last.note) == (start, whole.end, "")
+    pd.testing.assert_frame_equal(last.committed(every=0.25), whole.committed(every=0.25).loc[start:])
+    for name, columns in {"leadership": ("leader", "term"), "roles": ("peer", "role", "term")}.items():
+        assert stretches(getattr(last, name)(), start, *columns) == stretches(getattr(whole, name)(), start, *columns)
+    faults = [run.faults().query("verb != 'random_faults'") for run in (last, whole)]
+    assert stretches(faults[0], start, "verb", "peer") == stretches(faults[1], start, "verb", "peer")
+    sent = whole.messages()
+    pd.testing.assert_frame_equal(last.messages(), sent[sent["sent"] >= start].reset_index(drop=True))
+    last.save(tmp_path / "last.jsonl.gz")
+    assert Timeline.load(tmp_path / "last.jsonl.gz").leadership().equals(last.leadership())
+
+
+def test_more_than_the_run_is_all_of_it_and_a_part_is_not_replayed():
+    whole = generated(0)
+    assert whole.last(1000).digest() == whole.digest()
+    with pytest.raises(ValueError, match=r"last\(seconds\).*-1"):
+        whole.last(-1)
+    with pytest.raises(ValueError, match="only the last seconds of a run; replay the whole one"):
+        replay(whole.last(5))
+
+
+def test_it_reads_few_rows_of_a_long_run():
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            for _ in range(600):
+                await cluster["a"].group.execute(Counter.Increment(1))
+            cluster.timeline.last(1)
+            rows = cluster.recorder.rows = CountedRows(cluster.recorder.rows)
+            for duration in (0.2, 0.5, 0.1):
+                cluster.timeline.last(duration).committed()
+            assert rows.read < len(rows) / 3
+
+    run(main, seed=1)

@@ -1,0 +1,151 @@
+"""Try another future: what the fork of a dashboard keeps, the cell that makes it again, and when it ends."""
+
+import asyncio
+import random
+import sys
+from itertools import count
+
+import pytest
+
+from groupkit import Cluster, Counter, fork
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets import Dashboard
+from tests.widgets.dashboard.test_live import Wire
+
+NUMBERS = count(1)
+
+
+async def crashed(pace=37.0):
+    """Twenty commands, one every 0.2 s from 3 s on; c is killed at 5 s. The clock is paused."""
+    cluster = Cluster(3, machine=Counter, seed=2, pace=pace)
+    cluster.clock.pause()
+    cluster.at(5.0, "kill", "c")
+    await cluster.clock.advance(3)
+    for _ in range(20):
+        cluster["a"].group.feed(Counter.Increment(1))
+        await cluster.clock.advance(0.2)
+    return cluster, Wire(Dashboard(cluster))
+
+
+async def click(wire, do, **content):
+    number = next(NUMBERS)
+    wire.ask(do=do, id=number, **content)
+    return await wire.until(lambda message: message.get("id") == number)
+
+
+def shown(wire):
+    return wire.picture._shown_network
+
+
+def last_full(wire):
+    return [message for message in wire.sent if message["k"] == "full"][-1]
+
+
+async def made_by(cell, cluster):
+    *lines, last = cell.splitlines()
+    assert last.startswith("Dashboard(other)")
+    scope = {"cluster": cluster}
+    exec("\n    ".join(["async def cell():", *lines, "return other"]), scope)
+    return await scope["cell"]()
+
+
+def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
+    async def main():
+        cluster, wire = await crashed()
+        digest = cluster.timeline.digest()
+        await click(wire, "fork", time=4.0)
+        other, frame = shown(wire), last_full(wire)
+        assert not other.clock.paused and other.clock.pace == 37.0
+        assert frame["origin"] == whole_run(other.timeline)["origin"] == "A fork at 4 s, without the later faults."
+        assert frame["original"][-1] == (7.0, cluster["a"].group.committed())
+        await click(wire, "verb", verb="drift", args=["b", 1.01])
+        await click(wire, "fork", time=3.5)  # of the fork, in which most commands have not come yet
+        other = shown(wire)
+        await other.clock.advance(6)
+        assert other["c"].alive and not cluster["c"].alive
+        assert [call[2] for call in other.recorder.inputs].count("submit") == 20
+        await click(wire, "original")
+        assert other.view()["ended"] and shown(wire) is cluster
+        assert "original" not in last_full(wire) and last_full(wire)["script"] == []
+        assert cluster.timeline.digest() == digest
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_the_copied_cell_gives_the_same_run(seed, monkeypatch):
+    monkeypatch.delattr(sys.modules["__main__"], "other", raising=False)
+    luck = random.Random(seed)
+
+    async def main():
+        cluster, wire = await crashed()
+        await click(wire, "resume")  # the original goes on, and has a fault that the fork does not know
+        await click(wire, "fork", time=round(luck.uniform(2, 6), 6))
+        cluster.at(0.1, "kill", "b")
+        for _ in range(25):
+            peer, now = luck.choice("abc"), shown(wire).clock.now
+            choices = [
+                {"do": "verb", "verb": luck.choice(["kill", "restart", "restart", "isolate"]), "args": [peer]},
+                {"do": "write", "peer": peer},
+                {"do": luck.choice(["pause", "resume", "step", "recover"])},
+                {"do": "fork", "time": now * luck.uniform(0.9, 1.0)} if seed % 2 else {"do": "resume"},
+            ]
+            await click(wire, **luck.choice(choices))
+            if luck.random() < 0.7:
+                await shown(wire).clock.advance(luck.random() / 3)
+        await click(wire, "pause")
+        await shown(wire).clock.advance(0)  # a step may be pending
+        cell = (await click(wire, "script"))["text"]
+        again = await made_by(cell, cluster)
+        assert again.timeline.digest() == shown(wire).timeline.digest(), cell
+        assert again.clock.now == shown(wire).clock.now
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("end", ["widget", "cluster", "page", "next fork"])
+def test_no_fork_is_left_running(end):
+    async def main():
+        cluster, wire = await crashed()
+        await click(wire, "fork", time=4.0)
+        other = shown(wire)
+        if end == "widget":
+            wire.picture.close()
+        elif end == "cluster":
+            await cluster.close()
+        elif end == "page":
+            wire.ask(do="close")
+            await click(wire, "recipe")
+        else:
+            await click(wire, "fork", time=3.0)
+        assert other.view()["ended"]
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+def test_a_run_that_cannot_be_forked_says_why_and_stays():
+    async def main():
+        cluster, wire = await crashed()
+        cluster.drop(lambda parcel: False)
+        await cluster.clock.advance(1)
+        answer = await click(wire, "fork", time=7.5)
+        assert answer["k"] == "error" and "drop rule" in answer["text"] and shown(wire) is cluster
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+def test_the_picture_of_a_fork_from_a_cell_says_what_it_is():
+    async def main():
+        cluster, _ = await crashed()
+        async with fork(cluster.timeline, 4.0, seed=3) as other:
+            wire = Wire(Dashboard(other))
+            wire.ask(do="open")
+            frame = await wire.until(lambda message: message["k"] == "full")
+            assert frame["origin"].startswith("A fork at 4 s, with seed 3.") and "fork" not in frame
+        await cluster.close()
+
+    asyncio.run(main())

@@ -1,0 +1,112 @@
+"""What a ``Stepper`` sends to its page."""
+
+import re
+from random import Random
+from xml.etree import ElementTree
+
+import pytest
+
+from groupkit import Node, textbook
+from groupkit_widgets import Stepper
+from tests.experiments.explore.test_stepping import BLOCKS, BROKEN, TWICE
+from tests.experiments.explore.test_stepping_effects import A_LEADS, SHORT
+
+
+def page_of(stepper):
+    sent = []
+    stepper.send = sent.append
+
+    def ask(do, **more):
+        stepper._handle_custom_msg({"do": do, **more}, [])
+        return sent[-1]
+
+    return ask
+
+
+def titles(view):
+    return "\n".join(one.text for one in ElementTree.fromstring(f"<svg>{view['diagram']['svg']}</svg>").iter("title"))
+
+
+@pytest.mark.parametrize("given", BROKEN)
+def test_each_choice_has_a_button_and_each_message_a_row_and_an_arrow(given):
+    stepper, random = Stepper(**{"losses": 1, "duplicates": 1, "crashes": 1, **given}), Random(1)
+    ask = page_of(stepper)
+    view = ask("open")
+    while stepper.choices and view["place"] < 15:
+        faults = [fault for one in view["events"] + view["peers"] for fault in one["faults"]]
+        assert sorted(one["step"] for one in faults + view["events"] if not one.get("waits")) == sorted(stepper.choices)
+        rows = [one["step"].partition(":")[0] for one in view["events"] if " -> " in one["step"]]
+        arrows = re.findall(r"^(\w+ -> \w+):.*? \(on its way\)$", titles(view), re.MULTILINE)
+        assert sorted(rows) == sorted(arrows)
+        assert view["effects"] or not view["place"]
+        view = ask("take", step=random.choice(stepper.choices))
+    assert stepper.steps[-1] in ask("save")["data"]["text/plain"]
+
+
+def test_a_hint_says_how_far_and_then_which():
+    ask = page_of(Stepper(**TWICE))
+    first, second = ask("hint"), ask("hint")
+    assert "6 steps away" in first["hint"] and "marked" not in first
+    view = ask("take", step=second["marked"])
+    assert {"name": "vote", "value": "a", "before": "–"} in view["peers"][0]["values"]
+    assert "marked" not in ask("hint")
+
+
+def test_the_goal_is_shown_and_wrong_messages_change_nothing():
+    stepper = Stepper(**BLOCKS)
+    ask = page_of(stepper)
+    stepper.take("a client", "a -> b")
+    assert ask("take", step="a -> b: prepare()")["checks"][0]["text"] == "nobody_blocked can still be reached"
+    assert ask("go", steps="x")["k"] == "error" and len(stepper.steps) == 2
+    assert "b waits" in ask("take", step="a crashes and stays down")["violation"]
+    with pytest.raises(ValueError, match="losses"):
+        Stepper(losses=-1)
+
+
+def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
+    monkeypatch.setattr("groupkit.experiments.explore.manual.stepping.GLANCE", 60)
+    stepper = Stepper(rules=SHORT.without("log_up_to_date"), timers=2, requests={"a": "x"})
+    ask = page_of(stepper)
+    assert "'x' is lost" in ask("take", step=stepper.choices[0])["effects"][0]["text"]
+    stepper.take(*A_LEADS)
+    assert ask("look") == {"k": "outlook", "outlook": "Since step 1, no violation can be reached.", "back": 0}
+    stepper.undo(4)
+    stepper.take(*A_LEADS)
+    assert not ask("look")["outlook"]
+
+
+def test_a_search_that_gave_up_finds_no_dead_end():
+    stepper = Stepper(rules=SHORT, timers=2, most_states=5)
+    stepper.take(*A_LEADS)
+    assert not page_of(stepper)("look")["outlook"]
+
+
+@pytest.mark.parametrize("given", [{"rules": SHORT}, {"node": textbook.Raft}])
+def test_a_leader_has_a_crown_and_its_entry_a_cell(given):
+    stepper = Stepper(**given, timers=1, requests={"a": "x"})
+    stepper.take(stepper.choices[1], "a -> b", "b -> a", "a client")
+    peers = page_of(stepper)("open")["peers"]
+    assert ["gk-crown" in peer["token"] for peer in peers] == [True, False, False]
+    assert peers[0]["log"] == [{"text": "'x'", "term": 1, "colour": "gk-c-1", "committed": False}]
+
+
+def test_attributes_in_slots_are_shown():
+    class Slotted(Node):
+        __slots__ = ("seen",)
+
+        def on_client_request(self, request, value):
+            self.seen = value
+
+    stepper = Stepper(Slotted, requests={"a": 7})
+    view = page_of(stepper)("take", step=stepper.choices[0])
+    assert view["peers"][0]["values"] == [{"name": "seen", "value": "7", "before": "not set"}]
+    assert stepper.nodes["a"].seen == 7
+
+
+def test_the_saved_picture_has_all_words_of_the_steps_and_the_violation():
+    stepper = Stepper(**TWICE, requests={"a": "<b> & " * 5})
+    stepper.take("a client")
+    stepper.take(*stepper.hint().steps)
+    text = " ".join(ElementTree.fromstring(stepper._still()[1]).itertext())
+    assert all(step.replace("->", "→") in text for step in stepper.steps)
+    assert stepper.violation.replace("one_leader_a_term", "Violation: Election Safety") in text
