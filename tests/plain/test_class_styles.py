@@ -6,6 +6,7 @@ import json
 import pickle
 import queue
 import shutil
+import sys
 import threading
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field
@@ -348,8 +349,9 @@ def on_disk(machine, folder):
 
 @pytest.mark.parametrize("machine", STORED)
 @virtual
-async def test_disks_of_0_4_0_open(machine, tmp_path):
+async def test_disks_of_0_4_0_open(machine, tmp_path, monkeypatch):
     """They have added 1 to 7. Their snapshots name slots, items, methods, lambdas, a lock and a sentinel."""
+    monkeypatch.setitem(sys.modules, "tests.trust.test_class_styles", sys.modules[__name__])  # its name on the disks
     shutil.copytree(Path(__file__).parents[1] / "data" / "styles-0.4.0", tmp_path, dirs_exist_ok=True)
     async with on_disk(machine, tmp_path) as cluster:
         await cluster["a"].group.execute(8)

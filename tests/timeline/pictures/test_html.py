@@ -11,11 +11,11 @@ import subprocess
 import sys
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
+from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
 
 import pytest
-from html_page.parser import HTMLParser
 
 from groupkit import Cluster, Timeline, run
 from groupkit.check import Operation, RegisterModel, linearizable
