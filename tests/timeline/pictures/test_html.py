@@ -249,7 +249,7 @@ def test_a_run_in_which_nothing_happened_has_a_page(story: Make) -> None:
 
 def test_the_page_does_not_import_the_widgets() -> None:
     code = (
-        "import sys; from groupkit.timeline import html; from groupkit.sim.recorder import Recorder; "
+        "import sys; from groupkit.timeline.pictures import html_page; from groupkit.sim.recorder import Recorder; "
         "from groupkit.timeline.timeline import Timeline; html_page.page(Timeline(Recorder(float, {'peers': ['a']}))); "
         "print([name for name in ('groupkit_widgets', 'anywidget', 'pandas', 'matplotlib') if name in sys.modules])"
     )
