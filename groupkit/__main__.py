@@ -1,4 +1,4 @@
-"""The command line: ``python -m groupkit``."""
+"""The command line, ``groupkit COMMAND`` or ``python -m groupkit COMMAND``. ``COMMANDS`` has the module of each."""
 
 from __future__ import annotations
 
@@ -19,15 +19,16 @@ COMMANDS = {
 
 
 def main(arguments: list[str]) -> int:
-    """Run the command that the first argument names. Returns the exit status."""
+    """Runs the command that the first argument names, and returns the exit status."""
     print_any_text()
     name = arguments[0] if arguments else ""
     if name == "--version":
         print(f"groupkit {__version__}")
         return 0
     if name in COMMANDS:
-        return int(import_module(COMMANDS[name][0]).main(arguments[1:]) or 0)
-    lines = [f"  {known:10} {purpose}" for known, (_, purpose) in COMMANDS.items()]
+        module, _ = COMMANDS[name]
+        return int(import_module(module).main(arguments[1:]) or 0)
+    lines = [f"  {command:10} {purpose}" for command, (_, purpose) in COMMANDS.items()]
     text = "\n".join(
         [
             f"groupkit {__version__}: run, watch and break a Raft cluster.\n",
@@ -44,7 +45,7 @@ def main(arguments: list[str]) -> int:
 
 
 def script() -> int:
-    """The command ``groupkit``. Like ``python -m groupkit``, it finds the user's modules in the current folder."""
+    """Runs the installed command ``groupkit``. Like ``python -m``, it finds modules in the current folder."""
     sys.path.append(os.getcwd())
     return main(sys.argv[1:])
 

@@ -1,4 +1,8 @@
-"""Checks of arguments. ``what`` names the argument in the error, which also has the value and the way out."""
+"""Checks of the arguments of public calls.
+
+Most functions here return the value in its plain form, or raise ``TypeError`` or ``ValueError``. Their parameter
+``what`` names the argument in that error, which also has the wrong value and the way out.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from groupkit.plain import short_repr
 
 LARGEST = 2**64 - 1
 SHORTEST: Final = 1e-6  # s; shorter intervals would make a run endless
-FASTEST: Final = 1000  # rate of a clock, and its reciprocal the lowest: beyond, nearly all events would be of one peer
+FASTEST: Final = 1000  # the highest rate of a clock; beyond it, nearly all events would be of one peer
 ChoiceT = TypeVar("ChoiceT", bound=enum.Enum)
 
 
@@ -31,7 +35,7 @@ def is_whole(value: object) -> TypeGuard[int]:
 
 
 def whole(value: object, what: str) -> int:
-    """``value`` as a plain int from 0 to 2**64-1. ``what`` names it in errors."""
+    """Returns ``value`` as an int, and raises unless it is a whole number from 0 to 2**64-1."""
     if isinstance(value, bool) or not hasattr(value, "__index__"):
         raise TypeError(f"{what} is a whole number from 0, not {value!r} ({type(value).__name__})")
     number = operator.index(value)
@@ -41,7 +45,7 @@ def whole(value: object, what: str) -> int:
 
 
 def seconds(value: object, what: str, *, zero: bool = False) -> float:
-    """``value`` as a finite number of virtual seconds above 0, with ``zero`` also 0."""
+    """Returns ``value`` as a float, and raises unless it is a finite number above 0. ``zero`` also allows 0."""
     lowest = "0 or more" if zero else "more than 0"
     if not is_number(value):
         raise TypeError(f"{what} is a number of seconds, not {value!r} ({type(value).__name__})")
@@ -55,7 +59,7 @@ def seconds(value: object, what: str, *, zero: bool = False) -> float:
 
 
 def fraction(value: object, what: str) -> float:
-    """``value`` as a number from 0 to 1."""
+    """Returns ``value`` as a float, and raises unless it is a number from 0 to 1."""
     if not is_number(value):
         raise TypeError(f"{what} is a fraction from 0 to 1, not {value!r}")
     if not 0 <= value <= 1:
@@ -64,35 +68,35 @@ def fraction(value: object, what: str) -> float:
 
 
 def latency_range(value: object) -> tuple[float, float]:
-    """``value`` as (low, high) seconds: a number, or two of them in order."""
-    both = value if isinstance(value, tuple | list) else (value, value)
-    if len(both) != 2:
+    """Returns a latency as (low, high) in seconds. ``value`` is one number, or two in this order."""
+    bounds = value if isinstance(value, tuple | list) else (value, value)
+    if len(bounds) != 2:
         raise ValueError(f"latency is a number of seconds or (low, high), not {value!r}")
-    low, high = (seconds(one, "latency", zero=True) for one in both)
+    low, high = (seconds(bound, "latency", zero=True) for bound in bounds)
     if low > high:
         raise ValueError(f"latency {value!r} has its lower bound above its upper one: swap them")
     return low, high
 
 
 def choice(kind: type[ChoiceT], value: object) -> ChoiceT:
-    """``value``, a member of the enum ``kind`` or its text, as a member."""
+    """Returns the member of the enum ``kind`` that ``value`` is or names."""
     if isinstance(value, kind):
         return value
     for member in kind:
         if isinstance(value, str) and member.value == value.lower():
             return member
-    known = ", ".join(repr(member.value) for member in kind)
-    raise ValueError(f"{kind.__name__} is one of {known}, not {value!r}")
+    choices = ", ".join(repr(member.value) for member in kind)
+    raise ValueError(f"{kind.__name__} is one of {choices}, not {value!r}")
 
 
 def check_switch(value: object, what: str) -> None:
-    """Refuse anything but True and False: every text would count as True."""
+    """Raises unless ``value`` is True or False. Otherwise the text "no" would count as True."""
     if not isinstance(value, bool):
         raise TypeError(f"{what} is True or False, not {value!r}")
 
 
 def check_rate(rate: object) -> float:
-    """``rate``, how fast a clock runs, as a float."""
+    """Returns the rate of a drifting clock as a float, and raises unless it is within the limits."""
     if not is_number(rate):
         raise TypeError(f"drift takes a rate, a number above 0, not {rate!r}")
     if not 0 < rate < math.inf:
@@ -103,7 +107,10 @@ def check_rate(rate: object) -> float:
 
 
 def check_function(function: object, what: str, *arguments: object, **named: object) -> None:
-    """Refuse what cannot be called with these arguments. ``what``: what is taken, such as "drop takes a function"."""
+    """Raises ``TypeError`` unless ``function`` can be called with these arguments.
+
+    ``what`` begins the error, such as "drop takes a function".
+    """
     if not callable(function):
         raise TypeError(f"{what}, not {short_repr(function)}")
     with suppress(ValueError):  # some functions written in C do not say what they take
@@ -114,7 +121,7 @@ def check_function(function: object, what: str, *arguments: object, **named: obj
 
 
 def require(*libraries: str) -> None:
-    """Import ``libraries``. If one is missing, the error says how to install it."""
+    """Imports ``libraries``. If one is missing, the error says how to install it."""
     for name in libraries:
         try:
             import_module(name)

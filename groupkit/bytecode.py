@@ -1,6 +1,8 @@
-"""What a user's function reads, sets, imports and returns, from its bytecode.
+"""Finds in the bytecode of a user's function what it reads, sets, imports and returns.
 
-Instructions change with each version of Python, so only this module names them."""
+The answers are guesses: callers may warn because of them, but refuse nothing. Instructions change with each version of
+Python, so they are named here and not in the callers.
+"""
 
 from __future__ import annotations
 
@@ -13,68 +15,82 @@ from typing import Any, Final
 _READ_ATTRIBUTE: Final = ("LOAD_ATTR", "LOAD_METHOD")
 _READ_GLOBAL: Final = ("LOAD_GLOBAL", "LOAD_NAME")
 _CONSTANT: Final = ("LOAD_CONST", "LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
+_ARITHMETIC: Final = ("LOAD_", "BINARY_OP")  # beginnings of names
 _COMPUTED: Final = object()
 
 
-def _own(code: CodeType) -> list[dis.Instruction]:
-    """The instructions of a function that do something."""
-    return [each for each in dis.get_instructions(code) if each.opname not in ("RESUME", "NOP", "EXTENDED_ARG")]
+def _own_instructions(code: CodeType) -> list[dis.Instruction]:
+    """Returns the instructions of a function, without those that do nothing."""
+    return [
+        instruction
+        for instruction in dis.get_instructions(code)
+        if instruction.opname not in ("RESUME", "NOP", "EXTENDED_ARG")
+    ]
 
 
-def _all(code: CodeType) -> Iterator[dis.Instruction]:
-    """The instructions of a function, then those of the functions, lambdas and comprehensions in it."""
-    yield from _own(code)
+def _all_instructions(code: CodeType) -> Iterator[dis.Instruction]:
+    """Yields the instructions of a function, then those of the functions, lambdas and comprehensions in it."""
+    yield from _own_instructions(code)
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _all(constant)
+            yield from _all_instructions(constant)
 
 
 @lru_cache(maxsize=4096)
-def _names(code: CodeType, *instructions: str) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(each.argval for each in _all(code) if each.opname in instructions))
+def _names(code: CodeType, *opnames: str) -> tuple[str, ...]:
+    """Returns the arguments of all instructions of these kinds, each once."""
+    return tuple(
+        dict.fromkeys(instruction.argval for instruction in _all_instructions(code) if instruction.opname in opnames)
+    )
 
 
 def globals_read(code: CodeType) -> tuple[str, ...]:
-    """The global names that a function reads, builtins included."""
+    """Returns the global names that a function reads, builtins included."""
     return _names(code, *_READ_GLOBAL)
 
 
 def globals_set(code: CodeType) -> tuple[str, ...]:
-    """The names that the statements of a module define."""
-    return tuple(each.argval for each in _own(code) if each.opname in ("STORE_NAME", "STORE_GLOBAL"))
+    """Returns the names that the statements of a module define."""
+    return tuple(
+        instruction.argval
+        for instruction in _own_instructions(code)
+        if instruction.opname in ("STORE_NAME", "STORE_GLOBAL")
+    )
 
 
 def attributes_read(code: CodeType) -> tuple[str, ...]:
-    """The attributes and methods that a function uses, of any object."""
+    """Returns the attributes and methods that a function uses, of any object."""
     return _names(code, *_READ_ATTRIBUTE)
 
 
 def names_used(code: CodeType, method: str) -> Iterator[tuple[str, bool]]:
-    """The attributes and global names that a function reads, each with whether it only computes its result from it.
+    """Yields each attribute and global name that a function reads, with whether the value is only returned.
 
-    Those in the arguments of ``method`` are left out, up to the first call or condition: ``after(self.x, ...)``."""
-    found, own, inside = list(_all(code)), len(_own(code)), False
-    for place, each in enumerate(found):
-        if each.opname in (*_READ_ATTRIBUTE, *_READ_GLOBAL) and not inside:
-            inside = each.argval == method
-            user = next(one for one in found[place:] if not one.opname.startswith(("LOAD_", "BINARY_OP")))
-            yield each.argval, user.opname == "RETURN_VALUE" and place < own
-        elif "CALL" in each.opname or "JUMP" in each.opname:
-            inside = False
+    "Only returned" allows arithmetic, as in ``return self.x + 1``. Names in the arguments of a call of ``method`` are
+    left out, up to the first call or condition: ``x`` in ``self.after(self.x, ...)``.
+    """
+    instructions, own_count, in_arguments = list(_all_instructions(code)), len(_own_instructions(code)), False
+    for place, instruction in enumerate(instructions):
+        if instruction.opname in (*_READ_ATTRIBUTE, *_READ_GLOBAL) and not in_arguments:
+            in_arguments = instruction.argval == method
+            consumer = next(later for later in instructions[place:] if not later.opname.startswith(_ARITHMETIC))
+            yield instruction.argval, consumer.opname == "RETURN_VALUE" and place < own_count
+        elif "CALL" in instruction.opname or "JUMP" in instruction.opname:
+            in_arguments = False
 
 
 def attributes_set(code: CodeType) -> tuple[str, ...]:
-    """The attributes that a function sets, of any object."""
+    """Returns the attributes that a function sets, of any object."""
     return _names(code, "STORE_ATTR")
 
 
 def names_set(code: CodeType) -> tuple[str, ...]:
-    """The attributes, global variables and shared variables that a function sets or deletes."""
+    """Returns the attributes, global variables and shared variables that a function sets or deletes."""
     return _names(code, "STORE_ATTR", "STORE_GLOBAL", "STORE_DEREF", "DELETE_GLOBAL", "DELETE_ATTR")
 
 
 def imports(code: CodeType) -> tuple[str, ...]:
-    """The modules that a function imports."""
+    """Returns the modules that a function imports."""
     return _names(code, "IMPORT_NAME")
 
 
@@ -85,32 +101,32 @@ def sets_outer_variables(code: CodeType) -> bool:
 
 @lru_cache(maxsize=1024)
 def global_paths(code: CodeType) -> tuple[tuple[str, ...], ...]:
-    """The global names that a function uses, each with the attributes that follow it: ``("settings", "limit")``."""
-    found = []
-    names: tuple[str, ...] = ()
-    for each in _all(code):
-        if names and each.opname in (*_READ_ATTRIBUTE, "STORE_ATTR"):
-            names = (*names, each.argval)
+    """Returns the global names that a function uses, each with its attributes: ``("settings", "limit")``."""
+    paths = []
+    path: tuple[str, ...] = ()
+    for instruction in _all_instructions(code):
+        if path and instruction.opname in (*_READ_ATTRIBUTE, "STORE_ATTR"):
+            path = (*path, instruction.argval)
             continue
-        if names:
-            found.append(names)
-        names = (each.argval,) if each.opname in (*_READ_GLOBAL, "STORE_GLOBAL") else ()
-    return tuple(dict.fromkeys(found))
+        if path:
+            paths.append(path)
+        path = (instruction.argval,) if instruction.opname in (*_READ_GLOBAL, "STORE_GLOBAL") else ()
+    return tuple(dict.fromkeys(paths))
 
 
 def _returned(code: CodeType) -> Iterator[Any]:
-    """The constants that a function returns, and ``_COMPUTED`` for each other ``return``."""
-    own = _own(code)
-    for last, each in zip([own[0], *own], own):
-        if each.opname == "RETURN_CONST":
-            yield each.argval
-        elif each.opname == "RETURN_VALUE":
-            yield last.argval if last.opname in _CONSTANT and not each.is_jump_target else _COMPUTED
+    """Yields the constants that a function returns, and ``_COMPUTED`` for each other ``return``."""
+    instructions = _own_instructions(code)
+    for previous, instruction in zip([instructions[0], *instructions], instructions):
+        if instruction.opname == "RETURN_CONST":
+            yield instruction.argval
+        elif instruction.opname == "RETURN_VALUE":
+            yield previous.argval if previous.opname in _CONSTANT and not instruction.is_jump_target else _COMPUTED
 
 
 def raises(code: CodeType) -> bool:
     """Whether a function, or one that it defines, has a ``raise`` or an ``assert``."""
-    return any(each.opname == "RAISE_VARARGS" for each in _all(code))
+    return any(instruction.opname == "RAISE_VARARGS" for instruction in _all_instructions(code))
 
 
 def may_return_false(code: CodeType) -> bool:
@@ -136,13 +152,19 @@ def returns_nothing(code: CodeType) -> bool:
 def does_nothing(code: CodeType) -> bool:
     """Whether a function only returns None or ``...``."""
     returning = (*_CONSTANT, "RETURN_VALUE", "RETURN_CONST")
-    return all(each.opname in returning and each.argval in (None, ...) for each in _own(code))
+    return all(
+        instruction.opname in returning and instruction.argval in (None, ...) for instruction in _own_instructions(code)
+    )
 
 
-def same_instructions(one: CodeType, other: CodeType) -> bool:
+def same_instructions(first: CodeType, second: CodeType) -> bool:
     """Whether two functions do the same with the same names and constants, wherever they are written."""
-    return _plain(one) == _plain(other)
+    return _comparable(first) == _comparable(second)
 
 
-def _plain(code: CodeType) -> list[tuple[str, Any]]:
-    return [(each.opname, None if isinstance(each.argval, CodeType) else each.argval) for each in _all(code)]
+def _comparable(code: CodeType) -> list[tuple[str, Any]]:
+    """Returns the instructions of a function with their arguments, but without their places."""
+    return [
+        (instruction.opname, None if isinstance(instruction.argval, CodeType) else instruction.argval)
+        for instruction in _all_instructions(code)
+    ]

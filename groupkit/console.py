@@ -5,6 +5,6 @@ import sys
 
 
 def print_any_text() -> None:
-    """Print an escape sequence for a character that the encoding lacks. On Windows, a pipe has only 256 characters."""
+    """Makes ``print`` escape the characters that its encoding lacks. On Windows, a pipe has only 256 of them."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")

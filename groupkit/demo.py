@@ -42,7 +42,7 @@ class Demo:
         self.moments: list[Moment] = []
 
     async def elect(self) -> PeerId:
-        """The first election."""
+        """Waits for the first election, and returns the leader."""
         self.begin("Five peers elect a leader")
         leader: PeerId = await self.cluster.when().leader_elected()
         since, term = self.now, self.cluster[leader].group.term()
@@ -57,7 +57,7 @@ class Demo:
         return leader
 
     async def commit(self, leader: PeerId) -> None:
-        """Five commands, given to a follower."""
+        """Submits five commands at a follower."""
         self.begin("They commit commands")
         follower = self.other_than(leader)
         where = await self.submit(follower, 5)
@@ -70,7 +70,7 @@ class Demo:
         self.show("commit")
 
     async def kill(self, leader: PeerId) -> PeerId:
-        """The leader crashes, and the others elect a new one."""
+        """Kills the leader, and returns the one that the others elect."""
         self.begin("The leader is killed")
         watcher = self.other_than(leader)
         changed = watcher.when().leader_changed()
@@ -90,7 +90,7 @@ class Demo:
         return after
 
     async def restart(self, peer: PeerId) -> None:
-        """The crashed peer starts again with its disk."""
+        """Restarts the killed peer with its disk."""
         self.begin(f"{peer} is restarted")
         self.cluster.restart(peer)
         await self.cluster.when().converged()
@@ -101,7 +101,7 @@ class Demo:
         self.show("restart")
 
     async def split(self, leader: PeerId) -> asyncio.Future[Any]:
-        """The leader is left with a minority. Returns the future of a command that it cannot commit."""
+        """Leaves the leader with a minority. Returns the future of a command that it cannot commit."""
         old = self.cluster[leader].group
         friend = self.other_than(leader).peer_id()
         rest = [peer.id for peer in self.cluster if peer.id not in (leader, friend)]
@@ -128,7 +128,7 @@ class Demo:
         return stranded
 
     async def heal(self, caller: PeerId, stranded: asyncio.Future[Any]) -> None:
-        """All logs are equal again; the uncommitted command is lost."""
+        """Heals the network. All logs become equal, and the uncommitted command is lost."""
         self.begin("The network is healed")
         self.cluster.heal()
         await self.cluster.when().converged()
@@ -146,21 +146,21 @@ class Demo:
         self.show("heal")
 
     async def value(self) -> str:
-        """A sentence with the value of the counter at every peer."""
+        """Returns a sentence with the value of the counter at every peer."""
         values = {(await peer.group.query(Counter.Value())).result for peer in self.cluster}
         return f"The counter is {' or '.join(map(str, values))} at every peer."
 
     @property
     def now(self) -> str:
-        """The virtual time."""
+        """The virtual time, as text."""
         return f"{self.cluster.clock.now:.2f} s"
 
     def other_than(self, peer: PeerId) -> Group:
-        """The first running peer that is not this one."""
+        """Returns the group of the first running peer other than ``peer``."""
         return next(other.group for other in self.cluster if other.alive and other.id != peer)
 
     async def submit(self, group: Group, count: int) -> IndexRange:
-        """Commit ``count`` commands one after another, a little apart; returns their indexes."""
+        """Commits ``count`` commands one after another, with short pauses, and returns their indexes."""
         indexes = []
         for _ in range(count):
             indexes.append(await group.execute(Counter.Increment(1)))
@@ -168,39 +168,47 @@ class Demo:
         return IndexRange(indexes[0], indexes[-1])
 
     def failures(self, since: float) -> str:
-        """A sentence about terms without a winner, if there were any."""
+        """Returns a sentence about the terms without a winner since that time, or "" if there were none."""
         timeline = self.cluster.timeline
-        held = [e for e in history_of(timeline.recorder).elections(timeline.end) if e.start >= since and not e.pre]
-        terms = sorted({e.term for e in held} - {e.term for e in held if e.outcome == "won"})
+        held = [
+            election
+            for election in history_of(timeline.recorder).elections(timeline.end)
+            if election.start >= since and not election.pre
+        ]
+        terms = sorted(
+            {election.term for election in held} - {election.term for election in held if election.outcome == "won"}
+        )
         if not terms:
             return ""
         return f"(Term {' and '.join(map(str, terms))} had no winner, as the votes were split.)"
 
     def begin(self, title: str) -> None:
-        """Print the title of a step."""
+        """Prints the title of a step."""
         self.console.rule(f"[b]{len(self.moments) + 1}  {title}", align="left", style="grey50")
 
     def say(self, text: str) -> None:
-        """Print a paragraph."""
+        """Prints a paragraph."""
         self.console.print(text.rstrip(), end="\n\n")
 
     def show(self, step: str) -> None:
-        """Print the state of all peers at the end of a step."""
+        """Prints the state of all peers at the end of a step."""
         table = Table(box=None, padding=(0, 1, 0, 0), pad_edge=False)
         table.add_column(f"at {self.now}", style="grey50", width=13)
         for peer in self.cluster:
             table.add_column(peer.id, justify="center", min_width=9)
         groups = [peer.group for peer in self.cluster]
         table.add_row("role", *map(self.role, groups))
-        table.add_row("term", *(_term(int(g.term()), g.role() == "down") for g in groups))
-        table.add_row("log ends at", *(str(int(g.log_position().index)) for g in groups))
-        table.add_row("committed", *("-" if g.role() == "down" else str(int(g.committed())) for g in groups))
+        table.add_row("term", *(_term(int(group.term()), group.role() == "down") for group in groups))
+        table.add_row("log ends at", *(str(int(group.log_position().index)) for group in groups))
+        table.add_row(
+            "committed", *("-" if group.role() == "down" else str(int(group.committed())) for group in groups)
+        )
         self.console.print(Padding(table, (0, 0, 1, 2), expand=False))
         down = {str(peer.id) for peer in self.cluster if not peer.alive}
         self.moments.append((step, self.cluster.clock.now, down))
 
     def role(self, group: Group) -> Text:
-        """The role of a peer, with a crown for the leader."""
+        """Returns the role of a peer as styled text, with a crown for the leader."""
         crown = "♛ " if self.console.encoding.startswith("utf") else ""
         styles = {"leader": "bold", "candidate": "italic", "down": "red"}
         return Text((crown if group.is_leader() else "") + group.role(), style=styles.get(group.role(), ""))
@@ -217,7 +225,7 @@ def _term(term: int, down: bool) -> Text:
 
 
 def leadership_table(frame: pd.DataFrame) -> Table:
-    """``timeline.leadership()`` as a table for the terminal."""
+    """Returns the frame ``timeline.leadership()`` as a table for the terminal."""
     table = _table("timeline.leadership()", "leader", "term", "from (s)", "to (s)", "for (s)", "followed by")
     for leader, term, start, end, duration, still, most in frame.itertuples(index=False, name=None):
         until = "still" if still else f"{end:.3f}"
@@ -226,7 +234,7 @@ def leadership_table(frame: pd.DataFrame) -> Table:
 
 
 def committed_table(frame: pd.DataFrame, moments: Sequence[Moment]) -> Table:
-    """``timeline.committed()`` at the end of each step."""
+    """Returns a table of the frame ``timeline.committed()`` at the end of each step."""
     peers = [str(peer) for peer in frame.columns]
     table = _table("timeline.committed() at the end of each step", "step", "time (s)", *peers)
     for step, time, down in moments:
@@ -244,7 +252,7 @@ def _table(title: str, first: str, *others: str) -> Table:
 
 
 def draw(timeline: Timeline, png: Path) -> None:
-    """Write the commit plot to ``png``."""
+    """Writes the plot of the committed index to the file ``png``."""
     import matplotlib
 
     matplotlib.use("Agg")  # a file, no window
@@ -256,7 +264,7 @@ def draw(timeline: Timeline, png: Path) -> None:
 
 
 async def play(console: Console, seed: int) -> tuple[Timeline, list[Moment]]:
-    """Run all steps. Returns the timeline and the end of each step."""
+    """Runs all steps. Returns the timeline and the end of each step."""
     async with Cluster(5, machine=Counter, seed=seed) as cluster:
         demo = Demo(cluster, console)
         first = await demo.elect()
@@ -268,24 +276,24 @@ async def play(console: Console, seed: int) -> tuple[Timeline, list[Moment]]:
 
 
 def main(words: Sequence[str] | None = None) -> int:
-    """The command line. Returns the exit status."""
+    """Runs the command line, and returns the exit status."""
     parser = argparse.ArgumentParser(prog="groupkit demo", description="A Raft cluster in the terminal.")
     parser.add_argument("--seed", type=int, default=7, help="seed of all random numbers (default 7)")
     parser.add_argument("--png", type=Path, default=PNG, help=f"file for the commit plot (default {PNG})")
-    given = parser.parse_args(words)
-    if given.png.is_dir() or not given.png.absolute().parent.is_dir():
-        parser.error(f"--png {given.png}: name a file in a folder that exists")
+    options = parser.parse_args(words)
+    if options.png.is_dir() or not options.png.absolute().parent.is_dir():
+        parser.error(f"--png {options.png}: name a file in a folder that exists")
     if hasattr(sys.stdout, "reconfigure"):
         sys.stdout.reconfigure(errors="replace")  # a terminal that lacks a character shows "?"
     console = Console(highlight=False)
     console.width = min(console.width, WIDEST)
-    timeline, moments = run(lambda: play(console, given.seed))
+    timeline, moments = run(lambda: play(console, options.seed))
     console.print(leadership_table(timeline.leadership()), committed_table(timeline.committed(), moments))
     try:
-        draw(timeline, given.png)
+        draw(timeline, options.png)
     except OSError as error:
-        parser.exit(2, f"{given.png} cannot be written ({error.strerror}): name another file with --png\n")
-    console.print(f"The commit plot: {given.png}", soft_wrap=True, markup=False)
+        parser.exit(2, f"{options.png} cannot be written ({error.strerror}): name another file with --png\n")
+    console.print(f"The commit plot: {options.png}", soft_wrap=True, markup=False)
     return 0
 
 

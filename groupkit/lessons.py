@@ -1,5 +1,8 @@
 """Copies the lessons into a folder: ``groupkit lessons [FOLDER]``.
 
+Each copy remembers the digest that it had when it was copied. A later call replaces a copy only if it still has that
+digest, so a student's changes are never lost.
+
 ``dev.py`` and ``hatch_build.py`` run this file before anything is installed, so it uses only the standard library.
 """
 
@@ -25,7 +28,7 @@ CODE_OR_LINK = re.compile(
 
 
 def main(arguments: list[str]) -> int:
-    """Run the command line. Returns the exit status."""
+    """Runs the command line, and returns the exit status."""
     parser = argparse.ArgumentParser(
         prog="groupkit lessons",
         description="Copy the lessons into a folder. Run it again to get new and corrected lessons. "
@@ -56,7 +59,10 @@ def main(arguments: list[str]) -> int:
 
 
 def contents(root: Path, teacher: bool) -> dict[str, bytes]:
-    """The files in notebooks/, and what they link to in docs/. The links are changed to work among the copies."""
+    """Returns the content of each file in notebooks/, and of each file in docs/ that they link to, by path.
+
+    The links are changed so that they work among the copies.
+    """
     names = sorted(path.relative_to(root).as_posix() for path in root.glob("notebooks/**/*") if path.is_file())
     names = [name for name in names if not re.search(r"/(\.|__pycache__)", name) and (teacher or name != FOR_TEACHERS)]
 
@@ -75,11 +81,12 @@ def contents(root: Path, teacher: bool) -> dict[str, bytes]:
 
 
 def _place(name: str) -> str:
-    """Where a file stands among the copies. Jupyter opens nothing above its folder, so docs/ goes inside."""
+    """Returns the path of a file among the copies. Jupyter opens nothing above its folder, so docs/ goes inside."""
     return name.removeprefix("notebooks/")
 
 
 def _read(path: Path, relink: Callable[[re.Match[str]], str]) -> bytes:
+    """Returns the content of a copy of this file, with each link replaced by ``relink``."""
     if path.suffix == ".md":
         return CODE_OR_LINK.sub(relink, path.read_text(encoding="utf-8")).encode()
     if path.suffix != ".ipynb":
@@ -96,7 +103,7 @@ def _read(path: Path, relink: Callable[[re.Match[str]], str]) -> bytes:
 
 
 def copy(root: Path, folder: Path, say: Callable[[str], object], teacher: bool = False) -> int:
-    """Copy new and corrected files, and return their number. A copy that somebody has changed stays as it is."""
+    """Copies new and corrected files, and returns their number. A copy that the user has changed stays as it is."""
     record, written = _read_record(folder), 0
     for original, content in contents(root, teacher).items():
         name = _place(original)
@@ -127,7 +134,7 @@ def _read_record(folder: Path) -> dict[str, str]:
 
 
 def _digests(name: str, content: bytes, record: dict[str, str]) -> tuple[str | None, str]:
-    """The digest of a file when it was copied (None if it is no copy), and its digest now."""
+    """Returns the digest of a file when it was copied (None if it is no copy), and its digest now."""
     if not name.endswith(".ipynb"):
         return record.get(name), hashlib.sha256(content).hexdigest()
     try:
@@ -138,13 +145,13 @@ def _digests(name: str, content: bytes, record: dict[str, str]) -> tuple[str | N
 
 
 def _digest_of_cells(notebook: dict[str, Any]) -> str:
-    """A hash of the cells' text. Outputs and empty cells do not count: to run a lesson is not to change it."""
+    """Returns a hash of the cells' text. Outputs and empty cells do not count: running a lesson is no change."""
     cells = [(cell["cell_type"], "".join(cell["source"])) for cell in notebook["cells"]]
-    return hashlib.sha256(json.dumps([cell for cell in cells if cell[1].strip()]).encode()).hexdigest()
+    return hashlib.sha256(json.dumps([(kind, text) for kind, text in cells if text.strip()]).encode()).hexdigest()
 
 
 def _write(path: Path, content: bytes) -> None:
-    """Write all or nothing: half a file would count as changed, and would stay."""
+    """Writes a file whole or not at all. Half a file would count as changed by the user, and would stay."""
     path.parent.mkdir(parents=True, exist_ok=True)
     new = path.with_name(f".{path.name}.{os.getpid()}")
     try:

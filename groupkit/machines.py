@@ -15,8 +15,10 @@ from groupkit.raft.machine import Context, StateMachine
 
 
 class Counter(StateMachine):
-    """A number, from 0. Commands ``Increment(n=1)``, ``Decrement(n=1)``, ``Reset()``, whose result is the new number;
-    query ``Value()``.
+    """A state machine that holds one number, 0 at first.
+
+    Its commands are ``Increment(n=1)``, ``Decrement(n=1)`` and ``Reset()``; the result of each is the new number. Its
+    query is ``Value()``.
 
     >>> group = Cluster(3, machine=Counter)["a"].group
     >>> (await group.execute(Counter.Increment(3))).result
@@ -25,7 +27,7 @@ class Counter(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class Increment:
-        """Add ``n``."""
+        """Command: add ``n`` to the counter."""
 
         n: float = 1
 
@@ -35,7 +37,7 @@ class Counter(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class Decrement:
-        """Subtract ``n``."""
+        """Command: subtract ``n`` from the counter."""
 
         n: float = 1
 
@@ -45,11 +47,11 @@ class Counter(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class Reset:
-        """Set the counter to 0."""
+        """Command: set the counter to 0."""
 
     @dataclass(frozen=True, slots=True)
     class Value:
-        """Query: the number."""
+        """Query: the value of the counter."""
 
     commands = (Increment, Decrement, Reset)
 
@@ -57,7 +59,7 @@ class Counter(StateMachine):
         self.value: float = 0
 
     def apply(self, command: Any, ctx: Context) -> float:
-        """Change the number, and return it."""
+        """Applies a command, and returns the new number."""
         if isinstance(command, Counter.Increment | Counter.Decrement):
             change = command.n if isinstance(command, Counter.Increment) else -command.n
             try:
@@ -71,14 +73,16 @@ class Counter(StateMachine):
         return self.value
 
     def query(self, query: Any) -> float:
-        """``Value()``: the number."""
+        """Answers ``Value()`` with the number."""
         if isinstance(query, Counter.Value):
             return self.value
         raise _unknown(self, "query", query, "Value()")
 
 
 class Register(StateMachine):
-    """One value, None at first. Commands ``Write(v)``, ``CompareAndSet(old, new)``; query ``Read()``.
+    """A state machine that holds one value, None at first.
+
+    Its commands are ``Write(v)`` and ``CompareAndSet(old, new)``. Its query is ``Read()``.
 
     >>> group = Cluster(3, machine=Register)["a"].group
     >>> await group.execute(Register.Write("old"))
@@ -89,20 +93,20 @@ class Register(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class Write:
-        """Set the register to ``value``."""
+        """Command: set the register to ``value``."""
 
         value: Any
 
     @dataclass(frozen=True, slots=True)
     class CompareAndSet:
-        """Set the register to ``new`` if it equals ``old``. A list is no tuple, and True is not 1."""
+        """Command: set the register to ``new`` if it equals ``old``. A list is no tuple, and True is not 1."""
 
         old: Any
         new: Any
 
     @dataclass(frozen=True, slots=True)
     class Read:
-        """Query: the value."""
+        """Query: the value of the register."""
 
     commands = (Write, CompareAndSet)
 
@@ -110,7 +114,7 @@ class Register(StateMachine):
         self.value: Any = None
 
     def apply(self, command: Any, ctx: Context) -> bool | None:
-        """Change the value. The result of ``CompareAndSet`` is whether it did."""
+        """Applies a command. The result of ``CompareAndSet`` is whether it has set the value."""
         if isinstance(command, Register.Write):
             self.value = command.value
             return None
@@ -122,14 +126,16 @@ class Register(StateMachine):
         raise _unknown(self, "command", command, "Write(v) and CompareAndSet(old, new)")
 
     def query(self, query: Any) -> Any:
-        """``Read()``: the value."""
+        """Answers ``Read()`` with the value."""
         if isinstance(query, Register.Read):
             return self.value
         raise _unknown(self, "query", query, "Read()")
 
 
 class KeyValue(StateMachine):
-    """Values by key. Commands ``Put(k, v)``, ``Append(k, v)``, ``Delete(k)``; queries ``Get(k)``, ``Items()``.
+    """A state machine that holds values by key, like a dict.
+
+    Its commands are ``Put(k, v)``, ``Append(k, v)`` and ``Delete(k)``. Its queries are ``Get(k)`` and ``Items()``.
 
     ``Append`` adds ``v`` to the end of the value with ``+``; for a missing key it is a ``Put``. If the two cannot be
     added, such as a number and text, the value stays.
@@ -143,21 +149,21 @@ class KeyValue(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class Put:
-        """Set the value of ``key``."""
+        """Command: set the value of ``key``."""
 
         key: Any
         value: Any
 
     @dataclass(frozen=True, slots=True)
     class Append:
-        """Add ``value`` to the end of the value of ``key``."""
+        """Command: add ``value`` to the end of the value of ``key``."""
 
         key: Any
         value: Any
 
     @dataclass(frozen=True, slots=True)
     class Delete:
-        """Remove ``key`` if it is there."""
+        """Command: remove ``key`` if it is there."""
 
         key: Any
 
@@ -177,7 +183,7 @@ class KeyValue(StateMachine):
         self.items: dict[Any, Any] = {}
 
     def check_command(self, command: Any) -> None:
-        """Refuse keys that a dict cannot find again."""
+        """Raises for a key that a dict could not find again."""
         key = command.key
         if type(key) is str:
             return
@@ -189,20 +195,20 @@ class KeyValue(StateMachine):
             raise ValueError("NaN cannot be a key: it is not equal to itself")
 
     def apply(self, command: Any, ctx: Context) -> None:
-        """Change one key."""
+        """Applies a command to its key."""
         if isinstance(command, KeyValue.Put):
             self.items[command.key] = command.value
         elif isinstance(command, KeyValue.Append):
-            known = self.items.get(command.key)
+            old = self.items.get(command.key)
             with suppress(Exception):  # an exception here would stop every peer
-                self.items[command.key] = command.value if known is None else known + command.value
+                self.items[command.key] = command.value if old is None else old + command.value
         elif isinstance(command, KeyValue.Delete):
             self.items.pop(command.key, None)
         else:
             raise _unknown(self, "command", command, "Put(k, v), Append(k, v) and Delete(k)")
 
     def query(self, query: Any) -> Any:
-        """``Get(k)``: the value or None; ``Items()``: a dict of all."""
+        """Answers ``Get(k)`` with the value or None, and ``Items()`` with a dict of all keys and values."""
         if isinstance(query, KeyValue.Get):
             return self.items.get(query.key)
         if isinstance(query, KeyValue.Items):
@@ -211,26 +217,29 @@ class KeyValue(StateMachine):
 
 
 def _is_expected(value: Any, old: Any) -> bool:
-    """Compares as ``check.RegisterModel`` does. A copy counts too, also of an object without an ``==``, since a peer
-    that has restored a snapshot must decide as the others do."""
+    """Whether a register's value equals the ``old`` of a ``CompareAndSet``, as ``check.RegisterModel`` compares them.
+
+    A copy counts as equal too, even of an object without ``==``: a peer that has restored a snapshot must decide as the
+    others do.
+    """
     from groupkit.check import models  # the checker would be a tenth of the time to import Cluster
 
     return models.same(value, old) or same_value(value, old)
 
 
-def _unknown(machine: StateMachine, what: str, value: Any, known: str) -> TypeError:
-    return TypeError(f"{type(machine).__name__} has no {what} {short_repr(value)}; it has {known}")
+def _unknown(machine: StateMachine, what: str, value: Any, accepted: str) -> TypeError:
+    return TypeError(f"{type(machine).__name__} has no {what} {short_repr(value)}; it has {accepted}")
 
 
 def _make_plain(command: Any) -> None:
-    """Make ``n`` an int or a float; it may be a number of numpy or pandas."""
+    """Makes the ``n`` of a command an int or a float; it may be a number of numpy or pandas."""
     value = command.n
     if not is_number(value):
         raise TypeError(f"{type(command).__name__} takes a number, not {short_repr(value)}")
     object.__setattr__(command, "n", int(value) if is_whole(value) else float(value))
 
 
-def _sum_of_large(one: float, other: float) -> float:
-    """Of a float and an integer that is too large for a float: without the fraction."""
-    odd = one if isinstance(one, float) else other
-    return int(one) + int(other) if math.isfinite(odd) else odd
+def _sum_of_large(first: float, second: float) -> float:
+    """Adds a float and an integer that is too large for a float. The fraction is lost."""
+    the_float = first if isinstance(first, float) else second
+    return int(first) + int(second) if math.isfinite(the_float) else the_float

@@ -87,12 +87,15 @@ CALM, PAUSE, TRIES = 0.5, 0.2, 0.4  # seconds: before the partition, between wri
 
 
 def ranges(widest: float = 1.0) -> list[dict[str, float]]:
-    """The timeouts of Figure 16 in seconds, as points for ``sweep``, without 150–150, which rarely ends."""
+    """Returns the ranges of timeouts of Figure 16 as points for ``sweep``, in seconds.
+
+    Ranges that end above ``widest`` seconds are left out, and so is 150–150 ms, which rarely elects a leader.
+    """
     return [{"low": low / 1000, "high": high / 1000} for low, high, *_ in FIGURE_16 if low < high <= widest * 1000]
 
 
 def figure_16() -> pd.DataFrame:
-    """Figure 16 as published: index ``timeouts`` ("150–155"), columns ``median``, ``p99``, ``largest`` (ms)."""
+    """Returns Figure 16 as published: index ``timeouts`` ("150–155"), columns ``median``, ``p99``, ``largest`` (ms)."""
     import pandas as pd
 
     names = [_range(low, high) for low, high, *_ in FIGURE_16]
@@ -105,10 +108,21 @@ def figure_16() -> pd.DataFrame:
 
 
 def beside(frame: pd.DataFrame, value: str = "downtime") -> pd.DataFrame:
-    """Figure 16 as published and as measured (ms), side by side; ``frame`` is a sweep of ``crash`` over ``ranges()``.
+    """Returns Figure 16 as published and as measured, side by side, in milliseconds.
 
-    ``ratio`` is measured over published, for each of the three; runs that ended in an error are left out. Of a thousand
-    runs, only ten are beyond the 99th percentile, and one is the largest, so these two vary with the seeds.
+    Parameters
+    ----------
+    frame : DataFrame
+        A sweep of ``crash`` over ``ranges()``. Runs that ended in an error are left out.
+    value : str, default "downtime"
+        The column that is compared, in seconds.
+
+    Returns
+    -------
+    DataFrame
+        Median, 99th percentile and largest value under ``published``, ``measured`` and ``ratio`` (measured over
+        published). Of a thousand runs, only ten are beyond the 99th percentile and one is the largest, so these two
+        vary with the seeds.
     """
     import pandas as pd
 
@@ -128,10 +142,18 @@ def _range(low: float, high: float) -> str:
 
 
 def split_probability(latency: float, able: int = 4, servers: int = 5) -> float:
-    """The probability that a first election has no winner: chapter 9 of the dissertation.
+    """Returns the probability that a first election has no winner, by chapter 9 of the dissertation.
 
-    ``latency``: one way, fixed, in units of the range of timeouts; ``able``: how many of ``servers`` are up. The first
-    candidate fails if c - 1 others time out before its request arrives, with c = able - ⌊servers/2⌋ + 1.
+    The first candidate fails if c - 1 others time out before its request arrives, with c = able - ⌊servers/2⌋ + 1.
+
+    Parameters
+    ----------
+    latency : float
+        The fixed one-way latency, in units of the range of timeouts: from 0 to 1.
+    able : int, default 4
+        How many servers are up.
+    servers : int, default 5
+        How many servers there are.
     """
     if not 0 <= latency <= 1:
         raise ValueError(f"latency is in units of the range of timeouts, from 0 to 1, not {latency!r}")
@@ -142,12 +164,12 @@ def split_probability(latency: float, able: int = 4, servers: int = 5) -> float:
 
 
 def first_timeout(able: int = 4) -> float:
-    """The average position in the range of timeouts at which the first of ``able`` servers times out."""
+    """Returns the average position in the range of timeouts at which the first of ``able`` servers times out."""
     return 1 / (able + 1)
 
 
 def raft(low: float, high: float, *, seed: int, latency: Any, rules: Rules = AS_PUBLISHED, peers: int = 5) -> Cluster:
-    """A cluster whose timeouts are drawn from ``low`` to ``high``, with heartbeats at exactly half of ``low``."""
+    """Returns a cluster with timeouts from ``low`` to ``high``, and heartbeats at exactly half of ``low``."""
     config = ConsensusConfig(
         heartbeat_interval=low / 2,
         heartbeat_jitter=0.0,
@@ -159,7 +181,7 @@ def raft(low: float, high: float, *, seed: int, latency: Any, rules: Rules = AS_
 
 
 async def settled(cluster: Cluster, low: float, high: float, rate: float = 1.0) -> None:
-    """Wait until "a", whose clock runs at ``rate``, leads all others; ends right before it sends heartbeats."""
+    """Waits until "a", whose clock runs at ``rate``, leads all others and is about to send heartbeats."""
     a = cluster["a"].group
     while True:
         cluster.timeout_now("a")
@@ -183,15 +205,32 @@ async def crash(
     asymmetry: float = 0.0,
     drift: float = 0.0,
 ) -> dict[str, Any]:
-    """The leader of five crashes, as in Figure 16 of the extended Raft paper.
+    """Scenario: the leader of five crashes, as in Figure 16 of the extended Raft paper.
 
-    Timeouts are drawn from ``low`` to ``high``. Heartbeats are sent every ``low / 2``, and the crash comes at a
-    uniformly random time between two of them. ``shorter`` of the four survivors lack the last entry. The rates of the
-    clocks are drawn from ``1 - drift`` to ``1 + drift``. From the crash on, every link has this ``loss``, and
-    ``asymmetry`` makes one direction of each link slower by this fraction, and the other one faster.
+    The crash comes at a uniformly random time between two heartbeats.
 
-    Returns ``downtime``, from the crash until a survivor receives the first message of a new leader (at most
-    ``LIMIT``), and ``elections``, the number of terms that it took.
+    Parameters
+    ----------
+    seed : int
+        The seed of the run.
+    low, high : float
+        The range from which election timeouts are drawn, in seconds. Heartbeats are sent every ``low / 2``.
+    latency : float or (float, float), default ``BROADCAST``
+        The one-way latency of each link, in seconds.
+    shorter : int, default 2
+        How many of the four survivors lack the last entry.
+    loss : float, default 0
+        The fraction of messages that each link loses from the crash on.
+    asymmetry : float, default 0
+        From the crash on, one direction of each link is slower by this fraction, and the other one faster.
+    drift : float, default 0
+        The rates of the clocks are drawn from ``1 - drift`` to ``1 + drift``.
+
+    Returns
+    -------
+    dict
+        ``downtime``, the seconds from the crash until a survivor receives the first message of a new leader (at most
+        ``LIMIT``), and ``elections``, the number of terms that it took.
     """
     if not 0 <= drift < 1 / 3:
         raise ValueError(
@@ -200,8 +239,9 @@ async def crash(
     draw = Random(f"crash {seed}")
     async with raft(low, high, seed=seed, latency=latency) as cluster:
         rates = [1 + drift * (2 * draw.random() - 1) for _ in cluster] if drift else [1.0] * 5
-        for peer, rate in zip(cluster, rates) if drift else ():
-            cluster.drift(peer, rate)
+        if drift:
+            for peer, rate in zip(cluster, rates):
+                cluster.drift(peer, rate)
         await settled(cluster, low, high, rates[0])
         await _last_messages(cluster, shorter)
         await cluster.clock.advance((low / 2 / rates[0] - 3 * INSTANT) * draw.random())
@@ -218,16 +258,16 @@ async def crash(
 
 
 async def _new_leader(group: Group) -> None:
-    """Wait until the peer of ``group`` follows another leader than now."""
+    """Waits until the peer of ``group`` follows a new leader other than itself."""
     while await group.when().leader_changed() == group.peer_id():
         pass
 
 
 async def _last_messages(cluster: Cluster, shorter: int) -> None:
-    """The leader's last messages leave at the same time: a heartbeat to ``shorter`` survivors, an entry to the others.
+    """Sends the leader's last messages at one moment: a heartbeat to ``shorter`` survivors, an entry to the others.
 
-    All other messages are dropped. An entry after a heartbeat, or its commit, would reset the timers of those who
-    receive it later than those of the others.
+    All other messages are dropped. An entry after a heartbeat, or its commit, would reset the timers of its receivers
+    later than those of the others.
     """
     others = [peer.id for peer in cluster][1:]
     ahead = others[: len(others) - shorter]
@@ -241,8 +281,9 @@ async def _last_messages(cluster: Cluster, shorter: int) -> None:
 
 
 def _disturb_links(cluster: Cluster, draw: Random, loss: float, asymmetry: float) -> None:
-    for one, other in combinations(cluster, 2):
-        there, back = cluster.link(one, other), cluster.link(other, one)
+    """Gives every link this loss, and one slower and one faster direction."""
+    for peer, other in combinations(cluster, 2):
+        there, back = cluster.link(peer, other), cluster.link(other, peer)
         if asymmetry:
             slow, fast = (there, back) if draw.random() < 0.5 else (back, there)
             low, high = slow.latency
@@ -253,10 +294,24 @@ def _disturb_links(cluster: Cluster, draw: Random, loss: float, asymmetry: float
 
 
 async def split_vote(seed: int, latency: float, able: int = 4, servers: int = 5) -> dict[str, Any]:
-    """A first election with fixed one-way ``latency``, in units of the range of timeouts (here 1 s, from 1 s to 2 s).
+    """Scenario: the first election of servers that start at once, with timeouts from 1 s to 2 s.
 
-    ``servers - able`` are down, all others start at once. Returns ``split``, whether the first term had no winner, and
-    ``first``, the position of the winner's timeout in the range (None for a split vote).
+    Parameters
+    ----------
+    seed : int
+        The seed of the run.
+    latency : float
+        The fixed one-way latency, in units of the range of timeouts, which is 1 s here.
+    able : int, default 4
+        How many servers are up.
+    servers : int, default 5
+        How many servers there are.
+
+    Returns
+    -------
+    dict
+        ``split``, whether the first term had no winner, and ``first``, the position of the winner's timeout in the
+        range (None for a split vote).
     """
     config = ConsensusConfig(election_timeout=1.0, election_timeout_jitter=1.0, heartbeat_interval=0.5)
     async with Cluster(servers, seed=seed, latency=latency, config=config, rules=AS_PUBLISHED, record=False) as cluster:
@@ -273,9 +328,23 @@ async def split_vote(seed: int, latency: float, able: int = 4, servers: int = 5)
 async def first_terms(
     seed: int, spread: int, low: float = 0.150, high: float = 0.300, pre_vote: bool = False
 ) -> dict[str, Any]:
-    """Five servers start at once, each in a random term from 1 to ``1 + spread``.
+    """Scenario: five servers start at once, each in a random term.
 
-    Returns ``downtime``, from the start until a majority follows one leader.
+    Parameters
+    ----------
+    seed : int
+        The seed of the run.
+    spread : int
+        The terms are drawn from 1 to ``1 + spread``.
+    low, high : float, default 0.150 and 0.300
+        The range from which election timeouts are drawn, in seconds.
+    pre_vote : bool, default False
+        Whether the rule pre-vote is on.
+
+    Returns
+    -------
+    dict
+        ``downtime``, the seconds from the start until a majority follows one leader.
     """
     draw = Random(f"terms {seed}")
     rules = Rules(pre_vote=pre_vote, check_quorum=False)
@@ -293,10 +362,25 @@ async def first_terms(
 async def drifting(
     seed: int, rate: float, pre_vote: bool, seconds: float = 4.0, low: float = 0.150, high: float = 0.300
 ) -> dict[str, Any]:
-    """For so many ``seconds`` the clock of one follower runs ``rate`` times as fast; there is no other fault.
+    """Scenario: the clock of one follower runs too fast or too slow. There is no other fault.
 
-    With ``pre_vote`` the rules pre-vote and check-quorum are on. Returns ``elections``, how many terms began, and
-    ``deposed``, whether another peer leads at the end.
+    Parameters
+    ----------
+    seed : int
+        The seed of the run.
+    rate : float
+        How many times as fast as the others that clock runs.
+    pre_vote : bool
+        Whether the rules pre-vote and check-quorum are on.
+    seconds : float, default 4
+        How long the scenario lasts.
+    low, high : float, default 0.150 and 0.300
+        The range from which election timeouts are drawn, in seconds.
+
+    Returns
+    -------
+    dict
+        ``elections``, how many terms began, and ``deposed``, whether another peer leads at the end.
     """
     rules = Rules(pre_vote=pre_vote, check_quorum=pre_vote)
     async with raft(low, high, seed=seed, latency=BROADCAST, rules=rules) as cluster:
@@ -309,12 +393,25 @@ async def drifting(
 
 
 async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> dict[str, Any]:
-    """Raft and Mosaik in a partition of so many ``seconds``. Each of the five peers has a client that writes new keys.
+    """Scenario: Raft or Mosaik in a partition. Each of the five peers has a client that writes new keys.
 
-    ``shape``: one of ``SHAPES``; ``quorum``: "members" (Raft) or "bonded" (Mosaik). Returns ``acknowledged``, the
-    number of such writes; ``lost``, how many of them no peer has in the end; ``unavailable``, the share of the
-    partition in which a client could not write (mean of the five); ``rejoined``, the seconds from healing until all
-    peers agree (None: not in time).
+    Parameters
+    ----------
+    seed : int
+        The seed of the run.
+    shape : str
+        The shape of the partition, one of ``SHAPES``.
+    quorum : {"members", "bonded"}
+        The quorum rule of Raft, or that of Mosaik.
+    seconds : float, default 3
+        How long the partition lasts.
+
+    Returns
+    -------
+    dict
+        ``acknowledged``, the number of acknowledged writes; ``lost``, how many of them no peer has in the end;
+        ``unavailable``, the share of the partition in which a client could not write (mean of the five); and
+        ``rejoined``, the seconds from healing until all peers agree (None: not in time).
     """
     async with Cluster(5, machine=KeyValue, seed=seed, config=QUICK, quorum=quorum, record=False) as cluster:
         clock = cluster.clock
@@ -328,7 +425,7 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
         cluster.heal()
         healed = clock.now
         for client in clients:
-            client.enough = True
+            client.stopped = True
         await asyncio.gather(*writing)
         try:
             await cluster.when().converged(timeout=20.0)
@@ -342,13 +439,13 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
         return {
             "acknowledged": len(acknowledged),
             "lost": len(acknowledged - kept),
-            "unavailable": sum(client.without(start, healed) for client in clients) / len(clients),
+            "unavailable": sum(client.unavailable(start, healed) for client in clients) / len(clients),
             "rejoined": rejoined,
         }
 
 
 def divide(cluster: Cluster, shape: str) -> None:
-    """Partition five peers around their leader."""
+    """Partitions five peers around their leader, in one of the ``SHAPES``."""
     leader = cluster.leader()
     if leader is None:
         raise AssertionError("there is no leader yet")
@@ -369,17 +466,17 @@ def divide(cluster: Cluster, shape: str) -> None:
 
 
 class _Client:
-    """Writes one key after the other through one peer, until ``enough`` is set."""
+    """A client that writes one key after the other through one peer, until ``stopped`` is set."""
 
     def __init__(self, group: Group) -> None:
         self.group = group
-        self.enough = False
+        self.stopped = False
         self.acknowledged: dict[str, float] = {}  # key -> when
 
     async def write(self) -> None:
-        """Write until ``enough``; remember when each key was acknowledged."""
+        """Writes until ``stopped`` is set, and notes when each key was acknowledged."""
         clock, name, number = self.group.network.clock, self.group.peer_id(), 0
-        while not self.enough:
+        while not self.stopped:
             number += 1
             key = f"{name}{number}"
             try:
@@ -389,8 +486,8 @@ class _Client:
                 continue  # it may be there in the end, but it was not acknowledged
             await clock.sleep(PAUSE)
 
-    def without(self, start: float, end: float) -> float:
-        """The share of the time from ``start`` to ``end`` that is more than ``PAUSE + TRIES`` after a success."""
+    def unavailable(self, start: float, end: float) -> float:
+        """Returns the share of the time from ``start`` to ``end`` that is over ``PAUSE + TRIES`` after a success."""
         times = [start, *(t for t in self.acknowledged.values() if start < t < end), end]
         gaps = (later - earlier - PAUSE - TRIES for earlier, later in pairwise(times))
         return sum(max(0.0, gap) for gap in gaps) / (end - start)

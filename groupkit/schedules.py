@@ -36,9 +36,14 @@ QUIET = LONG_TIMEOUTS  # its name in version 0.1.0
 
 @dataclass(frozen=True, slots=True)
 class Played:
-    """The result of ``Schedule.play()``: true if every property held.
+    """The result of ``Schedule.play()``. It is true if every property held.
 
-    ``harm`` says what went wrong ("": nothing); ``cluster`` is live, as the schedule left it.
+    Attributes
+    ----------
+    cluster : Cluster
+        The live cluster, as the schedule left it.
+    harm : str
+        What went wrong, or "" if nothing did.
     """
 
     cluster: Cluster
@@ -50,8 +55,25 @@ class Played:
 
 @dataclass(frozen=True)
 class Schedule:
-    """A run that shows why ``rule`` (a name in ``Rules``) is needed. ``section`` is where the rule comes from,
-    ``falls`` the property that is violated without it, and ``text`` says how."""
+    """A written run that shows why one rule of Raft is needed.
+
+    Attributes
+    ----------
+    rule : str
+        The name of the rule in ``Rules``.
+    section : str
+        Where the paper or the dissertation has the rule.
+    falls : str
+        The property that is violated without the rule.
+    peers : int
+        The size of the cluster.
+    act : async function
+        The steps of the run, a function of the cluster.
+    text : str
+        What happens, in one sentence.
+    options : dict
+        Further arguments of ``Cluster``.
+    """
 
     rule: str
     section: str
@@ -62,7 +84,17 @@ class Schedule:
     options: dict[str, Any]
 
     def cluster(self, *, rule: bool = False, pace: float | None = None, seed: int = 1) -> Cluster:
-        """A cluster for this schedule, with the rule off, or with ``rule=True`` on."""
+        """Returns a new cluster for this schedule, for example to show it in a dashboard before ``play``.
+
+        Parameters
+        ----------
+        rule : bool, default False
+            Whether the rule is on.
+        pace : float, optional
+            Virtual seconds per real second, as in ``Cluster``.
+        seed : int, default 1
+            The seed of the run.
+        """
         check_switch(rule, "rule")
         rules = ALL_RULES if rule else ALL_RULES.without(self.rule)
         settings = {"machine": Counter, "seed": seed, "config": LONG_TIMEOUTS, "pace": pace, **self.options}
@@ -71,7 +103,17 @@ class Schedule:
     async def play(
         self, cluster: Cluster | None = None, *, rule: bool = False, pace: float | None = math.inf
     ) -> Played:
-        """Run the schedule on ``cluster`` (from ``cluster()``, perhaps shown in a dashboard) or on a new one."""
+        """Runs this schedule, and returns what went wrong as a ``Played``.
+
+        Parameters
+        ----------
+        cluster : Cluster, optional
+            A cluster from ``cluster()``. By default a new one is made.
+        rule : bool, default False
+            Whether the rule is on in the new cluster.
+        pace : float, default inf
+            Virtual seconds per real second in the new cluster.
+        """
         if cluster is not None and not isinstance(cluster, Cluster):
             raise TypeError(f"a schedule is played on a Cluster, made by its cluster(), not on {cluster!r}")
         chosen = cluster if cluster is not None else self.cluster(rule=rule, pace=pace)
@@ -86,10 +128,10 @@ ALL: dict[str, Schedule] = {}
 
 
 def schedule(section: str, falls: str, *, peers: int = 3, **options: Any) -> Callable[[Steps], Schedule]:
-    """Make a ``Schedule`` of a function that has the name of the rule and says in its docstring what happens.
+    """Returns a decorator that makes a ``Schedule`` of a function, and adds it to ``ALL``.
 
-    The function returns what went wrong, unless it is one of the cluster's ``violations``. ``options`` are those of
-    ``Cluster``.
+    The function has the name of the rule, and its docstring says what happens. It returns what went wrong, unless that
+    is one of the cluster's ``violations``. ``options`` are arguments of ``Cluster``.
     """
 
     def make(steps: Steps) -> Schedule:
@@ -102,7 +144,7 @@ def schedule(section: str, falls: str, *, peers: int = 3, **options: Any) -> Cal
 
 
 async def _lead(cluster: Cluster, peer: str) -> None:
-    """Let ``peer`` become a candidate until it leads; it may need several terms. Give up after four."""
+    """Makes ``peer`` a candidate until it leads. It may need several terms, and gets four tries."""
     for _ in range(4):
         cluster.timeout_now(peer)
         await cluster.clock.sleep(0.1)
@@ -111,7 +153,7 @@ async def _lead(cluster: Cluster, peer: str) -> None:
 
 
 async def _strong_read(group: Group) -> None:
-    """Send a strong query; without a majority it fails, as it should."""
+    """Sends a strong query. Without a majority it fails, as it should."""
     with suppress(QueryError):
         await group.query(Counter.Value(), timeout=3)
 
@@ -317,8 +359,8 @@ async def read_index(cluster: Cluster) -> str | None:
     await _lead(cluster, "b")
     await cluster["b"].group.execute(ADD(1))
     await _strong_read(cluster["a"].group)
-    found = linearizable(cluster.history(), CounterModel())
-    return None if found else "a answered a strong read with an old value"
+    result = linearizable(cluster.history(), CounterModel())
+    return None if result else "a answered a strong read with an old value"
 
 
 @schedule("dissertation 6.3", "each command once")
@@ -373,12 +415,12 @@ async def joint_consensus(cluster: Cluster) -> None:
     change.cancel()
 
 
-async def _two_majorities(cluster: Cluster, one: Group, other: Group) -> None:
-    """Both sides of a partition commit a command, if they can, and meet again."""
+async def _two_majorities(cluster: Cluster, left: Group, right: Group) -> None:
+    """Lets both sides of a partition commit a command, if they can."""
     await cluster.clock.sleep(1.0)
-    await _lead(cluster, other.peer_id())
-    one.feed(ADD(10))
-    other.feed(ADD(100))
+    await _lead(cluster, right.peer_id())
+    left.feed(ADD(10))
+    right.feed(ADD(100))
     await cluster.clock.sleep(1.0)
 
 

@@ -1,6 +1,7 @@
 """A class for each kind of warning, so that ``warnings.filterwarnings(category=...)`` can select one kind.
 
-``groupkit.check`` stands alone, and has its own."""
+``groupkit.check`` imports nothing from here; its warnings are in ``check/doubts.py``.
+"""
 
 
 class AppFailureWarning(RuntimeWarning):

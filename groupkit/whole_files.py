@@ -10,9 +10,10 @@ from pathlib import Path
 
 @contextmanager
 def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
-    """Gives a path to write to instead of ``path``, and puts that file in its place if the block ends without an error.
+    """Yields a path to write to, and replaces ``path`` by that file if the block ends without an error.
 
-    A symbolic link and the permissions of the earlier file stay. An ``OSError`` names ``path``."""
+    A symbolic link and the permissions of the earlier file stay. An ``OSError`` names ``path``.
+    """
     if os.path.exists(path) and not os.path.isfile(path):  # a pipe or a device has no content to keep
         yield Path(path)
         return
@@ -37,7 +38,7 @@ def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
 
 
 def write_whole(path: str | os.PathLike[str], content: str | bytes) -> None:
-    """Replace the file ``path`` by one with this content. Text is written as UTF-8."""
+    """Replaces the file ``path`` by one with this content. Text is written as UTF-8."""
     with replacing(path) as partial:
         if isinstance(content, str):
             partial.write_text(content, encoding="utf-8", errors="backslashreplace")

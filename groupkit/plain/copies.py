@@ -18,7 +18,7 @@ from typing import Any, Final
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import short_repr, short_str
 
-FIXED: Final = frozenset(
+FIXED: Final = frozenset(  # types whose values cannot change
     {
         int, str, float, bytes, bool, type(None), complex, range, decimal.Decimal, Fraction, uuid.UUID,
         datetime.date, datetime.time, datetime.datetime, datetime.timedelta, datetime.timezone, type(Ellipsis),
@@ -28,10 +28,10 @@ _fields: dict[type, tuple[str, ...]] = {}  # names of fields, by frozen dataclas
 
 
 def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any:
-    """``value`` if it is immutable plain data, or a ``Packed`` copy if it contains lists, dicts or sets.
+    """Returns ``value`` in a form that peers can share: itself if it is immutable, else a ``Packed`` copy.
 
-    Other values (functions, files, your own objects) raise a ``TypeError`` with the path to them, which begins with
-    ``where()``.
+    A value that is not plain data (a function, a file, another object) raises a ``TypeError``. Its text has the path to
+    the wrong part, which begins with ``where()``.
     """
     if type(value) in FIXED:
         return value
@@ -49,12 +49,12 @@ def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any
 
 
 def opened(command: Any) -> Any:
-    """The command that was given to ``checked``, as a new copy."""
+    """Returns the value that was given to ``checked``. A mutable one is a new copy at each call."""
     return command.open() if isinstance(command, Packed) else command
 
 
 def copied(result: Any) -> Any:
-    """``result`` if it is immutable plain data, else a deep copy."""
+    """Returns ``result`` itself if it is immutable plain data, else a deep copy of it."""
     return result if type(result) in FIXED or is_immutable(result) else copy.deepcopy(result)
 
 
@@ -67,7 +67,7 @@ def is_immutable(value: Any) -> bool:
 
 
 def _scan(value: Any, where: Callable[[], str]) -> bool:
-    """Whether ``value`` is immutable. Raises if it is not plain data."""
+    """Whether ``value`` is immutable. Raises ``TypeError`` if it is not plain data; ``where()`` names it there."""
     kind = type(value)
     if kind in FIXED:
         return True
@@ -80,12 +80,12 @@ def _scan(value: Any, where: Callable[[], str]) -> bool:
             )
         names = _fields[kind] = tuple(field.name for field in fields(kind))
     if names is not None:
-        fixed = True
+        immutable = True
         for name in names:
             part = getattr(value, name)
             if type(part) not in FIXED:
-                fixed &= _scan(part, lambda name=name: f"{where()}.{name}")  # type: ignore[misc]
-        return fixed
+                immutable &= _scan(part, lambda name=name: f"{where()}.{name}")  # type: ignore[misc]
+        return immutable
     if isinstance(value, tuple | frozenset | list | set):
         parts = [_scan(part, lambda n=n: f"{where()}[{n}]") for n, part in enumerate(value)]  # type: ignore[misc]
         return all(parts) and isinstance(value, tuple | frozenset)
@@ -110,9 +110,10 @@ def _scan(value: Any, where: Callable[[], str]) -> bool:
 
 
 def plain_copy(value: Any, where: str = "the value") -> Any:
-    """A copy of plain data that shares nothing that can change; ``TypeError`` for anything else, see ``checked``.
+    """Returns a copy of plain data that shares nothing mutable with it. Other values raise ``TypeError``.
 
-    Types stay: a tuple is copied to a tuple. What cannot change is returned as it is."""
+    Types stay: a tuple is copied to a tuple. An immutable value is returned as it is.
+    """
     kind = type(value)
     if kind in FIXED:
         return value

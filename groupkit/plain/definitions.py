@@ -1,4 +1,9 @@
-"""Names for the definitions of a program that cannot be imported: lambdas, local functions and classes, sentinels."""
+"""Names for the definitions that cannot be imported: lambdas, local functions and classes, and sentinels.
+
+A pickle cannot hold them, so ``states.py`` stores such a name in their place. The name is the qualified name with a
+number, such as ``"Bank.__init__.<locals>.<lambda>#1"``. The numbers follow the order in which a walk from the user's
+class meets the definitions, so they are equal in every process.
+"""
 
 from __future__ import annotations
 
@@ -15,17 +20,19 @@ Scope = dict[str, Any]  # the global variables of a function
 
 
 def is_local(value: Any) -> bool:
-    """Whether this is a lambda, or a function or class that a function has defined."""
+    """Whether ``value`` is a lambda, or a function or class that was defined inside a function."""
     return isinstance(value, type | FunctionType) and "<" in value.__qualname__
 
 
 def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
-    """What these classes and functions use, directly or not, by names that are equal in every process.
+    """Returns the user's definitions that the classes and functions ``roots`` use, directly or not, by name.
 
-    A function is there as its code, since a ``lambda`` makes a new function each time."""
+    Each comes with its global variables. A function is represented by its code, since a ``lambda`` makes a new function
+    object each time it is evaluated.
+    """
     waiting: list[tuple[str, Any, Scope]] = [("", root, {}) for root in roots]
     user_code = UserCode(root for _, root, _ in waiting)
-    found, seen, numbers = {}, set(), Counter[str]()
+    by_name, seen, numbers = {}, set(), Counter[str]()
     for name, value, scope in waiting:  # grows while it is read
         if id(value) in seen:
             continue
@@ -36,11 +43,12 @@ def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
         if isinstance(value, type | CodeType) or type(value) is object:
             label = getattr(value, "co_qualname", getattr(value, "__qualname__", name))
             numbers[label] += 1
-            found[f"{label}#{numbers[label]}"] = value, scope
-    return found
+            by_name[f"{label}#{numbers[label]}"] = value, scope
+    return by_name
 
 
 def _used_by(value: Any, scope: Scope) -> Iterator[tuple[str, Any, Scope]]:
+    """Yields the values that ``value`` refers to, each with its name (or "") and its global variables."""
     named: Scope = {}
     others: Iterable[Any] = ()
     if isinstance(value, type | ModuleType):

@@ -27,12 +27,15 @@ from groupkit.plain.names import Names, Stamp
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import is_named_tuple, plain_type, stable_repr
 
-DEEPEST = 100  # levels of a value in a file: functions call themselves for each
-LONG = 2000  # bits; Python's limit for decimal digits can be as low as 640
+DEEPEST = 100  # levels of nesting in a file; encode and decode are recursive
+LONG = 2000  # bits from which an integer is hexadecimal; Python's limit for decimal digits can be as low as 640
 
 
 class Shown:
-    """A value from a file of which only the text is known. ``form``: its JSON form, for programs with its class."""
+    """A value from a file whose class is not loaded, such as a user's command. It prints and compares as its text.
+
+    ``form`` is its JSON form, from which ``revival.py`` can rebuild it in a program that has the class.
+    """
 
     __slots__ = ("form", "text")
 
@@ -41,7 +44,8 @@ class Shown:
         self.form = form
 
     def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
-        self.text, self.form = state[1]["text"], state[1]["form"]
+        _, slots = state
+        self.text, self.form = slots["text"], slots["form"]
         if self.form is not None:
             self.form.setdefault("shown", self.text)  # version 0.1.0 left it out
 
@@ -56,26 +60,27 @@ class Shown:
 
 
 def encode(value: Any) -> Any:
-    """``value`` as JSON data, in the form of the table above."""
+    """Returns ``value`` as JSON data, in the forms that the table of this module lists."""
     kind = type(value)
     if kind is str or kind is bool or value is None:
         return value
     if kind is int:
         return value if value.bit_length() < LONG else {"int": hex(value)}
     if kind is tuple or kind is Names:
-        return [encode(v) for v in value]
+        return [encode(part) for part in value]
     if kind is float:
         return value if math.isfinite(value) else {"float": repr(value)}
     if kind is bytes:
         return {"bytes": value.hex()}
     if kind is range:
-        return {"range": [value.start, value.stop, value.step][: 2 + (value.step != 1)]}
+        bounds = [value.start, value.stop]
+        return {"range": bounds if value.step == 1 else [*bounds, value.step]}
     if kind is list:
-        return {"list": [encode(v) for v in value]}
+        return {"list": [encode(part) for part in value]}
     if kind is set or kind is frozenset:
-        return {kind.__name__: [encode(v) for v in sorted(value, key=stable_repr)]}
+        return {kind.__name__: [encode(part) for part in sorted(value, key=stable_repr)]}
     if kind is dict:
-        return {"dict": [[encode(k), encode(v)] for k, v in value.items()]}
+        return {"dict": [[encode(key), encode(part)] for key, part in value.items()]}
     if kind is Shown:
         return value.form or {"shown": value.text}
     if kind is Stamp:
@@ -87,6 +92,7 @@ def encode(value: Any) -> Any:
 
 
 def _encode_object(value: Any) -> dict[str, Any]:
+    """Returns the JSON form of a value of any other class: its text, its type, and its fields if it has some."""
     kind = type(value)
     form: dict[str, Any] = {"shown": stable_repr(value), "type": f"{_home(kind)}:{kind.__qualname__}"}
     if is_dataclass(kind):
@@ -97,25 +103,28 @@ def _encode_object(value: Any) -> dict[str, Any]:
 
 
 def _home(kind: type) -> str:
+    """Returns the module of a class as files name it. Our own classes may move, so they have only "groupkit"."""
     return "groupkit" if kind.__module__.startswith("groupkit.") else kind.__module__
 
 
 def decode(data: Any, levels: int = DEEPEST) -> Any:
-    """The value of which ``encode`` made ``data``. Raises ``ValueError`` for other data, and for more than so many
-    ``levels``."""
+    """Returns the value of which ``encode`` made ``data``.
+
+    Raises ``ValueError`` for other data, and for data that is nested more than ``levels`` deep.
+    """
     kind = type(data)
     if kind is not list and kind is not dict:
         return data
     if not levels:
         raise ValueError(f"a value is nested more than {DEEPEST} levels deep")
     if kind is list:
-        return tuple([decode(v, levels - 1) for v in data])
+        return tuple([decode(part, levels - 1) for part in data])
     if "shown" in data:
         return _decode_shown(data, levels - 1)
     if len(data) == 1:
         (name, inside), *_ = data.items()
         if name == "dict":
-            return {decode(k, levels - 1): decode(v, levels - 1) for k, v in inside}
+            return {decode(key, levels - 1): decode(part, levels - 1) for key, part in inside}
         if name == "bytes":
             return bytes.fromhex(inside)
         if name == "float":
@@ -127,7 +136,7 @@ def decode(data: Any, levels: int = DEEPEST) -> Any:
         if name == "term":
             return Stamp(int(inside[0]), str(inside[1]))
         if name in ("list", "set", "frozenset"):
-            return {"list": list, "set": set, "frozenset": frozenset}[name](decode(v, levels - 1) for v in inside)
+            return {"list": list, "set": set, "frozenset": frozenset}[name](decode(part, levels - 1) for part in inside)
     raise ValueError(f"no value is written as {{{', '.join(map(repr, data))}}}")
 
 
@@ -135,10 +144,10 @@ _PARTS_OF_SHOWN = frozenset({"shown", "type", "fields"})
 
 
 def _decode_shown(data: dict[str, Any], levels: int) -> Shown:
-    """The fields are checked, but stay in their JSON form."""
+    """Returns the ``Shown`` of a JSON form. Its fields are checked, but stay in their JSON form."""
     text, parts = data["shown"], data.get("fields", {})
-    known = data.keys() <= _PARTS_OF_SHOWN
-    if not known or type(text) is not str or type(data.get("type", "")) is not str or type(parts) is not dict:
+    has_known_keys = data.keys() <= _PARTS_OF_SHOWN
+    if not has_known_keys or type(text) is not str or type(data.get("type", "")) is not str or type(parts) is not dict:
         raise ValueError("a value that is known by its text has a text, a type and fields")
     for part in parts.values():
         decode(part, levels)
@@ -146,11 +155,12 @@ def _decode_shown(data: dict[str, Any], levels: int) -> Shown:
 
 
 def packed(command: Any) -> Any:
-    """A decoded command as it was recorded: ``Packed`` if it is mutable."""
+    """Returns a decoded command in the form in which a log holds it: ``Packed`` if it is mutable."""
     return Packed(command) if _could_change(command) else command
 
 
 def _could_change(value: Any) -> bool:
+    """Whether a decoded value stands for something mutable."""
     kind = type(value)
     if kind is tuple or kind is frozenset:
         return any(map(_could_change, value))

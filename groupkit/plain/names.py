@@ -16,7 +16,7 @@ class PeerId(str):
         return f"PeerId({str.__repr__(self)})"
 
     def short(self) -> str:
-        """The name itself."""
+        """Returns the name as a plain ``str``."""
         return str(self)
 
 
@@ -91,24 +91,32 @@ class _Blank:
 
 
 BLANK: Final = _Blank()
-_NOBODY: Final = Names()
+_NO_NAMES: Final = Names()
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Voters:
     """The log entry that changes whose votes count (diss. 4). It is committed like a command, but not applied.
 
-    ``first``: the voters that the configuration names; a cluster on disks of an earlier run finds them here. During a
-    joint change ``before`` has the voters that are replaced, and a majority of both sets is needed; ``ident`` is the
-    identity of the entry that will end it."""
+    Attributes
+    ----------
+    first : Names
+        The voters that the configuration names. A cluster on the disks of an earlier run finds them here.
+    now : Names
+        The voters from this entry on.
+    before : Names
+        During a joint change, the voters that are being replaced. A decision then needs a majority of both sets.
+    ident : tuple or None
+        During a joint change, the identity of the entry that will end it.
+    """
 
     first: Names
     now: Names
-    before: Names = _NOBODY
+    before: Names = _NO_NAMES
     ident: tuple[str, int] | None = None
 
     def both(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """The voters, and during a joint change the old ones."""
+        """Returns the new voters and the old ones. The second tuple is empty except during a joint change."""
         return tuple(self.now), tuple(self.before)
 
     def __repr__(self) -> str:

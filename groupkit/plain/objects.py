@@ -11,13 +11,13 @@ from functools import cached_property, lru_cache
 from types import CellType, FunctionType, MemberDescriptorType
 from typing import Any, Final, NamedTuple
 
-ITEMS: Final = "(items)"  # in a state, beside the names of attributes
+ITEMS: Final = "(items)"  # the key of a container's items in a state; no attribute can have this name
 CONTAINERS: Final[tuple[Any, ...]] = (OrderedDict, dict, list, set, deque)
 
 
 @lru_cache(256)
 def slots_of(kind: Any) -> dict[str, MemberDescriptorType]:
-    """The slots of a class by name, without those of groupkit's base classes."""
+    """Returns the slots of a class by name, without those of groupkit's base classes."""
     return {
         name: slot
         for owner in reversed(kind.__mro__)
@@ -28,16 +28,16 @@ def slots_of(kind: Any) -> dict[str, MemberDescriptorType]:
 
 
 def attributes(value: Any) -> dict[str, Any]:
-    """As ``vars(value)``, with the slots that are set, in a new dict."""
-    found = dict(getattr(value, "__dict__", ()))
+    """Returns the attributes of an object in a new dict: ``vars(value)``, and the slots that are set."""
+    by_name = dict(getattr(value, "__dict__", ()))
     for name, slot in slots_of(value.__class__).items():
         with suppress(AttributeError):
-            found[name] = slot.__get__(value)
-    return found
+            by_name[name] = slot.__get__(value)
+    return by_name
 
 
 def state_of(value: Any) -> dict[str, Any]:
-    """The attributes, and of a container also the items."""
+    """Returns the attributes of an object. If it is a container itself, its items are under the key ``ITEMS``."""
     state = attributes(value)
     if isinstance(value, CONTAINERS):
         state[ITEMS] = _container(value)(value)
@@ -45,16 +45,16 @@ def state_of(value: Any) -> dict[str, Any]:
 
 
 def set_state(value: Any, state: Mapping[str, Any]) -> None:
-    """Set what ``state`` has, without calling validators or other methods of the object's own class."""
-    slots, others = slots_of(value.__class__), vars(value)
+    """Sets the attributes and items in ``state`` on an object, without calling any method of its own class."""
+    slots, variables = slots_of(value.__class__), vars(value)
     if not slots and ITEMS not in state:
-        others.update(state)
+        variables.update(state)
         return
     for name, part in state.items():
         if name in slots:
             slots[name].__set__(value, part)
         elif name != ITEMS:
-            others[name] = part
+            variables[name] = part
         else:
             base = _container(value)
             base.clear(value)
@@ -66,7 +66,7 @@ def set_state(value: Any, state: Mapping[str, Any]) -> None:
 
 
 def replace_state(value: Any, state: Mapping[str, Any]) -> None:
-    """As ``set_state``; all other attributes are removed."""
+    """Gives an object exactly the attributes in ``state``: all its other attributes are removed."""
     vars(value).clear()
     for slot in slots_of(value.__class__).values():
         with suppress(AttributeError):
@@ -75,12 +75,12 @@ def replace_state(value: Any, state: Mapping[str, Any]) -> None:
 
 
 def blank_copy(value: Any) -> Any:
-    """An object of the same class, without a state."""
+    """Returns an object of the same class as ``value``, without attributes. ``__init__`` is not called."""
     return _container(value).__new__(type(value))
 
 
 def copy_to_read(value: Any) -> Any:
-    """A deep copy. It shares the attributes that cannot be copied, such as a lock or an open file."""
+    """Returns a deep copy of ``value``. It shares the attributes that cannot be copied, such as an open file."""
     with suppress(Exception):
         return deepcopy(value)
     copy, state = blank_copy(value), state_of(value)
@@ -92,7 +92,7 @@ def copy_to_read(value: Any) -> Any:
 
 
 def without_caches(owner: Any, state: Any) -> Any:
-    """The attributes in ``state`` without cached properties, which a mere look at ``owner`` sets."""
+    """Returns ``state`` without the cached properties of ``owner``, since merely reading one sets it."""
     cached = _cached(owner.__class__)
     if cached and type(state) is dict:
         return {name: value for name, value in state.items() if name not in cached}
@@ -101,6 +101,7 @@ def without_caches(owner: Any, state: Any) -> Any:
 
 @lru_cache(256)
 def _cached(kind: Any) -> set[str]:
+    """Returns the names of the cached properties of a class."""
     return {name for base in kind.__mro__ for name, value in vars(base).items() if isinstance(value, cached_property)}
 
 
@@ -115,7 +116,10 @@ class Reduced(NamedTuple):
 
 
 def taken_apart(value: Any) -> tuple[Any, ...]:
-    """The parts of any object, to compare it: as a rule a ``Reduced``. Of a lock or a file, only its type."""
+    """Returns the parts of any object, so that it can be compared: usually a ``Reduced``.
+
+    Of an object that pickle cannot take apart, such as a lock or a file, it returns only the type.
+    """
     kind = type(value)
     try:
         if kind is FunctionType:  # its variables are state
@@ -123,14 +127,15 @@ def taken_apart(value: Any) -> tuple[Any, ...]:
         if kind is CellType:
             return (value.cell_contents,)
         reduce = copyreg.dispatch_table.get(kind)
-        found = reduce(value) if reduce is not None else value.__reduce_ex__(4)
-        if isinstance(found, str):
-            return (kind, found)
-        make, arguments, state, items, pairs = (*found, None, None, None)[:5]
+        reduced = reduce(value) if reduce is not None else value.__reduce_ex__(4)
+        if isinstance(reduced, str):
+            return (kind, reduced)
+        make, arguments, state, items, pairs = (*reduced, None, None, None)[:5]
         return Reduced(make, arguments, without_caches(value, state), list(items or ()), list(pairs or ()))
     except Exception:
         return (kind,)
 
 
 def _container(value: Any) -> Any:
+    """Returns the built-in container class from which ``value`` inherits, or ``object``."""
     return next((base for base in CONTAINERS if isinstance(value, base)), object)

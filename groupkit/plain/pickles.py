@@ -18,7 +18,7 @@ class Packed:
         self.data = to_bytes(command)
 
     def open(self) -> Any:
-        """A new copy of the command."""
+        """Returns a new copy of the command."""
         return from_bytes(self.data)
 
     def __eq__(self, other: object) -> bool:
@@ -33,24 +33,25 @@ class Packed:
         return short_repr(self.open())
 
     def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
-        self.data = state[1]["data"]  # disks of version 0.1.0 have the text too
+        _, slots = state
+        self.data = slots["data"]  # disks of version 0.1.0 have a second slot, the text
 
 
 def to_bytes(value: Any) -> bytes:
-    """``value`` as a pickle. Disks keep such bytes, so ``from_bytes`` has to read them in every later version."""
+    """Returns ``value`` as a pickle. Disks keep these bytes, so every later ``from_bytes`` has to read them."""
     return pickle.dumps(value, protocol=5)
 
 
 def from_bytes(data: bytes) -> Any:
-    """What ``to_bytes`` wrote, in this version of groupkit or an earlier one."""
+    """Returns the value that ``to_bytes`` wrote, in this version of groupkit or an earlier one."""
     return Unpickler(io.BytesIO(data)).load()
 
 
 class Unpickler(pickle.Unpickler):
-    """Also finds classes of groupkit that have moved."""
+    """An unpickler that also finds the classes of groupkit that have moved to another module."""
 
     def find_class(self, module: str, name: str) -> Any:
-        """The class or function that a pickle names."""
+        """Returns the class or function that a pickle names."""
         try:
             return super().find_class(module, name)
         except (ImportError, AttributeError):  # an earlier version had the class in another module
@@ -60,11 +61,12 @@ class Unpickler(pickle.Unpickler):
 
 
 def of_groupkit(name: str) -> Any:
-    """A class of groupkit by its name, such as ``"Counter.Increment"``.
+    """Returns a class of groupkit by its name without the module, such as ``"Counter.Increment"``.
 
-    Files and disks contain these names: a public class, or one of ``plain``, may move but must keep its name."""
+    Files and disks contain these names. So a public class, or one of ``plain``, may move but must keep its name.
+    """
     first, *rest = name.split(".")
-    found = getattr(groupkit.plain, first, None) or getattr(groupkit, first)
+    kind = getattr(groupkit.plain, first, None) or getattr(groupkit, first)
     for part in rest:
-        found = getattr(found, part)
-    return found
+        kind = getattr(kind, part)
+    return kind

@@ -1,7 +1,8 @@
-"""Makes commands again of what a file has for them.
+"""Rebuilds users' commands from a timeline file, so that ``replay`` can submit them again.
 
-A file never runs code: only frozen dataclasses, named tuples and enums that stand beside the machine are made, and the
-classes in ``VALUES``.
+A file has only the text, the type and the fields of a command (``encoding.Shown``), and reading it never runs code. So
+only harmless classes are built: those in ``VALUES``, and the frozen dataclasses, named tuples and enums that the
+module of the state machine defines or imports.
 """
 
 from __future__ import annotations
@@ -33,9 +34,10 @@ VALUES: Final[dict[str, Any]] = {  # by the names in their ``repr``
 
 
 def revived(value: Any, machine: Any) -> Any:
-    """``value`` with a command in place of every ``Shown``; ``ValueError`` if one cannot be made.
+    """Returns ``value`` with a real object in place of every ``Shown``. Raises ``ValueError`` if one cannot be built.
 
-    ``machine`` is a class, a function that makes an object, or a dict of these."""
+    ``machine`` says where to look for classes: it is a class, a function that makes an object, or a dict of these.
+    """
     if type(value) in (tuple, list, set, frozenset):
         return type(value)([revived(part, machine) for part in value])
     if type(value) is dict:
@@ -44,11 +46,11 @@ def revived(value: Any, machine: Any) -> Any:
         return value
     form = value.form or {}
     kind = _find(str(form.get("type", "")), machine)
-    said = {name: revived(decode(part), machine) for name, part in form.get("fields", {}).items()}
+    values = {name: revived(decode(part), machine) for name, part in form.get("fields", {}).items()}
     if hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen:
-        return kind(**{field.name: said[field.name] for field in fields(kind) if field.init and field.name in said})
+        return kind(**{field.name: values[field.name] for field in fields(kind) if field.init and field.name in values})
     if is_named_tuple(kind) and "fields" in form:
-        return kind(**said)
+        return kind(**values)
     if issubclass(kind, enum.Enum):
         for member in kind:
             if repr(member) == value.text:
@@ -66,7 +68,7 @@ def revived(value: Any, machine: Any) -> Any:
 
 
 def _read(node: ast.expr, classes: dict[str, Any]) -> Any:
-    """The value of a literal, or of a call of one of ``classes``."""
+    """Returns the value of a literal, or of a call of one of ``classes``."""
     if isinstance(node, ast.Call):
         named = {str(keyword.arg): _read(keyword.value, classes) for keyword in node.keywords}
         return classes[ast.unparse(node.func)](*[_read(part, classes) for part in node.args], **named)
@@ -74,22 +76,22 @@ def _read(node: ast.expr, classes: dict[str, Any]) -> Any:
 
 
 def _modules(machine: Any) -> list[str]:
-    """Where ``machine`` is defined; of a dict, where each of its classes is."""
+    """Returns the module that defines ``machine``, or for a dict the module of each of its classes."""
     if isinstance(machine, dict):
         return [module for each in machine.values() for module in _modules(each)]
     return [getattr(machine, "__module__", "")]
 
 
 def _find(name: str, machine: Any) -> Any:
-    """The class "module:path", if the machine's module defines or imports it. Otherwise ``object``."""
+    """Returns the class "module:path" if the module of ``machine`` defines or imports it, else ``object``."""
     module, _, path = name.partition(":")
     if module.split(".")[0] == "groupkit":
         with suppress(AttributeError):
             return kind if isinstance(kind := of_groupkit(path), type) else object
     for home in (*_modules(machine), "__main__"):
-        found: Any = sys.modules.get(home)
+        candidate: Any = sys.modules.get(home)
         for part in path.split("."):
-            found = getattr(found, part, None)
-        if isinstance(found, type) and module in (home, found.__module__):
-            return found
+            candidate = getattr(candidate, part, None)
+        if isinstance(candidate, type) and module in (home, candidate.__module__):
+            return candidate
     return object

@@ -22,42 +22,44 @@ from groupkit.plain.objects import taken_apart
 from groupkit.plain.text import container_text, full_repr, is_named_tuple, plain_type, stable_repr
 
 
-def same_value(one: Any, other: Any, owner: Any = None) -> bool:
+def same_value(first: Any, second: Any, owner: Any = None) -> bool:
     """Whether two values have the same ``exact_text``. This is quick where they share their parts."""
-    if one is other:
+    if first is second:
         return True
-    if type(one) is type(other) and type(one) in (list, tuple, dict):
-        return len(one) == len(other) and all(same_value(*pair, owner) for pair in zip(*_unshared(one, other)))
-    return exact_text(one, owner) == exact_text(other, owner)
+    if type(first) is type(second) and type(first) in (list, tuple, dict):
+        return len(first) == len(second) and all(same_value(*pair, owner) for pair in zip(*_unshared(first, second)))
+    return exact_text(first, owner) == exact_text(second, owner)
 
 
-def is_copy(one: Any, other: Any) -> bool:
-    """A quicker test for long plain data: True only if the values are the same, and have the same types throughout.
+def is_copy(first: Any, second: Any) -> bool:
+    """Whether two values are certainly the same, with the same types throughout. It is quick for long plain data.
 
-    It may be False for the same values, such as sets that were filled in another order."""
-    if one is other:
+    The answer may be False for the same values, such as two sets that were filled in different orders.
+    """
+    if first is second:
         return True
-    if type(one) is not type(other):
+    if type(first) is not type(second):
         return False
     try:
-        if type(one) in (list, tuple, dict):
-            if len(one) != len(other):
+        if type(first) in (list, tuple, dict):
+            if len(first) != len(second):
                 return False
-            one, other = _unshared(one, other)
-        return _pickled(one) == _pickled(other)
+            first, second = _unshared(first, second)
+        return _pickled(first) == _pickled(second)
     except Exception:  # it has a local class, or contains itself
         return False
 
 
-def _unshared(one: Any, other: Any) -> tuple[list[Any], list[Any]]:
-    """The parts of two containers of one length, except where both hold the very same object."""
-    if type(one) is dict:
-        one, other = [*one, *one.values()], [*other, *other.values()]
-    differs = list(map(is_not, one, other))
-    return list(compress(one, differs)), list(compress(other, differs))
+def _unshared(first: Any, second: Any) -> tuple[list[Any], list[Any]]:
+    """Returns the parts of two containers of equal length, except where both hold the very same object."""
+    if type(first) is dict:
+        first, second = [*first, *first.values()], [*second, *second.values()]
+    differs = list(map(is_not, first, second))
+    return list(compress(first, differs)), list(compress(second, differs))
 
 
 def _pickled(value: Any) -> bytes:
+    """Returns a pickle that depends only on the value."""
     file = io.BytesIO()
     pickler = pickle.Pickler(file, protocol=5)
     pickler.fast = True  # or the bytes would depend on which equal values are one object
@@ -66,10 +68,11 @@ def _pickled(value: Any) -> bytes:
 
 
 def exact_text(value: Any, owner: Any = None) -> str:
-    """All that ``value`` holds, as text. References to ``owner`` are not followed.
+    """Returns everything that ``value`` holds, as text. References to ``owner`` are not followed.
 
     For ordinary data it is ``stable_repr``: sets are sorted, and a ``PeerId`` or a number of numpy counts as its plain
-    value. Other objects are numbered and described at the end, since they may refer to each other."""
+    value. Other objects are numbered and described at the end, since they may refer to each other.
+    """
     objects: list[Any] = []
     numbers: dict[int, int] = {}
 
@@ -96,15 +99,15 @@ def exact_text(value: Any, owner: Any = None) -> str:
 
     try:
         texts = [text_of(value)]
-        for each in objects:  # grows while it is read
-            texts.append(text_of(taken_apart(each)))
+        for numbered in objects:  # grows while it is read
+            texts.append(text_of(taken_apart(numbered)))
     except RecursionError:  # a list or dict that contains itself
         return full_repr(value)
     return "; ".join(texts)
 
 
 def _shows_all(value: Any) -> bool:
-    """Whether its ``repr`` identifies it: a function with a name, or a value of groupkit's such as a request."""
+    """Whether the ``repr`` of ``value`` identifies it: a named function, or a value of groupkit such as a request."""
     kind = type(value)
     if kind is FunctionType:
         return "<" not in value.__qualname__

@@ -1,7 +1,11 @@
-"""Pickles of the state of a machine or a node, its *owner*: snapshots and durable attributes.
+"""Pickles the state of a state machine or a node: its snapshots, or its durable attributes.
 
-Beside data, a state may have references to its owner, such as bound methods; lambdas and local classes; sentinels; and
-locks. The pickle only names them. Disks have the names of the functions in ``REBUILDERS``, so these must stay.
+The machine or node is called the *owner* of the state. Beside data, a state may hold things that pickle refuses:
+references to the owner (such as bound methods), lambdas, local classes, sentinels and locks. For each of these the
+pickle has a call of a function in ``REBUILDERS``. Three of those are only placeholders, which ``States.load`` replaces
+with functions that know the new owner and its class.
+
+Disks contain the names of this module and of the ``REBUILDERS``, so these must stay.
 """
 
 from __future__ import annotations
@@ -25,31 +29,31 @@ RLOCK: Final = type(threading.RLock())
 
 
 class NeedsOwner(pickle.UnpicklingError):
-    """Only ``States.load`` can read this pickle."""
+    """Raised when a pickle with placeholders is loaded by anything but ``States.load``."""
 
 
 def the_owner() -> Any:
-    """Stands for the owner."""
+    """The placeholder for the owner of a state."""
     raise NeedsOwner
 
 
 def definition(name: str) -> Any:
-    """Stands for a local class or a sentinel."""
+    """The placeholder for a local class or a sentinel."""
     raise NeedsOwner
 
 
 def local_function(name: str, defaults: Any, cells: Any) -> Any:
-    """Stands for a lambda or a local function."""
+    """The placeholder for a lambda or a local function."""
     raise NeedsOwner
 
 
 def new_lock(reentrant: bool) -> Any:
-    """No lock is held after a restart."""
+    """Returns an open lock in place of a stored one: no lock is held after a restart."""
     return threading.RLock() if reentrant else threading.Lock()
 
 
 def new_cell() -> CellType:
-    """A variable that local functions share."""
+    """Returns an empty cell, for a variable that local functions share."""
     return CellType()
 
 
@@ -57,7 +61,11 @@ REBUILDERS: Final = (the_owner, definition, local_function, new_lock, new_cell)
 
 
 class States:
-    """Writes and reads states of the objects of one class. ``first`` is the state of ``owner``, which is new."""
+    """Writes and reads the states of the objects of one class.
+
+    ``owner`` is a new object of that class, and ``first`` is its state. The local functions and classes in ``first``
+    can be named in later pickles, as can those that the class itself uses.
+    """
 
     def __init__(self, owner: Any, first: Any) -> None:
         roots = self._roots = [type(owner)]
@@ -80,10 +88,11 @@ class States:
         return {id(value): name for name, (value, _) in self._definitions.items()}
 
     def dump(self, state: Any, is_owner: Callable[[Any], bool]) -> bytes:
-        """``state`` as bytes. Those of plain data are an ordinary pickle."""
+        """Returns ``state`` as bytes. For plain data they are an ordinary pickle."""
         return _dumps(state, lambda value: (the_owner, ()) if is_owner(value) else self._reduced(value))
 
     def _reduced(self, value: Any) -> Any:
+        """Returns how pickle rebuilds a value that it would refuse, or ``NotImplemented`` for any other."""
         kind = type(value)
         if kind is LOCK or kind is RLOCK:
             return new_lock, (kind is RLOCK,)
@@ -101,9 +110,9 @@ class States:
         return NotImplemented
 
     def load(self, data: bytes, owner: Any) -> Any:
-        """The state that ``dump`` wrote, as one of ``owner``."""
-        reader = _Reader(io.BytesIO(data))
-        reader.given = {
+        """Returns the state that ``dump`` wrote. Its references to the old owner now refer to ``owner``."""
+        reader = _StateReader(io.BytesIO(data))
+        reader.rebuilders = {
             "the_owner": lambda: owner,
             "definition": lambda name: self._find(name)[0],
             "local_function": lambda name, defaults, cells: FunctionType(*self._find(name), None, defaults, cells),
@@ -116,30 +125,34 @@ class States:
         return self._definitions[name]
 
     def obstacles(self, attributes: Mapping[str, Any], owner: Any) -> dict[str, str]:
-        """The attributes that cannot be written, each with the reason."""
-        found = {}
+        """Returns the names of the ``attributes`` that cannot be pickled, each with the reason."""
+        reasons = {}
         for name, value in attributes.items():
             try:
                 self.dump(value, lambda part: part is owner)
             except Exception as error:
-                found[name] = short_str(error)
-        return found
+                reasons[name] = short_str(error)
+        return reasons
 
 
-class _Writer(pickle.Pickler):
-    """Unlike its base class, it takes an attribute ``reducer_override``."""
+class _StateWriter(pickle.Pickler):
+    """A pickler on which the attribute ``reducer_override`` can be set."""
 
 
 def _dumps(value: Any, reduce: Callable[[Any], Any]) -> bytes:
     file = io.BytesIO()
-    writer: Any = _Writer(file, protocol=5)
+    writer: Any = _StateWriter(file, protocol=5)
     writer.reducer_override = reduce
     writer.dump(value)
     return file.getvalue()
 
 
-class _Reader(Unpickler):
-    given: dict[str, Callable[..., Any]]
+class _StateReader(Unpickler):
+    """An unpickler that calls ``rebuilders`` in place of the placeholders of this module."""
+
+    rebuilders: dict[str, Callable[..., Any]]
 
     def find_class(self, module: str, name: str) -> Any:
-        return self.given[name] if module == __name__ and name in self.given else super().find_class(module, name)
+        if module == __name__ and name in self.rebuilders:
+            return self.rebuilders[name]
+        return super().find_class(module, name)

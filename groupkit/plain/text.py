@@ -22,7 +22,7 @@ PLAIN = frozenset({type(None), bool, int, str, float, bytes, range})  # types wh
 
 
 def short_repr(value: Any, most: int = MOST) -> str:
-    """``stable_repr`` for errors, events and pictures: at most ``most`` characters, and never an exception."""
+    """Returns ``stable_repr(value)`` cut to ``most`` characters, for errors and pictures. It never raises."""
     try:
         text = stable_repr(value)
     except Exception:  # a field that is missing, too many levels
@@ -31,12 +31,12 @@ def short_repr(value: Any, most: int = MOST) -> str:
 
 
 def without_address(text: str) -> str:
-    """``text`` without the addresses of objects, which differ from run to run."""
+    """Returns ``text`` without the addresses of objects, which differ from run to run."""
     return _ADDRESS.sub("", text) if " at 0x" in text else text
 
 
 def short_str(error: BaseException) -> str:
-    """The text of an exception, cut to ``MOST`` characters, or its type if it has no text."""
+    """Returns the text of an exception, cut to ``MOST`` characters, or its type if it has no text."""
     try:
         text = str(error)
     except Exception:
@@ -45,22 +45,25 @@ def short_str(error: BaseException) -> str:
 
 
 def svg_text(text: str) -> str:
-    """``text`` for an element or an attribute of an SVG."""
+    """Returns ``text`` escaped for an element or an attribute of an SVG."""
     return html.escape(valid_xml(text))
 
 
 def valid_xml(text: str) -> str:
-    """``text`` without the colour codes of terminals, and without the other characters that XML forbids."""
+    """Returns ``text`` without the colour codes of terminals and the other characters that XML forbids."""
     return _NOT_IN_XML.sub("", text)
 
 
 def cut(text: str, most: int) -> str:
-    """``text`` of at most ``most`` characters; "…" stands for the rest."""
+    """Returns ``text`` cut to at most ``most`` characters; "…" stands for the rest."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
 def stable_repr(value: Any) -> str:
-    """``repr(value)``, equal in every process, as sets are sorted. Subclasses of numbers and text look like these."""
+    """Returns a ``repr`` of ``value`` that is equal in every process.
+
+    Sets are sorted. A subclass of a number or of ``str``, such as ``PeerId``, looks like its plain value.
+    """
     kind = type(value)
     if kind in PLAIN:
         return full_repr(value)
@@ -76,9 +79,10 @@ def stable_repr(value: Any) -> str:
 
 
 def _repr_with_sorted_sets(value: Any) -> str:
-    """The ``repr`` of a named tuple, an ``OrderedDict`` or any other class, with the sets inside it sorted.
+    """Returns the ``repr`` of an object of any class, such as a named tuple, with the sets inside it sorted.
 
-    A set of numbers keeps its order: it is the same in every process, and stored runs have it."""
+    A set of numbers keeps its order: it is the same in every process, and stored runs have it.
+    """
     text = full_repr(value)
     for elements in _sets_in(value) if "{" in text else ():
         if not all(map(_is_numeric, elements)):
@@ -88,7 +92,7 @@ def _repr_with_sorted_sets(value: Any) -> str:
 
 
 def _sets_in(value: Any) -> Iterator[set[Any] | frozenset[Any]]:
-    """The outermost sets in containers and dataclasses."""
+    """Yields the outermost sets in the containers and dataclasses of ``value``."""
     parts, seen = [value], set()
     for part in parts:  # grows while it is read
         if id(part) in seen:
@@ -105,7 +109,7 @@ def _sets_in(value: Any) -> Iterator[set[Any] | frozenset[Any]]:
 
 
 def _is_numeric(value: Any) -> bool:
-    """Whether it is made of numbers only, whose hashes are the same in every process."""
+    """Whether ``value`` consists only of numbers, whose hashes are the same in every process."""
     if isinstance(value, tuple | frozenset):
         return all(map(_is_numeric, value))
     if is_dataclass(type(value)):
@@ -114,12 +118,12 @@ def _is_numeric(value: Any) -> bool:
 
 
 def is_named_tuple(kind: type) -> bool:
-    """Whether this class was made with ``NamedTuple`` or ``namedtuple``."""
+    """Whether the class ``kind`` was made with ``NamedTuple`` or ``namedtuple``."""
     return issubclass(kind, tuple) and hasattr(kind, "_fields")
 
 
 def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
-    """A tuple, list, dict or set as Python, with ``text_of`` each part. Sets are sorted."""
+    """Returns a tuple, list, dict or set as Python source, with ``text_of`` for each part. Sets are sorted."""
     kind = type(value)
     if kind is dict:
         return f"{{{', '.join([f'{text_of(key)}: {text_of(part)}' for key, part in value.items()])}}}"
@@ -133,12 +137,12 @@ def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
 
 
 def class_name(kind: Any) -> str:
-    """The name of a class or a function, without the functions in which it was defined."""
+    """Returns the name of a class or a function, without the functions in which it was defined."""
     return str(kind.__qualname__).rpartition("<locals>.")[2]
 
 
 def full_repr(value: Any) -> str:
-    """``repr(value)``, and never an exception: integers that are too long for Python are hexadecimal."""
+    """Returns ``repr(value)``, and never raises. An integer that is too long for Python's limit is hexadecimal."""
     try:
         return repr(value)
     except Exception as error:
@@ -148,7 +152,7 @@ def full_repr(value: Any) -> str:
 
 
 def plain_type(value: Any) -> type | None:
-    """The plain type of a ``PeerId``, ``Index`` or ``Term``, or of a number of numpy."""
+    """Returns ``str``, ``int`` or ``float`` for a value that stands for one, such as a ``PeerId``; else None."""
     if not isinstance(value, enum.Enum | Stamp):
         for kind, base in ((str, str), (int, int), (float, float), (Integral, int), (Real, float)):
             if isinstance(value, kind) and not isinstance(value, Fraction):

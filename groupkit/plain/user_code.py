@@ -1,4 +1,4 @@
-"""Whose code a module is: the user's, or that of Python, groupkit or another library."""
+"""Decides whether a module is the user's code, or belongs to Python, groupkit or another library."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class UserCode:
 
 
 def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
-    """The given classes and functions, also those in a ``partial`` or a dict, and the protocols that they extend."""
+    """Yields the given classes and functions, also those in a ``partial`` or a dict, and the protocols they extend."""
     for subject in subjects:
         if isinstance(subject, partial):
             yield from under_test([subject.func])
@@ -43,7 +43,7 @@ def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
 
 
 def is_library(module: str) -> bool:
-    """Whether this module belongs to Python, to groupkit, or to an installed package."""
+    """Whether the module of this name belongs to Python, to groupkit, or to an installed package."""
     package = module.partition(".")[0]
     if package in SCRIPTS:
         return False
@@ -59,16 +59,16 @@ def is_library(module: str) -> bool:
 
 
 def file_of(module: str) -> Path | None:
-    """The file of a module that is loaded, if it has one."""
+    """Returns the file of a loaded module, or None if it has none."""
     file = getattr_static(sys.modules.get(module), "__file__", None)
     return Path(file) if isinstance(file, str) else None
 
 
 def module_of(definition: Any) -> str:
-    """The name of the module of a class or a function, or the name of a module itself."""
+    """Returns the name of the module of a class or a function, or the name of a module itself."""
     return definition.__name__ if isinstance(definition, ModuleType) else str(getattr(definition, "__module__", None))
 
 
 def package_of(definition: Any) -> str:
-    """The name of the top-level package of a class, a function or a module."""
+    """Returns the name of the top-level package of a class, a function or a module."""
     return module_of(definition).partition(".")[0]
