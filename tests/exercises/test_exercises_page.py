@@ -1,4 +1,4 @@
-"""The examples of docs/exercises.md run as they stand there."""
+"""The test file for Otter in docs/exercises.md works as it stands there."""
 
 from __future__ import annotations
 
@@ -13,17 +13,6 @@ from groupkit import exercises
 from tests.exercises.mistakes import IgnoresTheLog
 
 PAGE = Path(__file__).parents[2] / "docs" / "exercises.md"
-
-
-@pytest.mark.slow
-def test_the_examples_run_one_after_another() -> None:
-    text = PAGE.read_text(encoding="utf-8")
-    names: dict[str, object] = {"__name__": "exercises"}
-    found = list(re.finditer(r"^```python\n(.*?)^```", text, re.DOTALL | re.MULTILINE))
-    assert len(found) == 3
-    for example in found:
-        lines = "\n" * text.count("\n", 0, example.start(1))  # so that a traceback names the line of the page
-        exec(compile(lines + example[1], str(PAGE), "exec", dont_inherit=True), names)
 
 
 def test_otter_gives_as_many_points_as_nbgrader(monkeypatch) -> None:

@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -21,7 +20,6 @@ from groupkit.experiments.explore.space import Space, allowed
 from groupkit.nodes import host as node_host
 from groupkit.textbook import Raft
 from tests.helpers import virtual
-from tests.repository import tree
 
 WEAK = Rules().without("one_vote_a_term", "pre_vote", "check_quorum")
 
@@ -806,20 +804,3 @@ def test_attributes_that_cannot_be_copied():
 
     with pytest.raises(TypeError, match=r"explore copies the attributes of nodes, but <generator .* cannot be copied"):
         explore(Odd, 1, progress=False)
-
-
-@pytest.mark.slow
-def test_the_examples_of_the_documentation(capsys):
-    page = (tree.ROOT / "docs" / "explore.md").read_text(encoding="utf-8")
-    names = {}
-    for example in re.findall(r"```python\n(.*?)```", page, re.DOTALL):
-        exec(example, names)
-    (shown,) = re.findall(r"```\n(broken.*?)```", page, re.DOTALL)
-    without_seconds = [re.sub(r"[\d.]+ s\)", "", text) for text in (capsys.readouterr().out, shown)]
-    assert without_seconds[0].startswith(without_seconds[1])
-
-
-def test_the_example_of_a_mistake_that_walks_find():
-    page = (tree.ROOT / "docs" / "finding-mistakes.md").read_text(encoding="utf-8")
-    (example,) = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    exec(example, {})

@@ -24,7 +24,8 @@ PAGES = [
     f"{name}.md"
     for name in ("apps", "disks", "guide", "histories", "machines", "members", "what-if", "when", "widgets")
 ]
-TEXTS = {page: (ROOT / "docs" / page).read_text(encoding="utf-8") for page in [*PAGES, "tasks.md"]}
+PAGES += ["finding-mistakes.md", "own-exercises.md", "protocols.md", "real-systems.md", "stepper.md"]
+TEXTS = {page.name: page.read_text(encoding="utf-8") for page in (ROOT / "docs").glob("*.md")}
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
 
@@ -39,6 +40,17 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", ["exercises.md", "explore.md", "storms.md"])
+def test_the_examples_of_a_page_with_long_searches(page: str) -> None:
+    run_examples(page, 0, len(TEXTS[page]))
+
+
+@pytest.mark.slow
+def test_the_sweeps_that_need_no_other_process() -> None:
+    run_examples("sweeps.md", 0, TEXTS["sweeps.md"].index("## Use all cores"))
 
 
 @pytest.mark.parametrize("task", TASKS)

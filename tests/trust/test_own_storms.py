@@ -156,7 +156,7 @@ def documented() -> dict[str, Any]:
     found: dict[str, Any] = {"__name__": "__main__"}
     for block in re.findall(r"```python\n(.*?)```", (DOCS / "protocols.md").read_text(encoding="utf-8"), re.DOTALL):
         if "class " in block and "explore" not in block:
-            exec(re.sub(r"^assert .*|^first, .*", "", block, flags=re.MULTILINE), found)
+            exec(re.split(r"^cluster = |^try:", block, flags=re.MULTILINE)[0], found)  # without the run
     return found
 
 
@@ -198,12 +198,6 @@ def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documente
     assert "Cluster({'boss': Coordinator, 'a': Worker, 'b': Worker}, seed=" in small.cell
     with pytest.raises(TimeoutError):
         in_a_cell(small, **documented, decided=decided)
-
-
-@pytest.mark.slow
-def test_the_examples_of_the_documentation_run() -> None:
-    for block in re.findall(r"```python\n(.*?)```", (DOCS / "storms.md").read_text(encoding="utf-8"), re.DOTALL):
-        exec(block, {"__name__": "__main__"})
 
 
 class Echo(Node):
