@@ -1,4 +1,4 @@
-"""``groupkit check``: whether a recorded history is linearizable."""
+"""The command ``groupkit check FILE``, which checks whether a recorded history is linearizable."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from groupkit.check import CounterModel, KeyValueModel, Model, RegisterModel, li
 from groupkit.check.doubts import coarse_times
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
-from groupkit.check.formats.reading import READS, Reading, model_for
+from groupkit.check.formats.reading import READS, ParsedHistory, model_for
 from groupkit.check.formats.text import MAX_BYTES
 from groupkit.check.work import MAX_MEMORY, MemoryBound
 
@@ -22,25 +22,25 @@ MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
     "counter": CounterModel,
 }
 LINEARIZABLE, NOT_LINEARIZABLE, REFUSED, NOT_KNOWN = range(4)  # exit statuses
-QUIET_SECONDS = 2.0
+QUIET_SECONDS = 2.0  # before the first progress report
 OWN_MODEL = "for another workload, write a model and call check.linearizable(check.read_history(FILE), model)"
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command. Returns the exit status."""
-    given = _parser().parse_args(arguments)
+    options = _parser().parse_args(arguments)
     try:
-        return _check(given)
+        return _check(options)
     except (OSError, ValueError) as error:
         _print(f"groupkit check: {error}", sys.stderr)
         return REFUSED
     except KeyboardInterrupt:
-        why = "the check was interrupted"
+        reason = "the check was interrupted"
     except MemoryBound as error:
-        why = str(error)
+        reason = str(error)
     except MemoryError:
-        why = "the memory ran out. Check a shorter history"
-    _print(f"Not known whether linearizable: {why}.", sys.stdout)
+        reason = "the memory ran out. Check a shorter history"
+    _print(f"Not known whether linearizable: {reason}.", sys.stdout)
     return NOT_KNOWN
 
 
@@ -63,6 +63,7 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _limit(text: str) -> int:
+    """Parses the value of an option that sets a limit, such as ``5000``, ``1e9`` or ``none``."""
     try:
         number = sys.maxsize if text.lower() == "none" else int(float(text.replace(",", "")))
     except (ValueError, OverflowError):
@@ -72,82 +73,85 @@ def _limit(text: str) -> int:
     return number
 
 
-def _check(given: argparse.Namespace) -> int:
-    reading = read(given.file, max_bytes=given.max_bytes, max_memory=given.max_memory)
-    kind = MODELS[_model_name(reading, given)]
-    model = kind() if given.initial is None else kind(value_of(given.initial))
-    summary = "\n".join(_summary(reading, model))
-    found = linearizable(
-        reading.operations,
+def _check(options: argparse.Namespace) -> int:
+    """Reads and checks the file, prints the verdict, and returns the exit status."""
+    history = read(options.file, max_bytes=options.max_bytes, max_memory=options.max_memory)
+    model_class = MODELS[_model_name(history, options)]
+    model = model_class() if options.initial is None else model_class(value_of(options.initial))
+    summary = "\n".join(_summary(history, model))
+    result = linearizable(
+        history.operations,
         model,
-        budget=given.budget,
-        seconds=given.seconds,
-        progress=Progress(summary),
-        max_memory=given.max_memory,
+        budget=options.budget,
+        seconds=options.seconds,
+        progress=ProgressPrinter(summary),
+        max_memory=options.max_memory,
     )
-    if all(one.ret is None for one in reading.operations):
+    if all(operation.ret is None for operation in history.operations):
         status, verdict = NOT_KNOWN, "Not known whether linearizable: no call has a result, so nothing was checked."
-    elif found.unknown:
-        status, verdict = NOT_KNOWN, str(found).replace("budget=", "--budget or --seconds")
+    elif result.unknown:
+        status, verdict = NOT_KNOWN, str(result).replace("budget=", "--budget or --seconds")
     else:
-        status, verdict = LINEARIZABLE if found else NOT_LINEARIZABLE, str(found)
-    _print("\n".join([verdict, *[line for line in summary.splitlines() if line != found.doubt]]), sys.stdout)
+        status, verdict = LINEARIZABLE if result else NOT_LINEARIZABLE, str(result)
+    _print("\n".join([verdict, *[line for line in summary.splitlines() if line != result.doubt]]), sys.stdout)
     return status
 
 
-def _model_name(reading: Reading, given: argparse.Namespace) -> str:
-    """The model that takes all calls. Those that failed show the workload, too."""
-    calls = reading.operations if given.model else reading.operations + reading.failed
-    name = given.model or model_for(calls[0].input)
-    for one in calls:
-        fitting = model_for(one.input)
+def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
+    """Returns the name of the model that takes all calls. Failed calls help to choose it, if no option does."""
+    calls = history.operations if options.model else history.operations + history.failed
+    name = options.model or model_for(calls[0].input)
+    for operation in calls:
+        fitting = model_for(operation.input)
         if fitting is None:
             raise ValueError(
-                f"no ready-made model takes {one}. They take read, write V, cas OLD NEW; get K, put K V, append K V, "
-                f"delete K, cas K OLD NEW; value, inc N, dec N, reset; {OWN_MODEL}"
+                f"no ready-made model takes {operation}. They take read, write V, cas OLD NEW; get K, put K V, "
+                f"append K V, delete K, cas K OLD NEW; value, inc N, dec N, reset; {OWN_MODEL}"
             )
         if fitting != name:
-            raise ValueError(f"{one} is a call of the {fitting} model, not of the {name} model; {OWN_MODEL}")
-    if not given.model and given.initial is None and all(one.input[0] == "read" for one in calls):
-        for one in calls:
-            if isinstance(one.output, dict | list):
-                raise ValueError(f"nothing writes what {one} returns. For a register, give --initial; {OWN_MODEL}")
+            raise ValueError(f"{operation} is a call of the {fitting} model, not of the {name} model; {OWN_MODEL}")
+    if not options.model and options.initial is None and all(operation.input[0] == "read" for operation in calls):
+        for operation in calls:
+            if isinstance(operation.output, dict | list):
+                raise ValueError(
+                    f"nothing writes what {operation} returns. For a register, give --initial; {OWN_MODEL}"
+                )
     return str(name)
 
 
-def _summary(reading: Reading, model: Model) -> Iterator[str]:
-    """What was read, and what the verdict does not cover."""
-    returned = [one for one in reading.operations if one.ret is not None]
-    calls, unknown = len(reading.operations) + len(reading.failed), len(reading.operations) - len(returned)
+def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
+    """Yields sentences on what was read, and on what the verdict does not cover."""
+    returned = [operation for operation in history.operations if operation.ret is not None]
+    calls, unknown = len(history.operations) + len(history.failed), len(history.operations) - len(returned)
     yield (
-        f"Read as {reading.format}, for {model!r}: {calls:,} call{'' if calls == 1 else 's'}, {len(returned):,} ok, "
-        f"{len(reading.failed):,} failed, {unknown:,} unknown."
+        f"Read as {history.format}, for {model!r}: {calls:,} call{'' if calls == 1 else 's'}, {len(returned):,} ok, "
+        f"{len(history.failed):,} failed, {unknown:,} unknown."
     )
-    yield from filter(None, [*reading.notes, coarse_times(returned)])
-    ends = {(one.client, one.ret): one for one in reversed(returned)}
-    if any(ends.get((one.client, one.call), one) is not one for one in returned):
+    yield from filter(None, [*history.notes, coarse_times(returned)])
+    ends = {(operation.client, operation.ret): operation for operation in reversed(returned)}
+    if any(ends.get((operation.client, operation.call), operation) is not operation for operation in returned):
         yield "Some calls start at the time at which another of the same client ends. They count as concurrent."
-    if returned and not any(one.input[0] in (*READS, "cas") for one in returned):
+    if returned and not any(operation.input[0] in (*READS, "cas") for operation in returned):
         yield "No read has a result, so a lost write may not show."
 
 
-class Progress:
+class ProgressPrinter:
     """Reports a long search on standard error: after two seconds, and then every five."""
 
     def __init__(self, summary: str) -> None:
-        self._before = f"{summary}\nThis search may take long; --seconds or --budget sets a limit.\n"
+        self._introduction = f"{summary}\nThis search may take long; --seconds or --budget sets a limit.\n"
         self._began = monotonic()
         self._due = QUIET_SECONDS
 
     def __call__(self, steps: int) -> None:
         seconds = monotonic() - self._began
         if seconds >= self._due:
-            _print(f"{self._before}Searching: {steps:,} steps in {seconds:.0f} s", sys.stderr)
-            self._before, self._due = "", seconds + 5
+            _print(f"{self._introduction}Searching: {steps:,} steps in {seconds:.0f} s", sys.stderr)
+            self._introduction, self._due = "", seconds + 5
 
 
 def _print(text: str, stream: TextIO) -> None:
-    """Escapes the characters that the stream cannot encode: on Windows, a pipe is not UTF-8."""
+    """Prints the text. Escapes characters that the stream cannot encode: on Windows, a pipe is not UTF-8."""
     encoding = getattr(stream, "encoding", None) or "utf-8"
     print(text.encode(encoding, "backslashreplace").decode(encoding), file=stream, flush=True)
 

@@ -1,4 +1,4 @@
-"""Operations of a history, the model protocol, and the ready-made models."""
+"""`Operation`, the `Model` protocol, and the ready-made models: register, key-value store and counter."""
 
 from __future__ import annotations
 
@@ -14,16 +14,24 @@ from typing import Any, Protocol
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One call of one client.
-
-    `client`: who called; any value, shown by its `str`. Operations of one client that overlap are concurrent.
-    `call`, `ret`: the times of call and return, finite numbers in one unit (groupkit's own histories use virtual
-    seconds), `ret` not before `call`. `ret=None`: no answer came. The operation may take effect at any time after its
-    call, or never, and its output is not checked.
-    `input`, `output`: plain values, as the model expects them.
+    """One call of one client, with its answer.
 
     An operation comes before another only if it returned *before* the other was called. With equal times they are
     concurrent.
+
+    Parameters
+    ----------
+    client : object
+        Who called; any value, shown by its `str`. Operations of one client that overlap are concurrent.
+    call : float
+        The time of the call, a finite number. All times have one unit; groupkit's own histories use virtual seconds.
+    ret : float or None
+        The time of the return, finite and not before `call`. None means that no answer came: the operation may take
+        effect at any time after its call, or never, and its output is not checked.
+    input : object
+        The request, a plain value as the model expects it, such as `("write", 1)`.
+    output : object, optional
+        The answer, a plain value.
     """
 
     client: Any
@@ -47,7 +55,7 @@ class Operation:
         return f"{short_text(self.client)}: {self.summary()} (called {time_text(self.call)}, {end})"
 
     def summary(self) -> str:
-        """Input and output in a few characters: `read -> 3`, `put 'x', 1`, `cas 1, 2 -> True`."""
+        """Returns input and output in a few characters: `read -> 3`, `put 'x', 1`, `cas 1, 2 -> True`."""
         input = self.input
         named = isinstance(input, tuple | list) and len(input) > 0 and isinstance(input[0], str)
         text = short_repr(input)
@@ -62,7 +70,7 @@ class Operation:
     deed = summary  # the name in 0.1.0
 
     def cut_off(self) -> Operation:
-        """The same call before it returned."""
+        """Returns this operation as it was before it returned: without `ret` and `output`."""
         return Operation(self.client, self.call, None, self.input)
 
 
@@ -96,42 +104,37 @@ class Model(Protocol):
     def step(self, state: Any, input: Any, output: Any, /) -> tuple[bool, Any]: ...
 
 
-Token = tuple[str, Hashable]  # stands for a state: see `token`
+Token = tuple[str, Hashable]  # a hashable stand-in for a state: see `token`
 
 
 @dataclass(frozen=True, slots=True)
-class Hint:
-    """What is known of an operation without its state. It only makes the search faster (see `Lookahead`).
+class OperationHint:
+    """Facts about an operation that hold in every state. They only make the search faster, see `Lookahead`."""
 
-    `needs`: the only state in which its output is correct (or, if it never returned, in which it has an effect).
-    `gives`: the only state it leads to, if it changes anything. `blind`: it leads there from every state.
-    `appends`: the text it adds to the end of the state. `avoids`: the only state in which its output is wrong.
-    States are given as tokens.
-    """
-
+    # The only state in which the output is correct (or, if the operation never returned, in which it has an effect).
     needs: Token | None = None
-    gives: Token | None = None
-    blind: bool = False
-    appends: str | None = None
-    avoids: Token | None = None
+    gives: Token | None = None  # the only state that the operation leads to, if it changes anything
+    blind: bool = False  # whether it leads to `gives` from every state, as a write does
+    appends: str | None = None  # the text that it adds to the end of the state
+    avoids: Token | None = None  # the only state in which the output is wrong, as for a failed compare-and-set
 
 
-NO_HINT = Hint()
+NO_HINT = OperationHint()
 
 
-def hints_of(model: Model) -> Callable[[Any, Any], Hint] | None:
-    """The model's hints, unless it is a user's class derived from a ready-made one with a `step` of its own."""
-    for kind in type(model).__mro__:
-        if "_hint" in vars(kind):
-            hint: Callable[[Any, Any], Hint] = vars(kind)["_hint"].__get__(model)
+def hints_of(model: Model) -> Callable[[Any, Any], OperationHint] | None:
+    """Returns the model's method for hints. None if it has none, or if a subclass has replaced `step` since."""
+    for cls in type(model).__mro__:
+        if "_hint" in vars(cls):
+            hint: Callable[[Any, Any], OperationHint] = vars(cls)["_hint"].__get__(model)
             return hint
-        if "step" in vars(kind):
+        if "step" in vars(cls):
             return None
     return None
 
 
 class RegisterModel:
-    """One value, `None` at the start (or `init`).
+    """The model of a register: one value, `None` at the start (or `init`).
 
     `("read",)` returns the value. `("cas", old, new)` writes `new` if the value is `old`, and returns whether it did.
     The output of `("write", v)` is ignored: it cannot depend on other calls.
@@ -157,12 +160,12 @@ class RegisterModel:
     def is_read(self, input: Any, output: Any) -> bool:
         return input[0] == "read" or (input[0] == "cas" and output is False)
 
-    def _hint(self, input: Any, output: Any) -> Hint:
+    def _hint(self, input: Any, output: Any) -> OperationHint:
         match input:
             case ("read",):
-                return Hint(needs=token(output))
+                return OperationHint(needs=token(output))
             case ("write", value):
-                return Hint(gives=token(value), blind=True)
+                return OperationHint(gives=token(value), blind=True)
             case ("cas", old, new):
                 return _hint_of_swap(token(old), token(new), output)
         return NO_HINT
@@ -172,14 +175,14 @@ class RegisterModel:
         _check_swap(operation)
 
 
-def _hint_of_swap(old: Token | None, new: Token | None, output: Any) -> Hint:
+def _hint_of_swap(old: Token | None, new: Token | None, output: Any) -> OperationHint:
     if old is None:
         return NO_HINT
-    return Hint(avoids=old) if output is False else Hint(needs=old, gives=new)
+    return OperationHint(avoids=old) if output is False else OperationHint(needs=old, gives=new)
 
 
 class KeyValueModel:
-    """Values by key; a missing key reads as None or `""`, which count as one value. Each key is checked alone.
+    """The model of a key-value store. Each key is checked alone. None and `""` both mean that a key is missing.
 
     `("get", k)` returns the value. The output of `("put", k, v)` is ignored: it cannot depend on other calls.
     `("append", k, v)` may return the new text: an output that is longer than `v` and ends with it is checked, any other
@@ -226,24 +229,24 @@ class KeyValueModel:
     def is_read(self, input: Any, output: Any) -> bool:
         return bool(input[0] == "get") or (input[0] == "cas" and output is False)
 
-    def _hint(self, input: Any, output: Any) -> Hint:
+    def _hint(self, input: Any, output: Any) -> OperationHint:
         match input:
             case ("get", _):
-                return Hint(needs=token(self._value(output)))
+                return OperationHint(needs=token(self._value(output)))
             case ("put", _, value):
-                return Hint(gives=token(self._value(value)), blind=True)
+                return OperationHint(gives=token(self._value(value)), blind=True)
             case ("delete", _):
-                return Hint(gives=token(self._value(None)), blind=True)
+                return OperationHint(gives=token(self._value(None)), blind=True)
             case ("append", _, text) if type(text) is str:
                 if _is_new_text(output, text):
-                    return Hint(needs=token(self._value(output.removesuffix(text))), appends=text)
-                return Hint(appends=text)
+                    return OperationHint(needs=token(self._value(output.removesuffix(text))), appends=text)
+                return OperationHint(appends=text)
             case ("cas", _, old, new):
                 return _hint_of_swap(token(self._value(old)), token(self._value(new)), output)
         return NO_HINT
 
     def _value(self, value: Any) -> Any:
-        """None and "" as one value: as `init` has it, if that is empty."""
+        """Returns the value, with one spelling for None and "": that of `init` if it is empty, or else ""."""
         if not _is_empty(value):
             return value
         return self.init if _is_empty(self.init) else ""
@@ -270,7 +273,7 @@ def _is_new_text(output: Any, appended: str) -> bool:
 
 
 class CounterModel:
-    """One whole number, 0 at the start (or `init`).
+    """The model of a counter: one whole number, 0 at the start (or `init`).
 
     `("value",)` returns the number. `("inc", n)`, `("dec", n)` and `("reset",)` may return the new number, which is
     checked. If they return something else, such as None or "ok", it is ignored. Nothing stops at zero. `n` is an int,
@@ -297,8 +300,8 @@ class CounterModel:
             case ("reset",):
                 new = 0
             case _:
-                known = '("inc", n), ("dec", n), ("reset",) and ("value",)'
-                raise ValueError(f"a counter takes {known}, not {short_repr(input)}")
+                inputs = '("inc", n), ("dec", n), ("reset",) and ("value",)'
+                raise ValueError(f"a counter takes {inputs}, not {short_repr(input)}")
         # True is an acknowledgement, and an `Index`, what `execute` returns, is a place in the log.
         is_number = type(output) is int or (isinstance(output, Real) and not isinstance(output, int))
         return not is_number or same(output, new), new
@@ -317,9 +320,9 @@ def _unknown_store_input(input: object) -> ValueError:
     )
 
 
-def _check_whole(amount: object, what: str) -> None:
+def _check_whole(amount: object, subject: str) -> None:
     if isinstance(amount, bool) or not isinstance(amount, Integral):
-        raise ValueError(f"{what} a whole number, not {short_repr(amount)}")
+        raise ValueError(f"{subject} a whole number, not {short_repr(amount)}")
 
 
 def same(left: Any, right: Any) -> bool:
@@ -340,7 +343,7 @@ def same(left: Any, right: Any) -> bool:
 
 
 def token(value: Any) -> Token | None:
-    """A hashable stand-in: equal for two values exactly if they are the `same`. None for values of other classes."""
+    """Returns a hashable stand-in, equal for two values exactly if they are the `same`. None for other classes."""
     kind = type(value)
     if value is None or kind is str or kind is bytes or kind is bool:
         return kind.__name__, value
@@ -348,7 +351,7 @@ def token(value: Any) -> Token | None:
         return ("number", value) if value == value else ("nan", None)
     if kind is list or kind is tuple:
         tokens = tuple(map(token, value))
-        return None if None in tokens else ("list" if kind is list else "tuple", tokens)
+        return None if None in tokens else (kind.__name__, tokens)
     if kind is dict:
         pairs = frozenset((name, token(content)) for name, content in value.items())
         return None if any(content is None for _, content in pairs) else ("dict", pairs)
@@ -356,7 +359,7 @@ def token(value: Any) -> Token | None:
 
 
 def frozen(value: Any) -> Hashable:
-    """A hashable stand-in for any value: equal only for equal values of the same type.
+    """Returns a hashable stand-in for any value, equal only for equal values of the same type.
 
     Unlike for `same`, 1, 1.0 and True are three values here: a model may treat them differently, and to take two
     states for one could make the verdict wrong. The opposite mistake only costs time.
@@ -387,8 +390,13 @@ def _frozen_object(value: Any) -> Hashable:
         return _ByIdentity(value)
 
 
+def hashable_key(key: Any) -> Hashable:
+    """Returns a model's key in a form that a dict takes. Equal keys, such as 1 and 1.0, stay equal."""
+    return key if is_hashable(key) else frozen(key)
+
+
 def is_hashable(value: object) -> bool:
-    """Whether `hash` takes it. A tuple with a list in it is `Hashable`, but has no hash."""
+    """Whether `hash` takes the value. A tuple with a list in it is `Hashable`, but has no hash."""
     try:
         hash(value)
     except TypeError:
@@ -415,12 +423,12 @@ _short.maxlong = 24
 
 
 def time_text(time: object) -> str:
-    """A time with at most six decimals."""
+    """Returns a time as text, with at most six decimals."""
     return str(round(time, 6)) if isinstance(time, float) else short_text(time)
 
 
 def short_repr(value: object) -> str:
-    """The repr of a value, cut to about 40 characters."""
+    """Returns the repr of a value, cut to about 40 characters."""
     try:
         return _short.repr(value)
     except ValueError:  # an integer of too many digits for repr()
@@ -428,6 +436,6 @@ def short_repr(value: object) -> str:
 
 
 def short_text(value: object) -> str:
-    """The str of a value, cut to about 40 characters."""
+    """Returns the str of a value, cut to about 40 characters."""
     text = str(value)
     return text if len(text) <= 40 else text[:37] + "..."

@@ -18,7 +18,7 @@ RED, GREY = "#d64545", "#808080"
 
 
 def svg(drawn: Drawing) -> str:
-    """The picture as SVG. All values are escaped."""
+    """Returns the picture as SVG. All values are escaped."""
     height = TOP + ROW * len(drawn.rows) + 24
     parts = [
         f'<svg viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{escape(drawn.title)}" '
@@ -37,14 +37,14 @@ def svg(drawn: Drawing) -> str:
     return "".join(parts)
 
 
-def _labels(drawn: Drawing) -> Iterator[tuple[Bar, str]]:
-    """Each bar and the SVG text of its label. A label that does not fit into its bar stands beside it."""
+def _labels(drawn: Drawing) -> Iterator[tuple[CallBar, str]]:
+    """Yields each bar and the SVG text of its label. A label that does not fit into its bar stands beside it."""
     ends = dict.fromkeys(range(len(drawn.rows)), float(drawn.left))  # where there is room again in each row
     for bar in sorted(drawn.bars, key=lambda bar: bar.start):
         left, right = _x(drawn, bar.start), max(_x(drawn, bar.end), _x(drawn, bar.start) + 3)
         later = [_x(drawn, other.start) for other in drawn.bars if other.row == bar.row and other.start > bar.start]
         label = ("✗ " if bar.failed else "") + bar.label
-        needed = 6.5 * len(label) + 8
+        needed = 6.5 * len(label) + 8  # a character is about 6.5 pixels wide
         x, anchor, end = left + 4, "start", right
         if needed > right - left:
             if right + needed <= min(later, default=WIDTH):
@@ -58,7 +58,8 @@ def _labels(drawn: Drawing) -> Iterator[tuple[Bar, str]]:
         yield bar, f'<text x="{x:.1f}" y="{_middle(bar.row) + 4}" text-anchor="{anchor}">{escape(label)}</text>'
 
 
-def _bar(drawn: Drawing, bar: Bar, label: str) -> str:
+def _bar(drawn: Drawing, bar: CallBar, label: str) -> str:
+    """Returns the SVG of one bar, with its tooltip and its label."""
     left, right = _x(drawn, bar.start), _x(drawn, bar.end)
     width = max(right - left, 3)
     top = TOP + ROW * bar.row + 4
@@ -76,10 +77,12 @@ def _bar(drawn: Drawing, bar: Bar, label: str) -> str:
 
 
 def _middle(row: int) -> float:
+    """Returns the y coordinate of the middle of a row, in pixels."""
     return TOP + ROW * (row + 0.5)
 
 
 def _x(drawn: Drawing, time: float) -> float:
+    """Returns the x coordinate of a time, in pixels."""
     return drawn.left + (time - drawn.start) / (drawn.end - drawn.start) * (WIDTH - 4 - drawn.left)
 
 
@@ -122,31 +125,31 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
 
 
 def _literal(text: str) -> str:
-    """`text` for matplotlib, which would take what stands between two dollar signs as a formula."""
+    """Escapes dollar signs: matplotlib would take the text between two of them as a formula."""
     return text.replace("$", r"\$")
 
 
 @dataclass(frozen=True, slots=True)
-class Bar:
-    """One call in a picture. `end` is the end of the picture if it never returned; `effect`: when it took effect."""
+class CallBar:
+    """The bar of one call in a picture."""
 
     row: int
     start: float
-    end: float
+    end: float  # the end of the picture if the call never returned
     returned: bool
-    label: str
-    text: str
+    label: str  # on the bar
+    text: str  # in the tooltip
     failed: bool
-    effect: float | None
+    effect: float | None  # when the call took effect, if it is in the order
 
 
 @dataclass(frozen=True, slots=True)
 class Drawing:
-    """What the SVG and the matplotlib picture show. `rows`: clients, "" for a further row of the same one."""
+    """The layout that the SVG picture and the matplotlib plot share."""
 
     title: str
-    rows: tuple[str, ...]
-    bars: tuple[Bar, ...]
+    rows: tuple[str, ...]  # the client of each row; "" for a further row of the same client
+    bars: tuple[CallBar, ...]
     start: float
     last: float  # the last known time
     end: float
@@ -154,21 +157,23 @@ class Drawing:
 
     @property
     def left(self) -> int:
-        """Where the time begins in the SVG picture. Before it are the names."""
+        """The x coordinate at which the time axis of the SVG picture begins, right of the clients' names."""
         return 16 + 7 * max([len(name[:15]) for name in self.rows], default=0)
 
 
 def lay_out(
     title: str, shown: tuple[Operation, ...], order: tuple[Operation, ...], failed: Operation | None, left_out: int
 ) -> Drawing:
-    """A bar for each operation in `shown`, with the time of its effect in `order`."""
-    times = [float(time) for one in shown for time in (one.call, one.ret) if time is not None] or [0.0]
+    """Lays out a bar for each operation in `shown`, with the time of its effect in `order`."""
+    times = [float(time) for operation in shown for time in (operation.call, operation.ret) if time is not None] or [
+        0.0
+    ]
     start, last = min(times), max(times)
     end = last + ((last - start) * 0.06 or 1.0)
     rows, row_of = _rows(shown)
     effects = _effects(order, end)
     bars = [
-        Bar(
+        CallBar(
             row=row_of[id(operation)],
             start=float(operation.call),
             end=end if operation.ret is None else float(operation.ret),
@@ -184,7 +189,7 @@ def lay_out(
 
 
 def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]]:
-    """Names of the rows, and the row of each call by `id`. Overlapping calls of one client get further rows."""
+    """Returns the names of the rows, and each call's row by `id`. Overlapping calls of a client get further rows."""
     ends: dict[str, list[float]] = {}
     place: dict[int, tuple[str, int]] = {}
     for operation in sorted(shown, key=lambda operation: operation.call):
@@ -198,11 +203,11 @@ def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]
     for client, levels in ends.items():
         firsts[client] = len(names)
         names += [client, *[""] * (len(levels) - 1)]
-    return tuple(names), {one: firsts[client] + level for one, (client, level) in place.items()}
+    return tuple(names), {identity: firsts[client] + level for identity, (client, level) in place.items()}
 
 
 def _effects(order: tuple[Operation, ...], end: float) -> dict[int, float]:
-    """When each operation took effect, by `id`: between call and return, and in this order."""
+    """Returns a time for each operation's effect, by `id`: between its call and its return, and in this order."""
     latest_end: list[float] = []
     soonest = end
     for operation in reversed(order):
@@ -212,6 +217,6 @@ def _effects(order: tuple[Operation, ...], end: float) -> dict[int, float]:
     now = -inf
     for operation, bound in zip(order, reversed(latest_end)):
         now = max(now, float(operation.call))
-        now += max(0.0, bound - now) / 3
+        now += max(0.0, bound - now) / 3  # leaves room for the operations that follow
         effects[id(operation)] = now
     return effects

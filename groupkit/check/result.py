@@ -6,15 +6,15 @@ from dataclasses import dataclass
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from groupkit.check.doubts import doubt, warn_of
+from groupkit.check.doubts import doubt, warn_user
 from groupkit.check.models import Operation, short_repr, short_text, time_text
-from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
-from groupkit.check.picture import Bar as Bar  # pickles may name it here
+from groupkit.check.picture import WIDTH, CallBar, Drawing, lay_out, plot, svg
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 LINES_SHOWN, BARS_SHOWN = 12, 30  # of the failing prefix, as text and in a cell's output
+Bar = CallBar  # the name in pickles of earlier versions
 
 
 class Undecided(RuntimeError):
@@ -67,7 +67,7 @@ class LinearizabilityResult:
         if self.linearizable is None:
             raise Undecided(str(self))
         if text := self.doubt:
-            warn_of(text)
+            warn_user(text)
         return self.linearizable
 
     @property
@@ -130,10 +130,21 @@ class LinearizabilityResult:
         return "\n".join(lines)
 
     def plot(self, ax: Axes | None = None, *, limit: int = 60) -> Axes:
-        """Draws each call as a bar from call to return, one row per client. Returns the matplotlib `Axes`.
+        """Draws each call as a bar from call to return, one row per client.
 
-        Shows the last `limit` calls of the failing prefix, with the failed call marked, or the first `limit` calls of
-        the history if nothing failed. A triangle marks where in `order` a call took effect.
+        A triangle marks where in `order` a call took effect. The failed call is marked.
+
+        Parameters
+        ----------
+        ax : matplotlib.axes.Axes, optional
+            Where to draw. By default in a new figure.
+        limit : int, default 60
+            How many calls to show: the last ones of the failing prefix, or the first ones of the history if nothing
+            failed.
+
+        Returns
+        -------
+        matplotlib.axes.Axes
         """
         return plot(drawing(self, limit), ax)
 
@@ -148,24 +159,24 @@ class LinearizabilityResult:
 
 
 def _headline(result: LinearizabilityResult) -> str:
-    """The verdict, and what was checked."""
-    apart = f" in {_count(result.parts, 'part')}" if result.keyed else ""
-    what = f"{_count(len(result.history), 'operation')}{apart}, {result.model}"
+    """Returns one sentence with the verdict and what was checked."""
+    in_parts = f" in {_count(result.parts, 'part')}" if result.keyed else ""
+    checked = f"{_count(len(result.history), 'operation')}{in_parts}, {result.model}"
     if result.linearizable is None and result.memory:
-        return f"Not known whether linearizable ({what}){_undecided(result)}: the search {result.memory}."
+        return f"Not known whether linearizable ({checked}){_undecided_keys(result)}: the search {result.memory}."
     if result.linearizable is None:
         return (
-            f"Not known whether linearizable ({what}): the budget ran out after {_count(result.steps, 'step')}"
-            f"{_undecided(result)}. Give a larger budget=, or none to search until it is certain."
+            f"Not known whether linearizable ({checked}): the budget ran out after {_count(result.steps, 'step')}"
+            f"{_undecided_keys(result)}. Give a larger budget=, or none to search until it is certain."
         )
     if result.linearizable:
-        return f"Linearizable: {what}."
+        return f"Linearizable: {checked}."
     where = f" at key {short_repr(result.key)}" if result.keyed else ""
-    return f"Not linearizable{where}: {what}."
+    return f"Not linearizable{where}: {checked}."
 
 
 def _reasons(result: LinearizabilityResult) -> list[str]:
-    """Why it fails, in sentences."""
+    """Returns the sentences that explain a failure, or the doubt about a pass."""
     failure = result.failure
     if failure is None:
         return [result.doubt] if result.history and result.doubt else []
@@ -183,19 +194,19 @@ def _reasons(result: LinearizabilityResult) -> list[str]:
         leads = "leads to the state" if len(failure.states) == 1 else "leads to one of these states:"
         lines.append(f"By then {every} of the others {leads} {states}.")
     if result.undecided:
-        lines.append(f"Not everything was searched up to that time{_undecided(result)}.")
+        lines.append(f"Not everything was searched up to that time{_undecided_keys(result)}.")
     return lines
 
 
 def _tail(result: LinearizabilityResult, limit: int) -> tuple[Operation, ...]:
-    """The last calls of the failing prefix, always with the failed one."""
+    """Returns the last calls of the failing prefix, always with the failed one."""
     shown = result.prefix[-limit:]
     if result.failed is None or any(operation is result.failed for operation in shown):
         return shown
     return (result.failed, *shown[1:])
 
 
-def _undecided(result: LinearizabilityResult) -> str:
+def _undecided_keys(result: LinearizabilityResult) -> str:
     if not result.keyed:
         return ""
     keys = ", ".join(short_repr(key) for key in result.undecided[:5]) + (", ..." if len(result.undecided) > 5 else "")
@@ -207,7 +218,7 @@ def _count(number: int, noun: str) -> str:
 
 
 def _html(result: LinearizabilityResult) -> str:
-    """The result as static HTML: sentences, an SVG picture and a table. All values are escaped."""
+    """Returns the result as static HTML: sentences, an SVG picture and a table. All values are escaped."""
     drawn = drawing(result, BARS_SHOWN)
     mark = {True: "✓", False: "✗", None: "?"}[result.linearizable]
     parts = [f"<p><b>{mark} {escape(_headline(result))}</b></p>"]
@@ -246,7 +257,7 @@ def _table(result: LinearizabilityResult) -> str:
 
 
 def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
-    """The failing prefix, or the history if nothing failed."""
+    """Lays out the picture of the failing prefix, or of the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit is at least 1 operation, not {limit!r}")
     whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))

@@ -1,4 +1,4 @@
-"""Long work of the checker: its bound on memory, and its progress."""
+"""Watches a long check or a long read: enforces ``max_memory``, and reports progress on standard error."""
 
 from __future__ import annotations
 
@@ -11,54 +11,55 @@ from groupkit.check.models import short_repr
 
 T = TypeVar("T")
 MAX_MEMORY: Final = 1_000_000_000  # bytes
-LOOK_EVERY: Final = 0.02  # seconds; a short check never asks the system
-REPORT_EVERY: Final = 5.0
+POLL_EVERY: Final = 0.02  # seconds; a short check never asks the system
+REPORT_EVERY: Final = 5.0  # seconds
 
 
 class MemoryBound(MemoryError):
     """The work needs more than ``max_memory``."""
 
 
-class Work:
-    """One reading or one check. It is ``full`` when the process has grown by more than ``max_memory`` bytes."""
+class WorkMonitor:
+    """Monitors one read or check. Sets ``out_of_memory`` when the process has grown by more than ``max_memory``."""
 
     def __init__(self, max_memory: float = MAX_MEMORY, quiet: bool = False) -> None:
         if isinstance(max_memory, bool) or not isinstance(max_memory, int | float) or not max_memory >= 1e6:
             raise ValueError(f"max_memory is a number of bytes from 1e6, such as 4e9, not {short_repr(max_memory)}")
-        self.full = False
-        self._most, self._quiet = max_memory, quiet
-        self._began = self._looked = self._reported = monotonic()
-        self._first: int | None = None
+        self.out_of_memory = False
+        self._max_memory, self._quiet = max_memory, quiet
+        self._began = self._polled = self._reported = monotonic()
+        self._baseline: int | None = None  # the bytes in use at the first measurement
 
     @property
-    def why(self) -> str:
-        """What to say when it is full."""
-        return f"needs more than {self._most / 1e6:,.0f} MB of memory; max_memory= (--max-memory) raises this bound"
+    def limit_message(self) -> str:
+        """The end of a sentence that names the memory limit and how to raise it."""
+        megabytes = self._max_memory / 1e6
+        return f"needs more than {megabytes:,.0f} MB of memory; max_memory= (--max-memory) raises this bound"
 
-    def look(self, doing: str, count: int) -> None:
-        """Called often. ``doing`` is a text for standard error, with a place for ``count``."""
+    def poll(self, template: str, count: int) -> None:
+        """Measures the memory and prints ``template.format(count)``, each if it is due. Call it often."""
         now = monotonic()
-        if now - self._looked < LOOK_EVERY:
+        if now - self._polled < POLL_EVERY:
             return
-        self._looked, used = now, _memory()
-        self._first = self._first or used
-        self.full = used - self._first > self._most
+        self._polled, used = now, _memory()
+        self._baseline = self._baseline or used
+        self.out_of_memory = used - self._baseline > self._max_memory
         if now - self._reported >= REPORT_EVERY and not self._quiet:
             self._reported = now
-            print(f"{doing.format(count)} in {now - self._began:.0f} s", file=sys.stderr, flush=True)
+            print(f"{template.format(count)} in {now - self._began:.0f} s", file=sys.stderr, flush=True)
 
-    def through(self, items: Iterable[T], doing: str) -> Iterator[T]:
-        """The items, or ``MemoryBound`` before their end."""
+    def track(self, items: Iterable[T], template: str) -> Iterator[T]:
+        """Yields the items, and polls between them. Raises ``MemoryBound`` when the memory limit is reached."""
         for count, item in enumerate(items, 1):
             if not count % 256:
-                self.look(doing, count)
-                if self.full:
-                    raise MemoryBound(f"the history {self.why}")
+                self.poll(template, count)
+                if self.out_of_memory:
+                    raise MemoryBound(f"the history {self.limit_message}")
             yield item
 
 
 def _memory() -> int:
-    """The bytes that this process uses; in a browser, an estimate."""
+    """Returns the bytes that this process uses; in a browser, an estimate."""
     try:
         import psutil
     except ImportError:

@@ -1,4 +1,9 @@
-"""What the cells `call` and `result` of a table mean. Cells have no types, so a result is compared with the calls."""
+"""Interprets the cells `call` and `result` of a table.
+
+Cells have no types: `3` may be a number or a text, and `timeout` a value or the report of a failure. So all calls are
+read first, and a result is then compared with the values that the calls have written. What is still ambiguous is
+refused, since a wrong guess could change the verdict.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +23,8 @@ from groupkit.check.formats.text import DEEPEST, TOO_DEEP, check_value
 from groupkit.check.models import same, short_repr, token
 
 
-class Outcome(Enum):
-    """A result that is no value."""
+class CallStatus(Enum):
+    """A result cell that is no value, but says that the call failed or that its fate is unknown."""
 
     FAILED = "it did not happen"
     UNKNOWN = "it may have happened"
@@ -27,23 +32,24 @@ class Outcome(Enum):
 
 WORDS: Final = {"": None, "none": None, "nil": None, "null": None, "true": True, "false": False}
 DONE: Final = ("ok", "okay", "done", "success", "succeeded", "ack", "yes", "true")
-OUTCOMES: Final = {
-    **dict.fromkeys(("fail", "failed", "failure", "rejected", "refused", "aborted"), Outcome.FAILED),
-    **dict.fromkeys(("timeout", "timedout", "unknown", "info", "pending", "?"), Outcome.UNKNOWN),
+STATUSES: Final = {
+    **dict.fromkeys(("fail", "failed", "failure", "rejected", "refused", "aborted"), CallStatus.FAILED),
+    **dict.fromkeys(("timeout", "timedout", "unknown", "info", "pending", "?"), CallStatus.UNKNOWN),
 }
+# Words that may be a value or the report of an error.
 UNCLEAR: Final = re.compile(
     r"error|exception|timed?out|^(?:ok|err|notfound|missing|nan|#?n/?a|#[a-z/0]+[!?]|\(nil\)|)$"
 )
 WORD: Final = re.compile(r"""(?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+')(?!\S)|\S+""")
 WHOLE: Final = re.compile(r"0|-?[1-9][0-9]{0,99}")
 DECIMAL_COMMA: Final = re.compile(r"[+-]?[0-9]++,[0-9]++")
-GROUPED: Final = re.compile(r"-?[1-9]\d{0,2}([.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
+GROUPED: Final = re.compile(r"-?[1-9]\d{0,2}(?P<mark>[.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
 PUNCTUATION: Final = ",:;=()"
 Call = tuple[Any, ...]
 
 
 def value_of(text: str) -> Any:
-    """A number, truth value, text in quotes, list or dict, or else the text itself. An empty cell is None."""
+    """Parses a cell as a number, truth value, quoted text, list or dict, or else returns its text. Empty is None."""
     if text.lower() in WORDS:
         return WORDS[text.lower()]
     if WHOLE.fullmatch(text):
@@ -65,18 +71,18 @@ def value_of(text: str) -> Any:
 
 
 def plain_word(text: str) -> str:
-    """`:timed-out` and `Timed out` are `timedout`."""
+    """Returns a word in lower case, without separators: `:timed-out` and `Timed out` become `timedout`."""
     return re.sub(r"[\s:_-]", "", text.lower())
 
 
 @dataclass
-class Written:
-    """The values in the calls for one key."""
+class WrittenValues:
+    """The values that occur in the calls for one key, with their spellings."""
 
     texts: set[str] = field(default_factory=set)
-    others: set[str] = field(default_factory=set)  # as they are spelled
+    others: set[str] = field(default_factory=set)  # the spellings of the values that are no text
     numbers: dict[Any, str] = field(default_factory=dict)  # number -> its spelling
-    appended: bool = False
+    appended: bool = False  # whether a call appends text, so that a read may return a text that no call has
 
     def add(self, value: Any, text: str) -> None:
         """Notes a value of a call."""
@@ -88,20 +94,20 @@ class Written:
             raise _two_spellings(self.numbers[value], text)
 
     def read(self, text: str) -> Any:
-        """The value of a result."""
+        """Parses a result cell in the light of these values."""
         if text in self.texts and text not in self.others:  # CSV has removed its quotes
             return text
         value = value_of(text)
         if self.appended and not self.numbers and value is not None and not isinstance(value, str):
             return text
         if (grouped := GROUPED.fullmatch(text)) and value not in self.numbers:
-            number = value_of(text.replace(grouped[1], ""))
+            number = value_of(text.replace(grouped["mark"], ""))
             if number in self.numbers:
                 raise _two_spellings(self.numbers[number], text)
         if type(value) in (int, float):
             written = self.numbers.get(value, text)
             # Spreadsheets and pandas change the decimal mark of a column, and write 1 as 1.0.
-            if len({re.sub(r"\.0+$", "", one.replace(",", ".")) for one in (written, text)}) > 1:
+            if len({re.sub(r"\.0+$", "", spelling.replace(",", ".")) for spelling in (written, text)}) > 1:
                 raise _two_spellings(written, text)
         return value
 
@@ -113,20 +119,22 @@ def _two_spellings(first: str, second: str) -> ValueError:
     )
 
 
-def _punctuation(what: str) -> ValueError:
-    return ValueError(f"{what}: separate the words of a call by spaces only, as in put x 3, or put the text in quotes")
+def _punctuation(problem: str) -> ValueError:
+    return ValueError(
+        f"{problem}: separate the words of a call by spaces only, as in put x 3, or put the text in quotes"
+    )
 
 
 class Cells:
     """Reads all calls of one table, and then their results."""
 
     def __init__(self) -> None:
-        self._keys = Written()
+        self._keys = WrittenValues()
         self._key_words: dict[str, str] = {}  # a key without punctuation around it -> its first spelling
-        self._values: defaultdict[Hashable, Written] = defaultdict(Written)
+        self._values: defaultdict[Hashable, WrittenValues] = defaultdict(WrittenValues)
 
     def call(self, text: str) -> Call:
-        """`put x 3` or `("put", "x", 3)`."""
+        """Parses a call cell, `put x 3` or `("put", "x", 3)`, and notes its key and values."""
         if text[0] in "([":
             parts = value_of(text)
             if not isinstance(parts, tuple | list) or not parts:
@@ -140,17 +148,20 @@ class Cells:
         if isinstance(parts[0], str):
             parts[0] = call_name(parts[0])
         model, written = model_for(tuple(parts)), self._written(tuple(parts))
-        if model and parts[0] == "cas" and words[-2][-1] in ",:;" and words[-1][-1] != words[-2][-1]:
-            raise _punctuation(f"{short_repr(words[-2])} ends with {words[-2][-1]!r}")
+        if model and parts[0] == "cas":
+            *_, old, new = words
+            if old[-1] in ",:;" and new[-1] != old[-1]:
+                raise _punctuation(f"{short_repr(old)} ends with {old[-1]!r}")
+        arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
         if model == "key-value":
-            if text[0] not in "([" or isinstance(parts[1], str):
-                self._check_key(words[1])
-            self._keys.add(parts[1], words[1])
-            if parts[0] == "append" and isinstance(parts[2], str):
+            key, key_word = arguments.pop(0)
+            if text[0] not in "([" or isinstance(key, str):
+                self._check_key(key_word)
+            self._keys.add(key, key_word)
+            if parts[0] == "append" and isinstance(parts[-1], str):
                 written.appended = True
         if model != "counter":
-            first = 2 if model == "key-value" else 1
-            for value, word in zip(parts[first:], words[first:]):
+            for value, word in arguments:
                 written.add(value, word)
         return tuple(parts)
 
@@ -158,51 +169,55 @@ class Cells:
         """Refuses `put x, 1` beside `get x`: as two keys they would always be linearizable."""
         bare = word.strip(PUNCTUATION).strip("\"'")
         other = self._key_words.setdefault(bare, word)
-        if bare and other != word and any(one != one.strip(PUNCTUATION) for one in (other, word)):
+        if bare and other != word and any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
             raise _punctuation(f"{short_repr(other)} and {short_repr(word)} may be one key or two")
 
-    def _written(self, call: Call) -> Written:
-        return self._values[token(call[1]) if model_for(call) == "key-value" else None]
+    def _written(self, call: Call) -> WrittenValues:
+        """Returns the values of the call's key. Calls without a key share theirs."""
+        if model_for(call) != "key-value":
+            return self._values[None]
+        _, key, *_ = call
+        return self._values[token(key)]
 
     def result(self, call: Call, text: str, returned: bool) -> Any:
-        """The output of a call, or an `Outcome`."""
+        """Parses the result cell of a call. Returns its output, or a `CallStatus`."""
         written, word, model = self._written(call), plain_word(text), model_for(call)
-        outcome = OUTCOMES.get(word)
+        status = STATUSES.get(word)
         if not returned:
-            if outcome or value_of(text) is None or (word != "ok" and UNCLEAR.search(word)):
-                return outcome or Outcome.UNKNOWN
+            if status or value_of(text) is None or (word != "ok" and UNCLEAR.search(word)):
+                return status or CallStatus.UNKNOWN
             raise ValueError(f"the result is {short_repr(text)}, but end is empty: add the end, or remove the result")
         if model is not None and call[0] not in READS:
-            return _of_change(call, text)
+            return _result_of_change(call, text)
         if text and text not in written.texts and text[0] not in "\"'[({":
             # For another model a failure may be an answer to check, as for a lock that is taken.
-            if outcome is Outcome.UNKNOWN or (outcome and model):
-                return outcome
+            if status is CallStatus.UNKNOWN or (status and model):
+                return status
             if model and not written.appended and UNCLEAR.search(word):
                 raise _not_understood(call, text, "the value (nothing if there was none, in quotes if it is this text)")
         return written.read(text)
 
 
-def _of_change(call: Call, text: str) -> Any:
-    """The result of a call that changes the state of a ready-made model."""
+def _result_of_change(call: Call, text: str) -> Any:
+    """Parses the result of a call that changes the state of a ready-made model."""
     name, value, word = call[0], value_of(text), plain_word(text)
-    outcome = OUTCOMES.get(word)
+    status = STATUSES.get(word)
     if name == "cas":
-        if outcome or word in (*DONE, "false", "no"):
-            return outcome or word in DONE
+        if status or word in (*DONE, "false", "no"):
+            return status or word in DONE
         raise _not_understood(call, text, "true, false")
     if value is False and name != "delete":  # of a delete it may mean that the key was missing
-        outcome = Outcome.FAILED
+        status = CallStatus.FAILED
     repeats = name in ("write", "put", "append") and same(value, call[-1])
-    if outcome:
+    if status:
         if not repeats:
-            return outcome
+            return status
         raise ValueError(f"the result {text!r} may be the outcome or the value written: write ok, :fail or :info")
     if value is None or word in DONE or repeats:
         return value
-    if name == "append" and isinstance(call[2], str):
+    if name == "append" and isinstance(appended := call[-1], str):
         new = value if isinstance(value, str) else text
-        if new.endswith(call[2]):
+        if new.endswith(appended):
             return new
     if model_for(call) == "counter" and type(value) in (int, float):
         return value
@@ -211,6 +226,7 @@ def _of_change(call: Call, text: str) -> Any:
 
 def _not_understood(call: Call, text: str, right: str) -> ValueError:
     return ValueError(
-        f"the result {short_repr(text)} of {call[0]} is not understood: write {right}, fail ({Outcome.FAILED.value}) "
-        f"or timeout ({Outcome.UNKNOWN.value}). For your own model, use read_history(..., raw_results=True)"
+        f"the result {short_repr(text)} of {call[0]} is not understood: write {right}, "
+        f"fail ({CallStatus.FAILED.value}) or timeout ({CallStatus.UNKNOWN.value}). "
+        "For your own model, use read_history(..., raw_results=True)"
     )

@@ -45,37 +45,37 @@ Token = re.Match[str]
 
 
 def items(text: str) -> Iterator[tuple[int, Any]]:
-    """Each value of a text with its line. Of a list or vector at the top, each value in it."""
-    reader = Reader(text)
-    while (token := reader.token(0)).lastgroup != "end":
-        for first in reader.inside(token, 0) if token["open"] in ("(", "[") else [token]:
-            yield reader.line(first), reader.value(first, 0)
+    """Yields (line number, value) for each value of a text. A list or vector at the top yields each value in it."""
+    parser = EdnParser(text)
+    while (token := parser.token(0)).lastgroup != "end":
+        for first in parser.inside(token, 0) if token["open"] in ("(", "[") else [token]:
+            yield parser.line(first), parser.value(first, 0)
 
 
 def first_value(text: str, line: int = 1) -> tuple[Any, str]:
-    """The value with which a text begins, and the rest of the text."""
-    reader = Reader(text, line)
-    return reader.value(reader.token(0), 0), text[reader.place :]
+    """Returns the value with which a text begins, and the rest of the text."""
+    parser = EdnParser(text, line)
+    return parser.value(parser.token(0), 0), text[parser.place :]
 
 
-class Reader:
-    """A place in a text that begins at this `line` of a file."""
+class EdnParser:
+    """A recursive descent parser for a text that begins at this `line` of a file."""
 
     def __init__(self, text: str, line: int = 1) -> None:
-        self.place = 0
+        self.place = 0  # the index in the text after the last token
         self._text = text
         self._tokens = TOKEN.finditer(text)
         self._counted, self._line = 0, line
 
     def line(self, token: Token) -> int:
-        """The line of a token. It is counted from the one that was asked for last."""
+        """Returns the line of a token. It counts from the token that was asked for last, to stay fast."""
         place = token.start(token.lastgroup or 0)
         self._line += self._text.count("\n", self._counted, place) - self._text.count("\n", place, self._counted)
         self._counted = place
         return self._line
 
     def token(self, depth: int) -> Token:
-        """The next token after tags and discarded values."""
+        """Returns the next token, after tags and discarded values."""
         tag = None
         while True:
             token = next(self._tokens)
@@ -92,7 +92,7 @@ class Reader:
                 return token
 
     def inside(self, opening: Token, depth: int) -> Iterator[Token]:
-        """The first token of each value in a collection. The caller reads the value."""
+        """Yields the first token of each value in a collection. The caller reads the value."""
         while (token := self.token(depth)).lastgroup != "close":
             if token.lastgroup == "end":
                 raise self._error(opening, f"{opening['open']} is never closed; is the file complete?")
@@ -101,19 +101,20 @@ class Reader:
             raise self._error(token, f"{token['close']} cannot close {opening['open']} of line {self.line(opening)}")
 
     def value(self, token: Token, depth: int) -> Any:
-        """The value that begins with this token."""
+        """Reads the value that begins with this token."""
         kind = token.lastgroup or ""
-        parts = [self.value(one, depth + 1) for one in self.inside(token, depth + 1)] if kind == "open" else None
+        parts = [self.value(first, depth + 1) for first in self.inside(token, depth + 1)] if kind == "open" else None
         try:
             return _simple(kind, token[kind]) if parts is None else _collection(token[kind], parts)
         except ValueError as error:
             raise self._error(token, str(error)) from None
 
-    def _error(self, token: Token, what: str) -> ValueError:
-        return ValueError(f"line {self.line(token)}: {what}")
+    def _error(self, token: Token, problem: str) -> ValueError:
+        return ValueError(f"line {self.line(token)}: {problem}")
 
 
 def _simple(kind: str, text: str) -> Any:
+    """Returns the value of a token that opens no collection."""
     if kind == "word":
         return text[1:] if text[0] == ":" else _word(text)
     if kind == "text":
@@ -137,13 +138,16 @@ def _simple(kind: str, text: str) -> Any:
 
 
 def _word(text: str) -> Any:
+    """Returns the value of a word: a number, a constant such as `nil`, or the text of a symbol."""
     number = NUMBER.fullmatch(text)
     if number is None:
         return WORDS.get(text, text)
     try:
         if number["whole"]:
             return int(text.removesuffix("N"))
-        return Fraction(text) if number["ratio"] else Decimal(text[:-1]) if text[-1] == "M" else float(text)
+        if number["ratio"]:
+            return Fraction(text)
+        return Decimal(text[:-1]) if text[-1] == "M" else float(text)
     except ValueError:
         raise ValueError(TOO_LONG) from None
 
@@ -159,12 +163,12 @@ def _collection(bracket: str, parts: list[Any]) -> Any:
 
 
 def as_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
-    """The pairs as a dict. Refuses a repeated key, since one of its values would be lost."""
-    found = dict(pairs)
-    if len(found) < len(pairs):
+    """Returns the pairs as a dict. Refuses a repeated key, since one of its values would be lost."""
+    mapping = dict(pairs)
+    if len(mapping) < len(pairs):
         [(twice, _)] = Counter(key for key, _ in pairs).most_common(1)
         raise ValueError(f"the key {short_repr(twice)} stands twice in one map; remove one")
-    return found
+    return mapping
 
 
 def _hashable(value: Any) -> Any:

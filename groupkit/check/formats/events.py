@@ -1,4 +1,4 @@
-"""Makes operations of Jepsen's events, such as `{:process 0, :type :invoke, :f :write, :value 3}`."""
+"""Pairs Jepsen's events, such as `{:process 0, :type :invoke, :f :write, :value 3}`, into operations."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Any, Final
 
-from groupkit.check.formats.reading import NAMES, READS, Reading, call_name
+from groupkit.check.formats.reading import NAMES, READS, ParsedHistory, call_name
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
 from groupkit.check.models import Operation, same, short_repr
-from groupkit.check.work import Work
+from groupkit.check.work import WorkMonitor
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
 KEYED: Final = {"read": "get", "write": "put"}  # a register for each key is a key-value store
@@ -21,50 +21,50 @@ STEP: Final = 1e-9  # seconds between two events of the same time, so that they 
 
 
 @dataclass(slots=True)
-class Event:
-    """A call or a return. `where`: its place in the file, for errors. `key`: empty, or its one key."""
+class JepsenEvent:
+    """A call or a return, as Jepsen records it."""
 
-    where: str
+    where: str  # its place in the file, for errors
     process: Any
-    kind: str
-    name: str
-    key: tuple[Any, ...]
+    kind: str  # one of KINDS
+    name: str  # of the function, Jepsen's :f
+    key: tuple[Any, ...]  # empty, or the event's :key
     value: Any
     time: Time | None
 
 
-def paired(format: str, items: Iterable[tuple[int, Any]], work: Work) -> Reading:
-    """The history of these maps, each with its line."""
-    events = _of_clients(work.through(items, "Reading: {:,} events"))
+def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMonitor) -> ParsedHistory:
+    """Returns the history of the events in `items`, which are pairs of a line number and a parsed map."""
+    events = _client_events(monitor.track(items, "Reading: {:,} events"))
     keyed = _has_keys([event for event in events if event.kind == "invoke"])
-    found = Reading(format)
+    history = ParsedHistory(format)
     if any(event.time is None for event in events):
-        found.notes.append("Times are missing, so the events count in the order of the file.")
-    waiting: dict[Any, tuple[float, Event]] = {}
-    for now, event in work.through(_in_order(events), "Pairing: {:,} events"):
-        called = waiting.pop(event.process, None)
+        history.notes.append("Times are missing, so the events count in the order of the file.")
+    open_calls: dict[Any, tuple[float, JepsenEvent]] = {}  # by process: the time and the event of its call
+    for now, event in monitor.track(_in_order(events), "Pairing: {:,} events"):
+        called_at, call = open_calls.pop(event.process, (now, None))
         if event.kind == "invoke":
-            if called:  # it never returned
-                found.operations.append(_called(*called, keyed))
-            waiting[event.process] = now, event
+            if call is not None:  # it never returned
+                history.operations.append(_pending_operation(called_at, call, keyed))
+            open_calls[event.process] = now, event
             continue
-        if called is None or called[1].name != event.name:
-            what = f"process {short_repr(event.process)} returns {short_repr(event.name)}"
-            raise ValueError(f"{event.where}: {what}, and has not called it before")
-        one = _called(*called, keyed)
+        if call is None or call.name != event.name:
+            returns = f"process {short_repr(event.process)} returns {short_repr(event.name)}"
+            raise ValueError(f"{event.where}: {returns}, and has not called it before")
+        operation = _pending_operation(called_at, call, keyed)
         if event.kind == "ok":
-            one = Operation(one.client, one.call, now, one.input, _output(called[1], event, keyed))
-        (found.failed if event.kind == "fail" else found.operations).append(one)
-    found.operations += [_called(*called, keyed) for called in waiting.values()]
-    found.operations.sort(key=attrgetter("call"))
-    return found
+            operation = Operation(operation.client, called_at, now, operation.input, _output(call, event, keyed))
+        (history.failed if event.kind == "fail" else history.operations).append(operation)
+    history.operations += [_pending_operation(called_at, call, keyed) for called_at, call in open_calls.values()]
+    history.operations.sort(key=attrgetter("call"))
+    return history
 
 
-def _of_clients(items: Iterable[tuple[int, Any]]) -> list[Event]:
-    """The events without those of the nemesis, which causes the faults."""
+def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
+    """Returns the events of the clients, without those of the nemesis, which causes the faults."""
     times = Times()
     events = [
-        _event(item, f"line {line}, event {number}", times)
+        _parse_event(item, f"line {line}, event {number}", times)
         for number, (line, item) in enumerate(items, 1)
         if not (isinstance(item, dict) and item.get("process") in ("nemesis", ":nemesis"))
     ]
@@ -75,7 +75,8 @@ def _of_clients(items: Iterable[tuple[int, Any]]) -> list[Event]:
     return [event for event in events if event.process in clients or event.name in names]
 
 
-def _event(item: Any, where: str, times: Times) -> Event:
+def _parse_event(item: Any, where: str, times: Times) -> JepsenEvent:
+    """Checks one map of the file, and returns it as an event."""
     if not isinstance(item, dict) or not {"process", "type", "f"} <= item.keys():
         raise ValueError(f"{where} is {short_repr(item)}: it needs :process, :type, :f and :value")
     process, value, key = item["process"], item.get("value"), (item["key"],) if "key" in item else ()
@@ -97,11 +98,13 @@ def _event(item: Any, where: str, times: Times) -> Event:
         for other in ("result", "output", "val"):
             if item.get(other) is not None:
                 raise ValueError(f"{where} has no :value, but :{other}: write what was read as :value")
-    return Event(where, process, kind, name, key, value, None if time is None else times.read(time, f"{where}: time"))
+    return JepsenEvent(
+        where, process, kind, name, key, value, None if time is None else times.read(time, f"{where}: time")
+    )
 
 
-def _in_order(events: list[Event]) -> Iterator[tuple[float, Event]]:
-    """The events in the order in which they happened, with their times in seconds."""
+def _in_order(events: list[JepsenEvent]) -> Iterator[tuple[float, JepsenEvent]]:
+    """Yields (time in seconds, event), in the order in which the events happened."""
     times = [event.time for event in events if event.time is not None]
     ordered = all(earlier <= later for earlier, later in pairwise(times))
     if len(times) < len(events):
@@ -110,17 +113,18 @@ def _in_order(events: list[Event]) -> Iterator[tuple[float, Event]]:
             raise ValueError(f"{where} has no :time, and the others are not in the order of time: give each a time")
         yield from enumerate(events)
         return
-    unit = 1e-9 if all(isinstance(time, int) for time in times) else 1
+    unit = 1e-9 if all(isinstance(time, int) for time in times) else 1  # Jepsen's whole numbers are nanoseconds
     now = -math.inf
     for time, group in groupby(sorted(events, key=attrgetter("time")), key=attrgetter("time")):
-        for together in [[event] for event in group] if ordered else _moments(list(group)):
+        # In a file that is sorted by time, the order of the lines decides between equal times.
+        for together in [[event] for event in group] if ordered else _simultaneous_groups(list(group)):
             now = max(float(time) * unit, now + STEP, math.nextafter(now, math.inf))
             for event in together:
                 yield now, event
 
 
-def _moments(events: list[Event]) -> list[list[Event]]:
-    """Events of one time from several logs, in groups that count as simultaneous.
+def _simultaneous_groups(events: list[JepsenEvent]) -> list[list[JepsenEvent]]:
+    """Splits events of one time, from several logs, into groups that count as simultaneous.
 
     Different processes are concurrent. A process that returns and calls again keeps this order, if it is the only one:
     no times can keep the orders of two processes without making up an order between them.
@@ -140,7 +144,7 @@ def _moments(events: list[Event]) -> list[list[Event]]:
     ]
 
 
-def _has_keys(calls: list[Event]) -> bool:
+def _has_keys(calls: list[JepsenEvent]) -> bool:
     """Whether values are pairs of key and value, as `jepsen.independent` writes them."""
     pairs = [call for call in calls if _is_pair(call.value) and not call.key]
     if any(call.name == "read" for call in pairs):
@@ -150,11 +154,12 @@ def _has_keys(calls: list[Event]) -> bool:
     return len(pairs) == len(calls) and bool(swaps) and nested
 
 
-def _called(time: float, call: Event, keyed: bool) -> Operation:
-    """The operation before it returns."""
+def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation:
+    """Returns the operation of a call as it is before the return, with an input for the ready-made models."""
     name, arguments, value = call.name, list(call.key), call.value
     if keyed and _is_pair(value):
-        name, arguments, value = KEYED.get(name, name), [value[0]], value[1]
+        key, value = value
+        name, arguments = KEYED.get(name, name), [key]
     takes_no_value = name == "reset" or (name == "delete" and bool(arguments))
     if name == "cas" and isinstance(value, list):
         arguments += value
@@ -163,17 +168,18 @@ def _called(time: float, call: Event, keyed: bool) -> Operation:
     return Operation(call.process, time, None, (name, *arguments))
 
 
-def _output(call: Event, answer: Event, keyed: bool) -> Any:
+def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
+    """Returns the output of an operation that succeeded, as the ready-made models expect it."""
     asked, result = call.value, answer.value
     if call.key and answer.key and not same(call.key, answer.key):
         raise ValueError(f"{answer.where} has the :key {short_repr(answer.key[0])}, and its call has another one")
     if keyed and _is_pair(asked) and result is not None:
-        if _is_pair(result) and same(result[0], asked[0]):
-            asked, result = asked[1], result[1]
+        key, asked_value = asked
+        if _is_pair(result) and same(result[0], key):
+            _, result = result
+            asked = asked_value
         elif call.name in READS:
-            raise ValueError(
-                f"{answer.where} has the :value {short_repr(result)}: write [{short_repr(asked[0])} value]"
-            )
+            raise ValueError(f"{answer.where} has the :value {short_repr(result)}: write [{short_repr(key)} value]")
     if call.name == "cas":
         if not (result in (None, "ok") or isinstance(result, bool) or same(result, asked)):
             raise ValueError(f"{answer.where}: a cas returns its [old new], true or false, not {short_repr(result)}")

@@ -1,4 +1,4 @@
-"""Reads JSON: objects one after another, or in lists."""
+"""Parses Jepsen's events in JSON: objects one after another, or in lists."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ NEXT: Final = re.compile(r"[^\s,]")
 
 
 def items(text: str) -> Iterator[tuple[int, Any]]:
-    """Each value with its line. A list at the top is read value by value, so that a wrong one is refused at once."""
+    """Yields (line number, value). A list at the top is read value by value, so that a wrong one is refused at once."""
     decoder = json.JSONDecoder(object_pairs_hook=as_dict)
     place, counted, line, in_list = 0, 0, 1, False
-    while found := NEXT.search(text, place):
-        line += text.count("\n", counted, found.start())
-        counted = found.start()
-        if found[0] == ("]" if in_list else "["):
-            place, in_list = found.end(), not in_list
+    while match := NEXT.search(text, place):
+        line += text.count("\n", counted, match.start())
+        counted = match.start()
+        if match[0] == ("]" if in_list else "["):
+            place, in_list = match.end(), not in_list
             continue
         try:
-            value, place = decoder.raw_decode(text, found.start())
+            value, place = decoder.raw_decode(text, match.start())
         except json.JSONDecodeError as error:
             raise ValueError(f"line {error.lineno}: {error.msg}; is the file complete?") from None
         except RecursionError:

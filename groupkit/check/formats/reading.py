@@ -1,4 +1,4 @@
-"""What the readers of all formats return, and the calls that they know."""
+"""`ParsedHistory`, the result of reading any format, and the table of the calls that the ready-made models take."""
 
 from __future__ import annotations
 
@@ -18,20 +18,21 @@ READS: Final = ("read", "get", "value")
 
 
 @dataclass
-class Reading:
-    """A history as it was read. `failed`: the calls that did not happen. `notes`: sentences on what was assumed."""
+class ParsedHistory:
+    """A history as it was read from a file or DataFrame."""
 
     format: str
     operations: list[Operation] = field(default_factory=list)
-    failed: list[Operation] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
+    failed: list[Operation] = field(default_factory=list)  # the calls that did not happen
+    notes: list[str] = field(default_factory=list)  # sentences on what the reader assumed
 
 
 def call_name(name: str) -> str:
-    """`PUT` is `put`. The names of other models' calls stay as they are."""
+    """Returns the name of a ready-made model's call in lower case, and any other name as it is."""
     return name.lower() if name.lower() in NAMES else name
 
 
 def model_for(call: tuple[Any, ...]) -> str | None:
-    """The name of the ready-made model that takes this call."""
-    return CALLS.get((call[0], len(call) - 1)) if isinstance(call[0], str) else None
+    """Returns the name of the ready-made model that takes this call, or None."""
+    name = call[0]
+    return CALLS.get((name, len(call) - 1)) if isinstance(name, str) else None

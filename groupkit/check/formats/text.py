@@ -1,4 +1,4 @@
-"""The text of a history file, and the limits of all readers."""
+"""Reads the text of a history file, and has the limits of size and depth for all formats."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ DEEPEST: Final = 100  # levels of a value: the checker's functions call themselv
 TOO_DEEP: Final = f"a value is nested more than {DEEPEST} levels deep; write a flatter one"
 TOO_LONG: Final = "a number has too many digits; write it as text, in quotes"
 NOT_UTF8: Final = re.compile("[\ud800-\udfff]")
-OTHER_FILES: Final = {
+OTHER_FILES: Final = {  # by their first bytes
     b"PK\3\4": "a spreadsheet or a zip archive: save it as CSV, or unpack it",
     b"\xd0\xcf\x11\xe0": "a spreadsheet: save it as CSV",
     b"\x1f\x8b": "compressed with gzip: unpack it",
@@ -22,8 +22,8 @@ OTHER_FILES: Final = {
 }
 
 
-def text_of(path: Path, max_bytes: int) -> str:
-    """The text of a file. Bytes that are not UTF-8 stay in it as surrogates, since they may not matter."""
+def read_text(path: Path, max_bytes: int) -> str:
+    """Returns the text of a file. Bytes that are not UTF-8 stay in it as surrogates, since they may not matter."""
     data = bytearray()
     size = path.stat().st_size
     with path.open("rb") as file:
@@ -35,9 +35,9 @@ def text_of(path: Path, max_bytes: int) -> str:
             f"{path.name} has more than {max_bytes:,} bytes: check a shorter history, or raise the limit with "
             "max_bytes= (--max-bytes)"
         )
-    for mark, what in OTHER_FILES.items():
+    for mark, description in OTHER_FILES.items():
         if data.startswith(mark):
-            raise ValueError(f"{path.name} is {what}")
+            raise ValueError(f"{path.name} is {description}")
     try:
         text = data.decode(
             "utf-16" if bytes(data[:2]) in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "surrogateescape"
@@ -51,8 +51,8 @@ def text_of(path: Path, max_bytes: int) -> str:
 
 
 def lines_of(text: str) -> Iterator[str]:
-    """The lines one by one: a list of them would be several times as large as the text."""
-    return (found[0] for found in re.finditer("^.*", text, re.MULTILINE))
+    """Yields the lines one by one: a list of them would be several times as large as the text."""
+    return (match[0] for match in re.finditer("^.*", text, re.MULTILINE))
 
 
 def check_value(value: Any, levels: int = DEEPEST) -> None:

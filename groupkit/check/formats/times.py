@@ -1,4 +1,4 @@
-"""Times in histories: numbers, dates and times of day. They are exact until they have been put in order."""
+"""Parses the times in histories: numbers, dates and times of day. They stay exact until they have been sorted."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from groupkit.check.models import short_repr
 
 Time = int | Decimal
 NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})?")
-CLOCK: Final = re.compile(r"(?:(\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
-FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](\d+)")
+CLOCK: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
+FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
 EXACT: Final = Context(prec=130)
 
@@ -26,26 +26,30 @@ class Times:
 
     def __init__(self, decimal_comma: bool = False) -> None:
         self._decimal_comma = decimal_comma
-        self._kinds: dict[str, Any] = {}  # an example of each
-        self._marks: set[str] = set()  # those that are certainly decimal
-        self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> where
+        self._kinds: dict[str, Any] = {}  # each kind of time that was read, such as "a number", and an example
+        self._decimal_marks: set[str] = set()  # "." or ",", where it was certainly a decimal mark
+        self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> its first place
         self._of_day: list[Time] = []
 
     def read(self, value: Any, name: str) -> Time:
-        """The time in seconds, or in the unit of the file. `name`: its place, for errors."""
-        found = ("a number", value) if type(value) is int and abs(value) < 1e60 else self._parsed(str(value), name)
-        if found is None:
+        """Returns the time in seconds, or in the unit of the file. `name` is its place, for errors."""
+        parsed = ("a number", value) if type(value) is int and abs(value) < 1e60 else self._parse(str(value), name)
+        if parsed is None:
             raise ValueError(
                 f"{name} is {short_repr(value)}: write a number such as 1.5, a date such as 2026-01-31 12:00:00, or a "
                 "time such as 12:00:01.5"
             )
-        self._kinds.setdefault(found[0], value)
+        kind, time = parsed
+        self._kinds.setdefault(kind, value)
         if len(self._kinds) > 1:
-            kind, example = next(iter(self._kinds.items()))
-            raise ValueError(f"{name} is {value!r}, {found[0]}, but {example!r} is {kind}: write all times in one way")
-        return found[1]
+            first_kind, example = next(iter(self._kinds.items()))
+            raise ValueError(
+                f"{name} is {value!r}, {kind}, but {example!r} is {first_kind}: write all times in one way"
+            )
+        return time
 
-    def _parsed(self, text: str, name: str) -> tuple[str, Time] | None:
+    def _parse(self, text: str, name: str) -> tuple[str, Time] | None:
+        """Returns the kind of a time and its value, or None if the text is no time."""
         if len(text) > 60:
             return None
         if NUMBER.fullmatch(text):
@@ -53,14 +57,14 @@ class Times:
             if THOUSANDS.fullmatch(text):
                 self._doubtful.setdefault(mark, f"{name} is {text!r}")
             elif mark in text:
-                self._marks.add(mark)
+                self._decimal_marks.add(mark)
             return "a number", Decimal(text.replace(",", "."))
-        digits = FRACTION.search(text)  # datetime would cut nanoseconds off
-        whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{digits[1] if digits else 0}")
+        decimals = FRACTION.search(text)  # datetime would cut nanoseconds off
+        whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
         if clock := CLOCK.fullmatch(whole):
             days, hours, minutes, seconds = map(int, clock.groups("0"))
             time = EXACT.add(((days * 24 + hours) * 60 + minutes) * 60 + seconds, fraction)
-            if clock[1] is None:
+            if clock["days"] is None:
                 self._of_day.append(time)
             return "a time of day", time
         with suppress(ValueError):
@@ -70,17 +74,17 @@ class Times:
         return None
 
     def check(self) -> None:
-        """Refuses what is still ambiguous when all times have been read."""
+        """Raises `ValueError` if the times are still ambiguous after all have been read."""
         for mark, where in self._doubtful.items():
-            mixed = len(self._marks | self._doubtful.keys()) > 1
-            if mixed or (mark == "," and not self._marks and not self._decimal_comma):
+            mixed = len(self._decimal_marks | self._doubtful.keys()) > 1
+            if mixed or (mark == "," and not self._decimal_marks and not self._decimal_comma):
                 raise ValueError(f"{where}, where {mark!r} may separate thousands: write times as 1500 or 1.5")
         if any(later - earlier > 12 * 3600 for earlier, later in pairwise(sorted(self._of_day))):
             raise ValueError("the times of day have a gap of over 12 hours, so they may pass midnight: add the dates")
 
 
 def as_floats(times: Iterable[Time]) -> dict[Time, float]:
-    """A float for each time. Different times stay different, also nanoseconds since 1970."""
+    """Returns a float for each time. Different times stay different, also nanoseconds since 1970."""
     floats, last = {}, -math.inf
     for time in sorted(set(times)):
         floats[time] = last = max(float(time), math.nextafter(last, math.inf))

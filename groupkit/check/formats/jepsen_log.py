@@ -13,6 +13,7 @@ from groupkit.check.models import short_repr
 TYPE: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"
 # In a printed map, the word before the type is `:type`.
 EVENT: Final = re.compile(rf'(?<!\S)(?!:type\s)("[^"\n]*+"|[^\s"()\[\]{{}}]++)[ \t]++{TYPE}', re.IGNORECASE)
+# A line that looks like an event, though EVENT does not match it.
 DAMAGED: Final = re.compile(r"(?:^|jepsen\.util(?: -|:) )\d++\s++(?::|\S++\s++:)|\t:(?:invoke|ok|fail|info)")
 DATE: Final = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?")
 COLOUR: Final = re.compile(r"\x1b\[[\d;]*+m")
@@ -24,20 +25,21 @@ def has_events(text: str) -> bool:
 
 
 def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
-    """Each event with its line."""
+    """Yields (line number, event) for each event. An event is a dict, as in the other formats of Jepsen."""
     for number, line in enumerate(lines_of(COLOUR.sub("", text)), 1):
-        found = EVENT.search(line)
-        if found is None:
+        match = EVENT.search(line)
+        if match is None:
             if DAMAGED.search(line):
                 raise ValueError(f"line {number} is {short_repr(line)}: write an event as 0 :ok :read 3")
             continue
-        process, kind, name = found.groups()
-        event = {"process": edn.first_value(process, number)[0], "type": kind, "f": name}
-        rest = line[found.end() :].strip()
+        process, kind, name = match.groups()
+        process_value, _ = edn.first_value(process, number)
+        event = {"process": process_value, "type": kind, "f": name}
+        rest = line[match.end() :].strip()
         if rest and kind.lower() in ("invoke", "ok"):  # the others may have any text of an error
             event["value"], rest = edn.first_value(rest, number)
             if re.search(TYPE, rest):
                 raise ValueError(f"line {number} has two events: write each in a line of its own")
-        if date := DATE.search(line, 0, found.start()):
+        if date := DATE.search(line, 0, match.start()):
             event["time"] = date[0]
         yield number, event
