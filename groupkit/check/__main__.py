@@ -14,7 +14,7 @@ from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import READS, ParsedHistory, model_for
 from groupkit.check.formats.text import MAX_BYTES
-from groupkit.check.work import MAX_MEMORY, MemoryBound
+from groupkit.check.monitor import MAX_MEMORY, MemoryBound
 
 MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
     "register": RegisterModel,

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-import pickle
-import reprlib
-from collections import deque
-from collections.abc import Callable, Hashable
-from dataclasses import dataclass, fields, is_dataclass
+from collections.abc import Callable
+from dataclasses import dataclass
 from numbers import Integral, Real
 from typing import Any, Protocol
+
+from groupkit.check.short_text import short_repr, short_text, time_text
+from groupkit.check.values import Token, same, token
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,9 +102,6 @@ class Model(Protocol):
     def init(self) -> Any: ...
 
     def step(self, state: Any, input: Any, output: Any, /) -> tuple[bool, Any]: ...
-
-
-Token = tuple[str, Hashable]  # a hashable stand-in for a state: see `token`
 
 
 @dataclass(frozen=True, slots=True)
@@ -323,119 +320,3 @@ def _unknown_store_input(input: object) -> ValueError:
 def _check_whole(amount: object, subject: str) -> None:
     if isinstance(amount, bool) or not isinstance(amount, Integral):
         raise ValueError(f"{subject} a whole number, not {short_repr(amount)}")
-
-
-def same(left: Any, right: Any) -> bool:
-    """Whether two plain values are equal: as `==`, but `True` is not `1`, and NaN equals NaN, in containers too."""
-    if left is right:
-        return True
-    if isinstance(left, bool) or isinstance(right, bool):
-        return isinstance(left, bool) and isinstance(right, bool) and left == right
-    if isinstance(left, dict) and isinstance(right, dict):
-        return left.keys() == right.keys() and all(same(value, right[name]) for name, value in left.items())
-    for kind in (list, tuple):
-        if isinstance(left, kind) and isinstance(right, kind):
-            return len(left) == len(right) and all(map(same, left, right))
-    try:
-        return bool(left == right) or (left != left and right != right)
-    except Exception:  # numpy's arrays compare element by element
-        return frozen(left) == frozen(right)
-
-
-def token(value: Any) -> Token | None:
-    """Returns a hashable stand-in, equal for two values exactly if they are the `same`. None for other classes."""
-    kind = type(value)
-    if value is None or kind is str or kind is bytes or kind is bool:
-        return kind.__name__, value
-    if kind is int or kind is float:
-        return ("number", value) if value == value else ("nan", None)
-    if kind is list or kind is tuple:
-        tokens = tuple(map(token, value))
-        return None if None in tokens else (kind.__name__, tokens)
-    if kind is dict:
-        pairs = frozenset((name, token(content)) for name, content in value.items())
-        return None if any(content is None for _, content in pairs) else ("dict", pairs)
-    return None
-
-
-def frozen(value: Any) -> Hashable:
-    """Returns a hashable stand-in for any value, equal only for equal values of the same type.
-
-    Unlike for `same`, 1, 1.0 and True are three values here: a model may treat them differently, and to take two
-    states for one could make the verdict wrong. The opposite mistake only costs time.
-    """
-    kind: Any = type(value)  # mypy takes no type[...] for hashable
-    if value is None or kind is str or kind is int or kind is bytes:
-        return value  # type: ignore[no-any-return]
-    if kind is float or kind is complex:
-        return kind, repr(value)
-    if isinstance(value, (list, tuple, deque)):
-        return kind, tuple(map(frozen, value))
-    if isinstance(value, dict):
-        pairs = [(frozen(name), frozen(content)) for name, content in value.items()]
-        return kind, frozenset(pairs) if kind is dict else tuple(pairs)
-    if isinstance(value, (set, frozenset)):
-        return kind, frozenset(map(frozen, value))
-    return kind, _frozen_object(value)
-
-
-def _frozen_object(value: Any) -> Hashable:
-    if is_dataclass(value) and not isinstance(value, type):
-        return tuple(frozen(getattr(value, field.name)) for field in fields(value))
-    if is_hashable(value):
-        return value  # type: ignore[no-any-return]
-    try:
-        return pickle.dumps(value)
-    except Exception:
-        return _ByIdentity(value)
-
-
-def hashable_key(key: Any) -> Hashable:
-    """Returns a model's key in a form that a dict takes. Equal keys, such as 1 and 1.0, stay equal."""
-    return key if is_hashable(key) else frozen(key)
-
-
-def is_hashable(value: object) -> bool:
-    """Whether `hash` takes the value. A tuple with a list in it is `Hashable`, but has no hash."""
-    try:
-        hash(value)
-    except TypeError:
-        return False
-    return True
-
-
-class _ByIdentity:
-    """Stands for a value that can be neither hashed nor pickled. It equals only itself."""
-
-    def __init__(self, value: object) -> None:
-        self._value = value  # held, so that its id is not given to another
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, _ByIdentity) and self._value is other._value
-
-    def __hash__(self) -> int:
-        return id(self._value)
-
-
-_short = reprlib.Repr()
-_short.maxstring = _short.maxother = 40
-_short.maxlong = 24
-
-
-def time_text(time: object) -> str:
-    """Returns a time as text, with at most six decimals."""
-    return str(round(time, 6)) if isinstance(time, float) else short_text(time)
-
-
-def short_repr(value: object) -> str:
-    """Returns the repr of a value, cut to about 40 characters."""
-    try:
-        return _short.repr(value)
-    except ValueError:  # an integer of too many digits for repr()
-        return f"<{type(value).__name__}>"
-
-
-def short_text(value: object) -> str:
-    """Returns the str of a value, cut to about 40 characters."""
-    text = str(value)
-    return text if len(text) <= 40 else text[:37] + "..."

@@ -8,7 +8,8 @@ from html import escape
 from math import inf
 from typing import TYPE_CHECKING
 
-from groupkit.check.models import Operation, short_text
+from groupkit.check.models import Operation
+from groupkit.check.short_text import short_text
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

@@ -7,8 +7,9 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check.doubts import doubt, warn_user
-from groupkit.check.models import Operation, short_repr, short_text, time_text
+from groupkit.check.models import Operation
 from groupkit.check.picture import WIDTH, CallBar, Drawing, lay_out, plot, svg
+from groupkit.check.short_text import short_repr, short_text, time_text
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

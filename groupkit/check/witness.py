@@ -12,8 +12,11 @@ from collections.abc import Hashable, Iterable, Sequence
 from math import inf
 from typing import Any, Final, NamedTuple
 
-from groupkit.check.models import Model, Operation, hashable_key
-from groupkit.check.search import WRONG, CachedModel, OrderSearch, split
+from groupkit.check.models import Model, Operation
+from groupkit.check.search.backtracking import OrderSearch
+from groupkit.check.search.cached_model import WRONG, CachedModel
+from groupkit.check.search.subhistory import split
+from groupkit.check.values import hashable_key
 
 TAKEN_BACK: Final = (0, 4, 16, 64)  # how many operations each attempt takes back from the end of the order
 STEPS_AN_OPERATION: Final = 100  # the budget of an attempt, for each operation in it

@@ -7,7 +7,7 @@ from itertools import count
 import pytest
 
 from groupkit import check
-from groupkit.check import work
+from groupkit.check import monitor
 from groupkit.check.__main__ import NOT_KNOWN, main
 
 QUEUE = """
@@ -46,8 +46,8 @@ FILES = {
 @pytest.fixture
 def growing(monkeypatch):
     """Each look finds a second and a gigabyte more."""
-    monkeypatch.setattr(work, "monotonic", count().__next__)
-    monkeypatch.setattr(work, "_memory", count(1, 10**9).__next__)
+    monkeypatch.setattr(monitor, "monotonic", count().__next__)
+    monkeypatch.setattr(monitor, "_memory", count(1, 10**9).__next__)
 
 
 @pytest.mark.parametrize("kind", FILES)

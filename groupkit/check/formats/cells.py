@@ -20,7 +20,8 @@ from typing import Any, Final
 
 from groupkit.check.formats.reading import READS, call_name, model_for
 from groupkit.check.formats.text import DEEPEST, TOO_DEEP, check_value
-from groupkit.check.models import same, short_repr, token
+from groupkit.check.short_text import short_repr
+from groupkit.check.values import same, token
 
 
 class CallStatus(Enum):

@@ -12,8 +12,10 @@ from typing import Any, Final
 from groupkit.check.formats.reading import NAMES, READS, ParsedHistory, call_name
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
-from groupkit.check.models import Operation, same, short_repr
-from groupkit.check.work import WorkMonitor
+from groupkit.check.models import Operation
+from groupkit.check.monitor import WorkMonitor
+from groupkit.check.short_text import short_repr
+from groupkit.check.values import same
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
 KEYED: Final = {"read": "get", "write": "put"}  # a register for each key is a key-value store

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from time import monotonic
 from typing import Final, TypeVar
 
-from groupkit.check.models import short_repr
+from groupkit.check.short_text import short_repr
 
 T = TypeVar("T")
 MAX_MEMORY: Final = 1_000_000_000  # bytes

@@ -1,0 +1,94 @@
+"""Finds the shortest prefix of a history that is not linearizable, to show the user where it goes wrong.
+
+If a prefix fails, every longer one fails, too. So a bisection over the returns finds the first one that no order
+explains. Another part may fail earlier, so the other parts are then searched up to that return.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from groupkit.check.result import Failure
+from groupkit.check.search.backtracking import STATES_SHOWN, OrderSearch
+from groupkit.check.search.budget import Budget, take_turns
+from groupkit.check.search.cached_model import CachedModel
+from groupkit.check.search.subhistory import Subhistory, TimedOperation
+
+STEPS_FOR_STATES = 20_000  # of the search for the states that a failure reports
+
+
+def shortest_failure(failed: OrderSearch, budget: Budget) -> Failure:
+    """Finds the shortest failing prefix of a part by bisection, or a longer one if the budget runs out."""
+    part, model = failed.part, failed.model
+    returns = part.returns()
+    explained, fails = -1, len(returns) - 1  # indexes into `returns`: an order exists up to one, but not the other
+    order: list[TimedOperation] = []  # explains the part up to the return `explained`
+    # A search that tried every order got as far as the return to be found, so the bisection begins there.
+    guesses = [returns.index(failed.frontier)] if failed.frontier >= 0 else []
+    guesses += [place - 1 for place in guesses]
+    while fails - explained > 1:
+        middle = guesses.pop(0) if guesses else (explained + fails) // 2
+        if not explained < middle < fails:
+            continue
+        search = OrderSearch(part.until(returns[middle]), model)
+        take_turns([search], budget)
+        outcome = search.outcome
+        if outcome is None:
+            break
+        if outcome:
+            explained, order = middle, search.order()
+        else:
+            fails = middle
+    event = returns[fails]
+    prefix = part.until(event)
+    last = next(timed for timed in prefix.operations if timed.ret == event)
+    # `order` is from before the last return, so it has that operation as not returned.
+    by_call = {
+        timed.call: last.operation.cut_off() if timed is last else timed.operation for timed in prefix.operations
+    }
+    states, all_states = _states_before(prefix, last, model, order)
+    return Failure(
+        key=part.key,
+        event=event,
+        prefix=tuple(timed.operation for timed in prefix.operations),
+        failed=last.operation,
+        order=tuple(by_call[timed.call] for timed in order),
+        states=states,
+        all_states=all_states,
+        shortest=fails - explained == 1,
+    )
+
+
+def _states_before(
+    prefix: Subhistory, last: TimedOperation, model: CachedModel, order: list[TimedOperation]
+) -> tuple[tuple[Any, ...], bool]:
+    """Returns possible states at the time when the last operation returns, and whether there are no others.
+
+    A search without lookahead finds them if a few steps are enough. Otherwise the known order gives one state.
+    """
+    search = OrderSearch(prefix, model, lookahead=False)
+    search.run(STEPS_FOR_STATES)
+    states = search.frontier_states()
+    if search.frontier == last.ret and states:
+        return tuple(states), search.outcome is False and len(states) < STATES_SHOWN
+    if any(timed.call == last.call for timed in order):
+        return (), False
+    state = model.start
+    for timed in order:
+        state = model.after(state, model.kind_of(timed.operation))
+    return (model.states[state],), False
+
+
+def earliest_failure(
+    failure: Failure, others: Sequence[OrderSearch], budget: Budget
+) -> tuple[Failure, tuple[Any, ...]]:
+    """Returns the first failure in time among all parts, and the keys of the parts that may have an earlier one."""
+    suspects = [search for search in others if search.outcome is not True]
+    while True:
+        prefix_searches = [OrderSearch(search.part.until(failure.event), search.model) for search in suspects]
+        failed_sooner = take_turns(prefix_searches, budget)
+        if failed_sooner is None:
+            return failure, tuple(search.part.key for search in prefix_searches if search.outcome is None)
+        failure = shortest_failure(failed_sooner, budget)
+        suspects = [search for search, tried in zip(suspects, prefix_searches) if tried.outcome is None]

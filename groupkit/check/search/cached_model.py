@@ -1,0 +1,121 @@
+"""Asks the user's model, checks its answers, and caches them."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Hashable
+from typing import Any
+
+from groupkit.check.doubts import ModelWarning
+from groupkit.check.models import NO_HINT, Model, Operation, OperationHint, hints_of
+from groupkit.check.short_text import short_repr
+from groupkit.check.values import Token, frozen, is_hashable, token
+
+WRONG = -1  # in place of a state: the output of the operation is wrong
+MOST_ANSWERS = 1_000_000  # a larger cache is emptied
+
+
+class CachedModel:
+    """Caches the answers of a model. States and kinds of operation are small numbers.
+
+    Operations of one kind have equal inputs and outputs, so they have the same effect on a state.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self.states: list[Any] = []  # by number
+        self._state_numbers: dict[Hashable, int] = {}
+        self._frozen_states: list[Hashable | None] = []  # None for states that cannot be changed in place
+        self._kind_numbers: dict[Hashable, int] = {}
+        self._examples: list[Operation] = []  # by kind: the first operation of that kind
+        self._answers: list[dict[int, int]] = []  # by kind: state -> state afterwards
+        self._answers_held = 0
+        self.reads: list[bool] = []  # by kind: leaves every state as it is
+        self.hints: list[OperationHint] = []  # by kind
+        self._hint = hints_of(model)
+        self._tokens: dict[int, Token | None] = {}
+        self._is_read: Callable[[Any, Any], bool] | None = getattr(model, "is_read", None)
+        init = model.init
+        self.start = self._number(init() if callable(init) else init)
+
+    def kind_of(self, operation: Operation) -> int:
+        """Returns the number of the operation's kind."""
+        returned = operation.ret is not None
+        identity = (returned, frozen(operation.input), frozen(operation.output) if returned else None)
+        number = self._kind_numbers.setdefault(identity, len(self._examples))
+        if number == len(self._examples):
+            self._examples.append(operation)
+            self._answers.append({})
+            output = operation.output if returned else None
+            self.reads.append(self._is_read is not None and bool(self._is_read(operation.input, output)))
+            self.hints.append(NO_HINT if self._hint is None else self._hint(operation.input, output))
+        return number
+
+    def after(self, state: int, kind: int) -> int:
+        """Returns the state after an operation of this kind, or `WRONG` if its output would be wrong."""
+        answers = self._answers[kind]
+        number = answers.get(state)
+        if number is None:
+            number = self._ask(state, kind)
+            if self._answers_held >= MOST_ANSWERS:
+                self._forget()
+            answers[state] = number
+            self._answers_held += 1
+        return number
+
+    def token(self, state: int) -> Token | None:
+        """Returns the token of a state, to compare it with hints."""
+        if state not in self._tokens:
+            self._tokens[state] = token(self.states[state])
+        return self._tokens[state]
+
+    def _ask(self, number: int, kind: int) -> int:
+        """Calls the model's `step` in the state of this number, and checks that the model keeps its promises."""
+        operation = self._examples[kind]
+        state = self.states[number]
+        returned = operation.ret is not None
+        try:
+            answer = self.model.step(state, operation.input, operation.output if returned else None)
+        except Exception as error:
+            error.add_note(f"while {self._name()} checked {operation} in state {short_repr(state)}")
+            raise
+        if not (isinstance(answer, (tuple, list)) and len(answer) == 2):
+            raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
+        ok, new_state = answer
+        if returned and type(ok) is not bool and _looks_swapped(state, ok, new_state):
+            text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
+            warnings.warn(text, ModelWarning, stacklevel=1)
+        frozen_state = self._frozen_states[number]
+        if frozen_state is not None and frozen(state) != frozen_state:
+            raise ValueError(
+                f"{self._name()}.step changed the state it was given, for {operation}; "
+                "let it copy the state, change the copy and return that"
+            )
+        if returned and not ok:
+            return WRONG
+        result = self._number(new_state)
+        if self.reads[kind] and result != number:
+            raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
+        return result
+
+    def _number(self, state: Any) -> int:
+        """Returns the number of a state. A new state gets the next one."""
+        frozen_state = frozen(state)
+        number = self._state_numbers.setdefault(frozen_state, len(self.states))
+        if number == len(self.states):
+            self.states.append(state)
+            self._frozen_states.append(None if is_hashable(state) else frozen_state)
+        return number
+
+    def _forget(self) -> None:
+        for answers in self._answers:
+            answers.clear()
+        self._answers_held = 0
+
+    def _name(self) -> str:
+        return type(self.model).__name__
+
+
+def _looks_swapped(before: Any, ok: Any, after: Any) -> bool:
+    """Whether `step` seems to return (state, ok): only the new state is a truth value, of Python or of numpy."""
+    return [type(value).__name__ in ("bool", "bool_") for value in (before, ok, after)] == [False, False, True]

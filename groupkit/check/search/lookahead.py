@@ -1,0 +1,272 @@
+"""Excludes orders that cannot succeed, by the hints of the ready-made models (`OperationHint`).
+
+A hint says which state an operation needs, and which it gives. If an operation that changes the state has no hint,
+nothing is excluded. The rules:
+
+- If an operation needs a state that is neither the first one nor ever written, no order exists (`is_impossible`).
+- A state that an operation still needs, and that no later operation can write again, must not be overwritten (`Guard`).
+- A pending operation is tried only if it can help a waiting one (`useful_kinds`).
+- A state that no operation needs, now or after more is appended to it, is *dead*. All dead states count as one
+  (`merge`).
+- A *dead write* always leads to a dead state. It only has to fit somewhere: right before another write, or where the
+  state is dead already.
+- The exception is an *ending write*: a dead write that may have to end a state which another operation (a
+  compare-and-set that failed) must avoid. It is searched like any other write.
+
+If every value is written once, as in most tests, the search then hardly ever has to go back.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable
+from dataclasses import dataclass
+from itertools import accumulate
+from math import inf
+
+from groupkit.check.models import NO_HINT
+from groupkit.check.search.cached_model import CachedModel
+from groupkit.check.search.needed_states import Need, NeededStates, NeededTexts, NeededValues
+from groupkit.check.search.operation_table import OperationTable
+from groupkit.check.values import Token
+
+
+class Lookahead:
+    """Excludes orders of one part by the model's hints, with the rules at the top of this file."""
+
+    def __init__(self, table: OperationTable, model: CachedModel, enabled: bool) -> None:
+        self._table = table
+        self._model = model
+
+        # Kinds of operation. The search reads the first three.
+        self.dead_writes: frozenset[int] = frozenset()
+        self.overwriting: frozenset[int] = frozenset()  # the dead writes, and all that give one state from every state
+        self.ending: frozenset[int] = frozenset()  # the ending writes; they are not in `dead_writes`
+        self._kinds = dict.fromkeys([*table.kinds, *table.pending_kinds])  # all of this part, as an ordered set
+        self._writers: dict[Token, list[int]] = {}  # by the state that they give
+        self._pending_writers: dict[Token, list[int]] | None = None  # likewise; None if any pending one may be useful
+        self._chained: list[int] = []  # pending writers of a state that another pending operation needs
+
+        self._avoided: set[Token] = set()  # states in which the output of some operation is wrong
+        self._never_dead: set[Token] = set()  # these, and the states that pending operations need
+        self._dead: int | None = None  # the state that stands for all dead ones
+
+        # Caches of `merge`, `_sources_of` and `last_lost`.
+        self._merged: dict[int, int] | None = None  # None: dead states are not merged
+        self._sources: dict[Token, Sources] = {}
+        self._lost: dict[tuple[Token, Token], int] = {}
+
+        self._needed = self._find_needs() if enabled else None
+        if self._needed is not None:
+            self._find_dead_writes(self._needed)
+
+    def is_impossible(self) -> bool:
+        """Whether an operation needs a state that is neither the initial one nor written by any operation."""
+        if self._needed is None:
+            return False
+        start = self._model.token(self._model.start)
+        for kind in dict.fromkeys(self._table.kinds):
+            need = self._model.hints[kind].needs
+            if need is None or (start is not None and self._needed.may_become(start, need)):
+                continue
+            if not any(self._needed.may_become(state, need) for state in self._needed.sources(need)):
+                return True
+        return False
+
+    def useful_kinds(self, waiting: tuple[int, ...]) -> Iterable[int]:
+        """Returns the kinds of pending operations that can make a waiting one possible, directly or with others."""
+        if self._pending_writers is None:
+            return self._table.pending_by_kind
+        useful = dict.fromkeys(self._chained)
+        for number in waiting:
+            hint = self._model.hints[self._table.kinds[number]]
+            if hint.avoids is not None:  # any other state will do
+                return self._table.pending_by_kind
+            if hint.needs is not None:
+                useful |= dict.fromkeys(self._pending_writers.get(hint.needs, ()))
+        return useful
+
+    def merge(self, state: int) -> int:
+        """Returns the state itself or, if it is dead, the one that stands for all dead states."""
+        merged = self._merged
+        if merged is None or self._needed is None:
+            return state
+        result = merged.get(state)
+        if result is None:
+            current = self._model.token(state)
+            result = state
+            if current is None or (not self._needed.span(current) and current not in self._never_dead):
+                self._dead = state if self._dead is None else self._dead
+                result = self._dead
+            merged[state] = result
+        return result
+
+    def is_dead(self, state: int) -> bool:
+        """Whether this merged state stands for the dead ones."""
+        return state == self._dead
+
+    def guard(self, state: int, waiting: tuple[int, ...], used: int) -> Guard | None:
+        """Returns a guard if this state is needed and only waiting operations can write it again, or else None."""
+        needed, table = self._needed, self._table
+        current = self._model.token(state) if needed is not None else None
+        if needed is None or current is None:
+            return None
+        if not needed.span(current):
+            return None
+        sources = self._sources_of(current, needed)
+        called = table.called_by[waiting[0]]
+        if sources.last >= called or sources.pending & ~used:
+            return None
+        waiting_sources = sum(table.kinds[number] in sources.kinds for number in waiting)
+        needs = []
+        for number in waiting:
+            need = self._model.hints[table.kinds[number]].needs
+            if need is not None and needed.may_become(current, need):
+                needs.append((number, need))
+        return Guard(self, needed, current, called, waiting_sources, sources.kinds, needs)
+
+    def last_lost(self, current: Token, following: Token) -> int:
+        """Returns the highest call rank whose need can be met from `current` but not from `following`, or -1."""
+        last = self._lost.get((current, following))
+        if last is None:
+            assert self._needed is not None
+            call_ranks, met_now, met_later = (
+                self._needed.call_ranks,
+                self._needed.span(current),
+                self._needed.span(following),
+            )
+            last = max((call_ranks[need] for need in met_now if need not in met_later), default=-1)
+            self._lost[current, following] = last
+        return last
+
+    def token(self, state: int) -> Token:
+        """Returns the token of a state; for a state without one, a token that no operation needs."""
+        return self._model.token(state) or ("?", None)
+
+    def _find_needs(self) -> NeededStates | None:
+        """Collects which states are written, avoided and needed. Returns None if the hints do not cover everything."""
+        hints, table = self._model.hints, self._table
+        states = [self._model.token(self._model.start)]
+        for kind in self._kinds:
+            hint = hints[kind]
+            if hint.gives is not None:
+                self._writers.setdefault(hint.gives, []).append(kind)
+            elif not self._model.reads[kind] and hint.appends is None:
+                return None
+            if hint.needs is not None:
+                states.append(hint.needs)
+        self._avoided = {state for kind in self._kinds if (state := hints[kind].avoids) is not None}
+        self._never_dead = {need for kind in table.pending_kinds if (need := hints[kind].needs) is not None}
+        self._never_dead |= self._avoided
+        states += self._writers
+        needs: list[Need] = []
+        for number, kind in enumerate(table.kinds):
+            need = hints[kind].needs
+            if need is not None:
+                needs.append((need, table.call_ranks[number]))
+        if None in states:
+            return None
+        if all(hints[kind].appends is None for kind in self._kinds):
+            self._pending_writers = {}
+            for kind in table.pending_by_kind:
+                given = hints[kind].gives
+                if given is not None:
+                    self._pending_writers.setdefault(given, []).append(kind)
+            chained = {hints[kind].needs for kind in table.pending_by_kind}
+            self._chained = [
+                kind for given, kinds in self._pending_writers.items() if given in chained for kind in kinds
+            ]
+            return NeededValues(needs, self._writers)
+        is_text = all(state is not None and state[0] == "str" for state in states)  # a token begins with its type
+        return NeededTexts(needs, self._writers) if is_text else None
+
+    def _find_dead_writes(self, needed: NeededStates) -> None:
+        """Sets `dead_writes`, `ending` and `overwriting`, and turns on the merging of dead states, if that is safe."""
+        hints = {kind: self._model.hints[kind] for kind in self._kinds}
+        if NO_HINT in hints.values():
+            return
+        if self._never_dead and isinstance(needed, NeededTexts):  # appends may lead to such a state from many others
+            return
+        self._merged = {}
+        dead_writes = set()
+        for kind, hint in hints.items():
+            if hint.blind and hint.gives is not None:
+                if not needed.span(hint.gives) and hint.gives not in self._never_dead:
+                    dead_writes.add(kind)
+            elif (
+                hint.appends is not None
+                and hint.needs is None
+                and isinstance(needed, NeededTexts)
+                and not needed.contain(hint.appends)
+            ):
+                dead_writes.add(kind)
+        self.ending = self._find_ending_writes(dead_writes)
+        self.dead_writes = frozenset(dead_writes) - self.ending
+        self.overwriting = self.dead_writes | {kind for kind, hint in hints.items() if hint.blind}
+
+    def _find_ending_writes(self, dead_writes: set[int]) -> frozenset[int]:
+        """Returns the dead writes that may have to end a state which another operation must avoid.
+
+        One that returned can do so only if it overlaps the write of that state; otherwise their order is fixed.
+        """
+        table = self._table
+        avoided = {kind for state in self._avoided for kind in self._writers.get(state, ())}
+        ending: set[int] = set()
+        if avoided or self._model.token(self._model.start) in self._avoided:
+            ending = dead_writes.intersection(table.pending_kinds)
+        spans = [(timed.call, inf if timed.ret is None else timed.ret, kind) for timed, kind in table.all()]
+        writers = sorted((call, end) for call, end, kind in spans if kind in avoided)
+        calls = [call for call, _ in writers]
+        latest = list(accumulate((end for _, end in writers), max))
+        for call, end, kind in spans:
+            if kind in dead_writes and kind not in ending:
+                earlier = bisect_left(calls, end)
+                if earlier and latest[earlier - 1] > call:
+                    ending.add(kind)
+        return frozenset(ending)
+
+    def _sources_of(self, current: Token, needed: NeededStates) -> Sources:
+        sources = self._sources.get(current)
+        if sources is None:
+            table = self._table
+            kinds = frozenset(
+                kind
+                for state in needed.sources(current)
+                for kind in self._writers[state]
+                if kind not in self.dead_writes
+            )
+            last = max((table.last_call[kind] for kind in kinds if kind in table.last_call), default=-1)
+            pending = sum(1 << number for number, kind in enumerate(table.pending_kinds) if kind in kinds)
+            sources = self._sources[current] = Sources(kinds, last, pending)
+        return sources
+
+
+@dataclass(frozen=True, slots=True)
+class Sources:
+    """The operations that can produce a state, or a beginning of it, again."""
+
+    kinds: frozenset[int]
+    last: int  # the highest call rank among those that returned
+    pending: int  # those that never returned, one bit each
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """Forbids steps that would lose a needed state, at a position where no pending or later call writes it again."""
+
+    lookahead: Lookahead
+    needed: NeededStates
+    current: Token  # the guarded state
+    called: int  # the operations from this call rank on do not wait yet
+    sources: int  # how many waiting operations can write the state again
+    source_kinds: frozenset[int]
+    needs: list[tuple[int, Token]]  # the waiting operations that need the state: (number, need)
+
+    def forbids(self, state: int, number: int = -1, kind: int = -1) -> bool:
+        """Whether the operation of this number and kind (-1: a pending one) must not be next, leading to `state`."""
+        if self.sources - (kind in self.source_kinds) > 0:
+            return False
+        following = self.lookahead.token(state)
+        if self.lookahead.last_lost(self.current, following) >= self.called:
+            return True
+        return any(other != number and not self.needed.may_become(following, need) for other, need in self.needs)
