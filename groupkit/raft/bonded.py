@@ -13,11 +13,13 @@ from typing import Any
 from groupkit.plain import Reason, Stamp
 from groupkit.raft.log import Ident, Log, common_prefix
 from groupkit.raft.messages import Append, AppendReply, PreVote, Snapshot, Vote, VoteReply
-from groupkit.raft.protocol import CANDIDATE, HEARD, LEADER, NOBODY, QUORUM, Progress, Raft, outcome_of
+from groupkit.raft.protocol import CANDIDATE, HEARD, LEADER, NO_PEERS, QUORUM, Progress, Raft, outcome_of
 
 
 class BondedRaft(Raft):
-    """In an election all connected peers count, except those that abstain. A leader counts only the followers that have
+    """A Raft peer under bonded quorum.
+
+    In an election all connected peers count, except those that abstain. A leader counts only the followers that have
     caught up, so that the others do not delay commits."""
 
     __slots__ = ("abstained",)
@@ -33,8 +35,8 @@ class BondedRaft(Raft):
         return not self.peers.get(peer, True)
 
     def start_election(self, why: Reason, *, pre: bool, forced: bool = False) -> None:
-        """As in Raft."""
-        self.abstained = NOBODY
+        """Start an election in which no peer has abstained yet."""
+        self.abstained = NO_PEERS
         super().start_election(why, pre=pre, forced=forced)
 
     def handle_vote(self, src: str, message: Vote) -> None:
@@ -47,7 +49,7 @@ class BondedRaft(Raft):
         self.out.append((src, VoteReply(message.term if pre else self.term, pre, pre, why, True)))
 
     def handle_vote_reply(self, src: str, message: VoteReply) -> None:
-        """As in Raft, but a voter may abstain."""
+        """Count a vote or an abstention."""
         if not message.abstains:
             super().handle_vote_reply(src, message)
         elif self.role == CANDIDATE and message.pre == self.pre and message.term == self.term + self.pre:
@@ -60,47 +62,49 @@ class BondedRaft(Raft):
         return outcome_of(len(self.granted), len(self.refused), count - len(self.abstained))
 
     def become_leader(self, entry_term: int) -> None:
-        """As in Raft. Who voted counts, unless its first reply shows that it lacks entries."""
+        """Begin to lead. The peers that voted for this one count, unless a first reply shows that one lacks entries."""
         self.others_needed = (len(self.granted & self.peers.keys()) + 1) // 2
         super().become_leader(Stamp(entry_term, self.id))
-        self.granted = NOBODY
+        self.granted = NO_PEERS
 
     # -- Followers -----------------------------------------------------------------------------------------------------
 
     def new_progress(self, peer: str) -> Progress:
-        """What a leader assumes of a follower that has not answered yet."""
+        """Returns the progress that a leader assumes of a follower that has not answered yet."""
         return Progress(self.log.last + 1, peer in self.granted)
 
-    def agreed(self, what: str, own: int) -> int:
-        """The highest value of ``what``, a field of ``Progress``, that a majority of those that count has reached."""
-        reached = sorted(getattr(each, what) for each in self.followers.values() if each.counts)
-        return reached[-self.others_needed] if self.others_needed else own
+    def agreed(self, field: str, leaders_value: int) -> int:
+        """Returns the highest value of a ``field`` of ``Progress`` reached by a majority of the peers that count."""
+        reached = sorted(getattr(progress, field) for progress in self.followers.values() if progress.counts)
+        return reached[-self.others_needed] if self.others_needed else leaders_value
 
     def _count_followers(self) -> None:
-        """Other followers count than before."""
-        self.others_needed = (sum(1 for each in self.followers.values() if each.counts) + 1) // 2
+        """Compute the majority again, because other followers count than before."""
+        self.others_needed = (sum(1 for progress in self.followers.values() if progress.counts) + 1) // 2
         self.advance_commit()
 
     def send_heartbeats(self) -> None:
-        """As in Raft. Followers that lack committed entries get a heartbeat beside them: if the entries do not arrive,
-        they must not elect a leader that lacks them, too."""
+        """Begin a round of heartbeats. Followers that lack committed entries get a heartbeat beside these entries: if
+        the entries do not arrive, they must not elect a leader that lacks them, too."""
         super().send_heartbeats()
         for peer, progress in self.followers.items():
             if not progress.counts and progress.next <= self.log.last:
                 self.send_heartbeat(peer, progress, self.log.last)
 
     def handle_append_reply(self, src: str, message: AppendReply) -> None:
-        """As in Raft. A follower counts once it holds everything that is committed."""
+        """Handle the reply as Raft does. A follower counts once it holds everything that is committed."""
         super().handle_append_reply(src, message)
         progress = self.followers.get(src)
-        late = progress is None or progress.counts or not message.ok or progress.match < self.commit
-        if progress is not None and not late and self.votes(src):
+        if progress is None or progress.counts:
+            return
+        if message.ok and progress.match >= self.commit and self.votes(src):
             progress.counts = True
             self._count_followers()
 
     def handle_mismatch(self, src: str, progress: Progress, message: AppendReply) -> None:
-        """As in Raft, but the follower may have a snapshot of a history that has lost: it starts again from the first
-        entry."""
+        """Stop counting the follower, and go back in the log.
+
+        If it has a snapshot of a history that has lost, it starts again from the first entry."""
         if progress.counts:
             progress.counts = False
             self._count_followers()
@@ -111,13 +115,13 @@ class BondedRaft(Raft):
             super().handle_mismatch(src, progress, message)
 
     def connected(self, peer: str, passive: bool = False) -> None:
-        """As in Raft."""
+        """Called when ``peer`` can be reached. A leader computes its majority again."""
         super().connected(peer, passive)
         if self.role == LEADER:
             self._count_followers()
 
     def disconnected(self, peer: str) -> None:
-        """The majority may be smaller now. A follower that loses the connection to its leader has none."""
+        """Called when ``peer`` is out of reach. A leader's majority may shrink; a follower may lose its leader."""
         if peer not in self.peers:
             return
         super().disconnected(peer)
@@ -131,14 +135,14 @@ class BondedRaft(Raft):
     # -- Two leaders ---------------------------------------------------------------------------------------------------
 
     def check_term(self, src: str, message: Any) -> bool:
-        """As in Raft, but a leader of a higher term may have a shorter log."""
+        """Check the term as Raft does, but contest a leader of a higher term whose log is shorter."""
         higher = message.term > self.term and self.rules.higher_term_steps_down
         if higher and message.kind == "append" and self._contest_shorter_log(src, message):
             return False
         return super().check_term(src, message)
 
     def accept_leader(self, src: str, message: Append | Snapshot) -> bool:
-        """The first message of a leader of this term, which may have another one already."""
+        """Follow ``src``, unless this term has another leader or its log is shorter. Returns whether it is followed."""
         if self.role == LEADER or self.leader is not None:
             self._contest(src, self.term + 1, ("rival_in_term", src, self.term))
             return False
@@ -160,7 +164,7 @@ class BondedRaft(Raft):
         return True
 
     def _contest(self, rival: str, term: int, why: Reason) -> None:
-        """Two leaders have met: this peer and both of them go on to ``term``, which begins with an election."""
+        """Move this peer and two rival leaders on to ``term``, which begins with an election."""
         leaders = {rival, self.leader} - {self.id, None}
         self.become_follower(term, None)
         self.news |= HEARD
@@ -171,13 +175,14 @@ class BondedRaft(Raft):
     # -- Two histories -------------------------------------------------------------------------------------------------
 
     def refuse_append(self, src: str, message: Append) -> bool:
-        """As in Raft. The entries behind this peer's snapshot may differ from the leader's: then it needs another
-        snapshot, which ``hint_index`` -1 says."""
+        """Refuse entries as Raft does, and also if the leader's log differs within this peer's snapshot.
+
+        Then this peer needs another snapshot, and says so by ``hint_index`` -1."""
         log, prev, entries = self.log, message.prev_index, message.entries
         if prev < log.base:
             place = min(log.base - prev, len(entries))
-            known = entries[place - 1][0] if place else message.prev_term
-            if log.known_term_at(prev) != message.prev_term or log.known_term_at(prev + place) != known:
+            leaders_term = entries[place - 1][0] if place else message.prev_term
+            if log.known_term_at(prev) != message.prev_term or log.known_term_at(prev + place) != leaders_term:
                 self.out.append((src, AppendReply(self.term, False, prev, message.round, 0, -1)))
                 return True
         return super().refuse_append(src, message)
@@ -187,8 +192,8 @@ class BondedRaft(Raft):
         log = self.log
         if log.known_term_at(message.index) != message.index_term:
             return True
-        sent = message.past[-1][0] if message.past else 0
-        return common_prefix(log.runs(log.last), message.past) < min(log.base, sent)
+        leaders_last, _ = message.past[-1] if message.past else (0, 0)
+        return common_prefix(log.runs(log.last), message.past) < min(log.base, leaders_last)
 
 
 BondedRaft.handlers = {
@@ -202,12 +207,12 @@ BondedRaft.handlers = {
 
 @dataclass(slots=True)
 class AckedSubmission:
-    """A submission that was acknowledged: its number, (term, first index, count), and identity of its last command."""
+    """A submission whose client got the answer that it is committed."""
 
     number: int
     last: int  # index of the last command
-    place: tuple[int, int, int]
-    ident: Ident
+    place: tuple[int, int, int]  # term, first index, count
+    ident: Ident  # of the last command
     lost: bool = False  # it is recorded as reverted
 
 
@@ -225,16 +230,17 @@ class Acked:
         self.doubtful: list[AckedSubmission] = []  # to be checked when this peer has committed their indexes again
 
     def add(self, number: int, place: tuple[int, int, int], ident: Ident) -> None:
-        """A client got the answer that its commands are committed."""
-        self._committed.append(AckedSubmission(number, place[1] + place[2] - 1, place, ident))
+        """Note that a client got the answer that its commands are committed."""
+        _, first, count = place
+        self._committed.append(AckedSubmission(number, first + count - 1, place, ident))
 
     def doubt(self) -> None:
-        """The committed index of this peer begins again at 0 or at a snapshot."""
+        """Mark all submissions as doubtful, because the committed index begins again at 0 or at a snapshot."""
         self.doubtful += self._committed
         self._committed = []
 
     def removed(self, first: int) -> None:
-        """Committed entries were removed, from index ``first`` on."""
+        """Record as reverted the submissions whose entries were removed, from index ``first`` on."""
         gone = [acked for acked in self._committed if acked.last >= first]
         if gone:
             self._committed = [acked for acked in self._committed if acked.last < first]
@@ -244,15 +250,17 @@ class Acked:
                 self._lose(acked)
 
     def reached(self, old: int, index: int, log: Log) -> None:
-        """The committed index has moved from ``old`` to ``index``: check the doubtful ones up to there."""
+        """Check the doubtful submissions up to ``index``, to which the committed index has moved from ``old``."""
         doubtful, self.doubtful = self.doubtful, []
         newly = log.entries[max(old - log.base, 0) : max(index - log.base, 0)]
-        known = {entry[2]: place for place, entry in enumerate(newly, max(old, log.base) + 1)}
+        index_of = {ident: at for at, (_, _, ident) in enumerate(newly, max(old, log.base) + 1)}
         for acked in doubtful:
-            if acked.lost and acked.ident in known:  # it was sent to several leaders, so another history has it too
-                acked.last = known[acked.ident]
-                acked.place = (log.term_at(acked.last), acked.last - acked.place[2] + 1, acked.place[2])
-            if acked.last <= index and log.known_term_at(acked.last) == acked.place[0]:
+            term, _, count = acked.place
+            if acked.lost and acked.ident in index_of:  # it was sent to several leaders, so another history has it too
+                acked.last = index_of[acked.ident]
+                term = log.term_at(acked.last)
+                acked.place = (term, acked.last - count + 1, count)
+            if acked.last <= index and log.known_term_at(acked.last) == term:
                 self._committed.append(acked)
                 if acked.lost:
                     acked.lost = False

@@ -1,7 +1,8 @@
 """Bonds between two peers of a group: handshake and failure detector.
 
 Peers of one group exchange Raft messages only over a bond. To make one, both prove that they know the group's key, by
-an HMAC over a fresh nonce of each side; the key itself is never sent. The peer with the lower id begins.
+an HMAC over a fresh nonce of each side; the key itself is never sent. The peer with the lower id sends ``Hello``, the
+other answers ``Welcome``, and the first ends with ``Proof``. Each peer holds its own side of the bond, an ``End``.
 
 Between two live processes no heartbeat of a bond can be missed while the link has no fault, so these heartbeats are not
 simulated. A fault of the link or of a process starts a *watch* over the bond: it simulates the heartbeats one by one,
@@ -20,7 +21,7 @@ from groupkit.raft.messages import Message
 
 if TYPE_CHECKING:
     from groupkit.raft.host import RaftHost
-    from groupkit.sim.links import Link
+    from groupkit.sim.links import SimLink
     from groupkit.sim.world import World
 
 
@@ -90,7 +91,7 @@ class End:
     its last heartbeat came while the bond was watched (virtual seconds)."""
 
     host: RaftHost
-    link: Link
+    link: SimLink
     serial: int
     heard: float
 
@@ -99,7 +100,8 @@ class Pair:
     """The bond between two hosts of one group, up or not; ``a`` has the lower id."""
 
     __slots__ = (
-        "_attempt", "_looks", "_looks_at", "_nonces", "_planned", "_tries", "_watching", "a", "b", "refused"
+        "_attempt", "_attempt_token", "_next_tick", "_nonces", "_tries", "_watch_token", "_watching", "a", "b",
+        "refused",
     )  # fmt: skip
 
     def __init__(self, a: RaftHost, b: RaftHost) -> None:
@@ -107,12 +109,12 @@ class Pair:
         self.a.pairs[self.b.id] = self
         self.b.pairs[self.a.id] = self
         self._attempt = 0  # the serial number of the attempt or bond that counts
-        self._nonces: tuple[bytes, bytes] = (b"", b"")
-        self._planned = 0  # an attempt with another number was replaced by a later one
+        self._nonces: tuple[bytes, bytes] = (b"", b"")  # of ``a`` and of ``b``
+        self._attempt_token = 0  # a planned attempt with another token was replaced by a later one
         self._tries = 0  # attempts in a row: the pause after each is longer
         self._watching = False
-        self._looks = 0  # as ``_planned``, for the heartbeats of the watch
-        self._looks_at = 0.0  # when the next ones come
+        self._watch_token = 0  # likewise, for the next heartbeats of the watch
+        self._next_tick = 0.0  # when these come
         self.refused: Reason = ()  # why the last attempt was refused
 
     # -- what hosts use ------------------------------------------------------------------------------------------------
@@ -120,11 +122,11 @@ class Pair:
     @property
     def up(self) -> bool:
         """Whether both sides hold the bond, and the same one."""
-        one, other = self.a.bonds.get(self.b.id), self.b.bonds.get(self.a.id)
-        return one is not None and other is not None and one.serial == other.serial
+        end_a, end_b = self.a.bonds.get(self.b.id), self.b.bonds.get(self.a.id)
+        return end_a is not None and end_b is not None and end_a.serial == end_b.serial
 
     def disturbed(self) -> None:
-        """Something about a link or a process has changed: watch the bond if it is up, try again if it is not."""
+        """Called when a link or a process has changed: watch the bond if it is up, try again if it is not."""
         if self.a.left or self.b.left:
             return
         self._tries = 0
@@ -135,28 +137,30 @@ class Pair:
 
     def try_later(self, time: float) -> None:
         """Start an attempt at ``time``, if messages pass then; it replaces one that was planned."""
-        self._planned += 1
-        self.a.world.at(time, self._try, self._planned)
+        self._attempt_token += 1
+        self.a.world.at(time, self._try, self._attempt_token)
 
     def part(self, host: RaftHost, why: Reason) -> None:
-        """``host`` ends its side, and tells the other one."""
+        """End the side of ``host``, and send ``Bye`` to the other one."""
         other = self.b if host is self.a else self.a
         end = host.bonds.get(other.id)
         if end is not None:
-            self._say(host, other, Bye(end.serial, host.group))
+            self._send(host, other, Bye(end.serial, host.group))
             self._drop(host, other, why)
 
     # -- the handshake -------------------------------------------------------------------------------------------------
 
     def _usable(self) -> bool:
+        """Whether both hosts run, and messages pass in both directions."""
         world, a, b = self.a.world, self.a, self.b
         return a.awake and b.awake and not (world.link(a.id, b.id).closed or world.link(b.id, a.id).closed)
 
-    def _try(self, planned: int) -> None:
-        if planned != self._planned or self.up or not self._usable() or self.refused:
+    def _try(self, token: int) -> None:
+        """Begin a handshake, and plan the next attempt in case it fails."""
+        if token != self._attempt_token or self.up or not self._usable() or self.refused:
             return
-        if self.b.id in self.a.bonds:  # it does not know yet that the other one came back
-            self._say(self.b, self.a, Knock(self._attempt, self.b.group))
+        if self.b.id in self.a.bonds:  # ``a`` still holds the bond from before ``b`` came back
+            self._send(self.b, self.a, Knock(self._attempt, self.b.group))
         else:
             self._hello()
         pause = self.a.spec.config.heartbeat_interval * 2**self._tries  # a slow link needs time for three messages
@@ -168,14 +172,15 @@ class Pair:
         world.serial += 1
         self._attempt = world.serial
         self._nonces = (world.seeds.stream("nonces").randbytes(16), b"")
-        self._say(self.a, self.b, Hello(self._attempt, self.a.group, self._nonces[0], b"", self.a.node.passive))
+        self._send(self.a, self.b, Hello(self._attempt, self.a.group, self._nonces[0], b"", self.a.node.passive))
 
-    def _say(self, src: RaftHost, dst: RaftHost, message: Greeting) -> None:
-        src.world.send(src.world.link(src.id, dst.id), self._heard, dst, message, src.recorder)
+    def _send(self, src: RaftHost, dst: RaftHost, message: Greeting) -> None:
+        src.world.send(src.world.link(src.id, dst.id), self._receive, dst, message, src.recorder)
 
-    def _heard(self, dst: RaftHost, message: Greeting, link: Link, number: int) -> None:
+    def _receive(self, dst: RaftHost, message: Greeting, link: SimLink, number: int) -> None:
+        """Handle the arrival of a greeting at ``dst``."""
         if link.closed:
-            dst.world.miss(self._heard, dst, message, link, number, dst.recorder)
+            dst.world.miss(self._receive, dst, message, link, number, dst.recorder)
             return
         if dst.left:
             dst.lose(number, "down")
@@ -197,15 +202,15 @@ class Pair:
         if isinstance(message, Hello):
             nonce = dst.world.seeds.stream("nonces").randbytes(16)
             self._nonces = (message.nonce, nonce)
-            self._say(dst, src, Welcome(message.serial, dst.group, nonce, self._proof(dst), dst.node.passive))
+            self._send(dst, src, Welcome(message.serial, dst.group, nonce, self._proof(dst), dst.node.passive))
         elif isinstance(message, Welcome):
             self._nonces = (self._nonces[0], message.nonce)
             if self._proven(dst, src, message):
-                self._say(dst, src, Proof(message.serial, dst.group, b"", self._proof(dst), dst.node.passive))
-                self._raise(dst, src, message.serial, ("key_proved",))
+                self._send(dst, src, Proof(message.serial, dst.group, b"", self._proof(dst), dst.node.passive))
+                self._bring_up(dst, src, message.serial, ("key_proved",))
                 self._watch()
         elif self._proven(dst, src, message):
-            self._raise(dst, src, message.serial, ("key_proved",))
+            self._bring_up(dst, src, message.serial, ("key_proved",))
 
     def _proof(self, host: RaftHost) -> bytes:
         return host.spec.key.prove(b"bond", host.id.encode(), *self._nonces)
@@ -215,6 +220,7 @@ class Pair:
         return hmac.compare_digest(wanted, message.proof)
 
     def _trusts(self, host: RaftHost, other: RaftHost) -> bool:
+        """Whether the ``authorize`` of ``host`` allows a bond with ``other``. The first refusal is recorded."""
         allowed = host.spec.authorize
         if allowed is None or allowed(other.id):
             return True
@@ -225,7 +231,7 @@ class Pair:
 
     # -- up and down ---------------------------------------------------------------------------------------------------
 
-    def _raise(self, host: RaftHost, other: RaftHost, serial: int, why: Reason) -> None:
+    def _bring_up(self, host: RaftHost, other: RaftHost, serial: int, why: Reason) -> None:
         end = host.bonds.get(other.id)
         if end is not None:
             if end.serial == serial:  # a greeting that arrived twice
@@ -246,6 +252,7 @@ class Pair:
         self._watch()
 
     def _watch(self) -> None:
+        """Start to simulate the heartbeats of the bond, or make sure that the next ones come soon."""
         now = self.a.world.now
         if not self._watching:
             self._watching = True
@@ -253,28 +260,28 @@ class Pair:
                 end = host.bonds.get(other.id)
                 if end is not None:
                     end.heard = now
-        elif self._looks_at <= now + self.a.spec.config.heartbeat_interval:
+        elif self._next_tick <= now + self.a.spec.config.heartbeat_interval:
             return
-        self._look(now + self._interval())
+        self._plan_tick(now + self._interval())
 
-    def _look(self, time: float) -> None:
-        """The next heartbeats are at ``time``; this replaces an earlier plan."""
-        self._looks += 1
-        self._looks_at = time
-        self.a.world.at(time, self._tick, self._looks)
+    def _plan_tick(self, time: float) -> None:
+        """Plan the next heartbeats for ``time``, in place of an earlier plan."""
+        self._watch_token += 1
+        self._next_tick = time
+        self.a.world.at(time, self._tick, self._watch_token)
 
     def _end(self, host: RaftHost, other: RaftHost) -> End | None:
-        """The side of ``host``, if it is up."""
+        """Returns the side of ``host``, or None if it is down."""
         end = host.bonds.get(other.id)
-        return end if end is not None and end.host is other else None  # not one with who left and came back
+        return end if end is not None and end.host is other else None  # a peer that left and came back has a new host
 
     def _interval(self) -> float:
         low, high = self.a.heartbeat_range
         return low + (high - low) * self.a.world.seeds.stream("bonds").random()
 
-    def _tick(self, look: int) -> None:
-        """One heartbeat in each direction, while something may be wrong."""
-        if look != self._looks:
+    def _tick(self, token: int) -> None:
+        """Simulate one heartbeat in each direction. The watch ends when all is well, or when both sides are down."""
+        if token != self._watch_token:
             return
         world = self.a.world
         fine = self._beat(world, self.a, self.b) & self._beat(world, self.b, self.a)
@@ -287,12 +294,12 @@ class Pair:
             self._watching = False
             self.try_later(world.now)
             return
-        lost = [end.heard + _timeout(host) for host, end in held if host.awake]
+        deadlines = [end.heard + _timeout(host) for host, end in held if host.awake]
         pause = self._interval()
-        if lost and self._severed():  # until something changes, no heartbeat can arrive
-            self._look(min(lost) + (self.a.spec.config.heartbeat_interval - pause))
+        if deadlines and self._severed():  # until something changes, no heartbeat can arrive
+            self._plan_tick(min(deadlines) + (self.a.spec.config.heartbeat_interval - pause))
         else:
-            self._look(world.now + pause)
+            self._plan_tick(world.now + pause)
 
     def _severed(self) -> bool:
         """Whether no side that still holds the bond can hear the other one."""
@@ -302,58 +309,62 @@ class Pair:
         return True
 
     @property
-    def _named(self) -> bool:
+    def _has_named_voters(self) -> bool:
         """Whether the voters are named. Then a peer goes on sending to one from which it hears nothing, as in Raft."""
         return not self.a.spec.config.bonded
 
-    def _hears(self, one: RaftHost, other: RaftHost) -> bool:
-        """Whether ``one`` runs and holds the bond, and messages of ``other`` can reach it."""
-        return one.awake and other.id in one.bonds and one.world.link(other.id, one.id).cut is None
+    def _hears(self, host: RaftHost, other: RaftHost) -> bool:
+        """Whether ``host`` runs and holds the bond, and messages of ``other`` can reach it."""
+        return host.awake and other.id in host.bonds and host.world.link(other.id, host.id).cut is None
 
     def _beat(self, world: World, src: RaftHost, dst: RaftHost) -> bool:
-        """``src`` sends a heartbeat to ``dst``. Returns whether this direction needs no watch."""
+        """Simulate a heartbeat from ``src`` to ``dst``. Returns whether this direction needs no watch."""
         link, end = world.link(src.id, dst.id), self._end(dst, src)
         if end is None:
             return True
-        sender: Any = src.bonds.get(dst.id)
-        able = src.awake and sender is not None and sender.serial == end.serial
+        senders_end: Any = src.bonds.get(dst.id)
+        able = src.awake and senders_end is not None and senders_end.serial == end.serial
         passes = able and link.cut is None and not world.dropped(src.id, dst.id, PING)
         if passes and (not link.loss or world.seeds.stream("bonds").random() >= link.loss):
             end.heard = world.now
-        if dst.awake and world.now >= end.heard + _timeout(dst) and not (self._named and self._hears(src, dst)):
-            self._say(dst, src, Bye(end.serial, dst.group))
+        if (
+            dst.awake
+            and world.now >= end.heard + _timeout(dst)
+            and not (self._has_named_voters and self._hears(src, dst))
+        ):
+            self._send(dst, src, Bye(end.serial, dst.group))
             self._drop(dst, src, ("missed_heartbeats", dst.spec.config.max_missed_heartbeats, src.id))
             return True
         return able and link.cut is None and not link.loss and not world.rules and dst.awake
 
 
 def bond_all(hosts: Sequence[RaftHost]) -> None:
-    """Bond each with each, as the peers of a cluster are at its start. Nobody listens or leads yet."""
+    """Bond each host with each, without handshakes, at the start of a cluster. No host has a listener or leads yet."""
     world = hosts[0].world
     now = world.now
-    for place, one in enumerate(hosts):
-        name, bonds, peers, passive = one.id, one.bonds, one.node.peers, one.node.passive
-        rows = None if one.recorder is None else one.recorder.rows
+    for place, host in enumerate(hosts):
+        name, bonds, peers, passive = host.id, host.bonds, host.node.peers, host.node.passive
+        rows = None if host.recorder is None else host.recorder.rows
         for other in hosts[place + 1 :]:
-            its, pair = other.id, Pair(one, other)
+            other_name, pair = other.id, Pair(host, other)
             world.serial = pair._attempt = serial = world.serial + 1
-            bonds[its] = End(other, world.link(name, its), serial, now)
-            other.bonds[name] = End(one, world.link(its, name), serial, now)
-            peers[its] = other.node.passive
+            bonds[other_name] = End(other, world.link(name, other_name), serial, now)
+            other.bonds[name] = End(host, world.link(other_name, name), serial, now)
+            peers[other_name] = other.node.passive
             other.node.peers[name] = passive
             if rows is not None:
-                rows.append((now, "bond", name, its, True, ("cluster",)))
-                rows.append((now, "bond", its, name, True, ("cluster",)))
+                rows.append((now, "bond", name, other_name, True, ("cluster",)))
+                rows.append((now, "bond", other_name, name, True, ("cluster",)))
 
 
 def _timeout(host: RaftHost) -> float:
-    """After so many seconds without a heartbeat ``host`` ends the bond."""
+    """Returns the seconds without a heartbeat after which ``host`` ends a bond."""
     config = host.spec.config
     return config.max_missed_heartbeats * config.heartbeat_interval
 
 
 def meet(host: RaftHost) -> None:
-    """``host`` has joined: it tries to bond with every other member. Why peers of other groups cannot, is recorded."""
+    """Let a new host try to bond with every other member. For peers of other groups, record why it cannot."""
     world = host.world
     for process in world.processes.values():
         other = process.hosts.get(host.group)
@@ -369,10 +380,11 @@ def meet(host: RaftHost) -> None:
         world.at(world.now + host.spec.config.heartbeat_interval, _audit, host)
 
 
-def _difference(one: RaftHost, other: RaftHost) -> Reason:
-    if one.spec.key != other.spec.key:
+def _difference(host: RaftHost, other: RaftHost) -> Reason:
+    """Returns the reason why two hosts are in different groups."""
+    if host.spec.key != other.spec.key:
         return ("other_key",)
-    mine, theirs = one.replica.machine.signature, other.replica.machine.signature
+    mine, theirs = host.replica.machine.signature, other.replica.machine.signature
     if mine != theirs:
         return "other_machine", mine, theirs
     return ("other_config",)

@@ -1,4 +1,4 @@
-"""ConsensusConfig and Rules: what all peers of a group agree on."""
+"""``ConsensusConfig`` (timeouts, voters, snapshots) and ``Rules`` (the safety rules that users can switch off)."""
 
 from __future__ import annotations
 
@@ -12,26 +12,45 @@ from groupkit.plain import PeerId
 from groupkit.raft.types import Quorum
 from groupkit.warning_types import ConfigWarning
 
-MILLISECONDS: Final = 100  # an election timeout of so many seconds was probably meant in milliseconds
+MILLISECONDS: Final = 100  # an election timeout from this many seconds on was probably meant in milliseconds
 
 
 @dataclass(frozen=True)
 class ConsensusConfig:
-    """What all peers of a group agree on. Times are in virtual seconds; names and defaults are those of Mosaik.
+    """The settings that all peers of a group agree on.
 
-    - ``heartbeat_interval``: the longest time between two heartbeats of a leader, and between two of a bond. Each
-      heartbeat is sent up to ``heartbeat_jitter`` earlier, but not earlier than half the interval.
-    - ``max_missed_heartbeats``: a bond ends after so many missed heartbeats.
-    - ``election_timeout`` plus up to ``election_timeout_jitter``: how long a follower waits for a leader (Raft 5.2).
-    - ``bootstrap_delay``: how long a new peer waits before it can start an election.
-    - ``forward_timeout``: how long a peer waits for an answer before it forwards a command again.
-    - ``query_timeout``: the same for a strong query.
-    - ``quorum`` and ``voters``: whose majority counts. With ``voters`` it is ``Quorum.MEMBERS``, otherwise
-      ``Quorum.BONDED``. A peer that is not among the voters is an observer.
-    - ``snapshot_every``: a peer replaces its log by a snapshot after so many applied commands (Raft 7). None: never.
+    Times are in virtual seconds; names and defaults are those of Mosaik. The interval and the timeouts are at least a
+    microsecond.
 
-    The interval and the timeouts are at least a microsecond. A wrong value raises a ``ValueError`` or ``TypeError``
-    that names it.
+    Parameters
+    ----------
+    heartbeat_interval : float, default 0.5
+        The longest time between two heartbeats of a leader, and between two of a bond.
+    heartbeat_jitter : float, default 0.15
+        Each heartbeat is sent up to this much earlier, but not earlier than half the interval.
+    max_missed_heartbeats : int, default 10
+        A bond ends after this many missed heartbeats.
+    election_timeout : float, default 2.0
+        The shortest time that a follower waits for a leader (Raft 5.2). It must be above ``heartbeat_interval``.
+    election_timeout_jitter : float, default 0.5
+        Each wait for a leader is up to this much longer, at random.
+    bootstrap_delay : float, default 3.0
+        How long a new peer waits before it can start an election.
+    forward_timeout : float, default 2.0
+        How long a peer waits for an answer before it forwards a command again.
+    query_timeout : float, default 2.0
+        How long a peer waits for an answer before it sends a strong query again.
+    quorum : Quorum or str, optional
+        Whose majority counts. By default ``Quorum.MEMBERS`` if ``voters`` are given, and otherwise ``Quorum.BONDED``.
+    voters : sequence of str, optional
+        The names of the voters. A peer that is not among them is an observer.
+    snapshot_every : int, optional
+        A peer replaces its log by a snapshot after this many applied commands (Raft 7). By default it never does.
+
+    Raises
+    ------
+    ValueError, TypeError
+        For a wrong value. The error names it.
     """
 
     heartbeat_interval: float = 0.5
@@ -45,10 +64,10 @@ class ConsensusConfig:
     quorum: Quorum | str | None = None
     voters: tuple[str, ...] | None = None
     snapshot_every: int | None = None
-    quorum_named: bool = field(init=False, repr=False, compare=False, default=False)
+    quorum_named: bool = field(init=False, repr=False, compare=False, default=False)  # whether ``quorum`` was given
 
     def __post_init__(self) -> None:
-        put = object.__setattr__
+        put = object.__setattr__  # the class is frozen
         for name in ("heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"):
             put(self, name, _interval(getattr(self, name), name))
         for name in ("heartbeat_jitter", "election_timeout_jitter", "bootstrap_delay"):
@@ -91,17 +110,19 @@ class ConsensusConfig:
         return self.heartbeat_interval - jitter, self.heartbeat_interval
 
     def as_dict(self) -> dict[str, Any]:
-        """The configuration as plain data, for files and for the ``GroupId``."""
-        plain = {f.name: getattr(self, f.name) for f in fields(self) if f.init}
+        """Returns the configuration as plain data, for files and for the ``GroupId``."""
+        plain = {setting.name: getattr(self, setting.name) for setting in fields(self) if setting.init}
         plain["quorum"] = self.quorum.value if isinstance(self.quorum, Quorum) else self.quorum
-        plain["voters"] = None if self.voters is None else [str(v) for v in self.voters]
+        plain["voters"] = None if self.voters is None else [str(voter) for voter in self.voters]
         return plain
 
     def identity(self) -> str:
-        """The text that is hashed into the ``GroupId``. A field that a later version adds is part of it only if it
-        differs from its default, so that disks of earlier versions still belong to their group."""
-        default = ConsensusConfig().as_dict()
-        return repr(sorted((k, v) for k, v in self.as_dict().items() if k in _IN_EVERY_ID or v != default[k]))
+        """Returns the text that is hashed into the ``GroupId``.
+
+        A field that a later version adds is part of it only if it differs from its default, so that disks of earlier
+        versions still belong to their group."""
+        default, settings = ConsensusConfig().as_dict(), self.as_dict().items()
+        return repr(sorted((name, value) for name, value in settings if name in _IN_EVERY_ID or value != default[name]))
 
 
 _IN_EVERY_ID: Final = frozenset(
@@ -112,28 +133,29 @@ _IN_EVERY_ID: Final = frozenset(
 )  # fmt: skip
 
 
-def _interval(value: object, what: str) -> float:
-    length = seconds(value, what)
+def _interval(value: object, name: str) -> float:
+    length = seconds(value, name)
     if length < SHORTEST:
-        raise ValueError(f"{what} is at least {SHORTEST:g} s (a microsecond), not {value!r}: give it in seconds")
+        raise ValueError(f"{name} is at least {SHORTEST:g} s (a microsecond), not {value!r}: give it in seconds")
     return length
 
 
-def _at_least_one(value: object, what: str) -> int:
+def _at_least_one(value: object, name: str) -> int:
     if not is_whole(value):
-        raise TypeError(f"{what} is a whole number from 1, not {value!r} ({type(value).__name__})")
+        raise TypeError(f"{name} is a whole number from 1, not {value!r} ({type(value).__name__})")
     if value < 1:
-        raise ValueError(f"{what} is a whole number from 1, not {value!r}")
+        raise ValueError(f"{name} is a whole number from 1, not {value!r}")
     return int(value)
 
 
 def _names(voters: object) -> tuple[PeerId, ...] | None:
+    """Checks the argument ``voters``. Returns their names, sorted."""
     if voters is None:
         return None
     if isinstance(voters, str):
         raise TypeError(f"voters is a list of names, not the text {voters!r}: write voters=({voters!r},)")
     try:
-        names = [str(getattr(v, "id", v)) for v in voters]  # type: ignore[attr-defined]
+        names = [str(getattr(voter, "id", voter)) for voter in voters]  # type: ignore[attr-defined]
     except TypeError:
         raise TypeError(f"voters is a list of names, not {voters!r}") from None
     if not names:
@@ -151,32 +173,47 @@ class Rules:
     "Raft" is Ongaro and Ousterhout 2014, "diss." is Ongaro's dissertation. A group with other rules has another
     ``GroupId``, and every picture and frame of it says which rules were off.
 
-    - ``votes_persisted``: a peer writes its term and its vote to the disk before it answers (Raft 5.1, fig. 2).
-    - ``one_vote_a_term``: a peer votes for at most one candidate in a term (Raft 5.2).
-    - ``log_up_to_date``: a peer votes only for a candidate whose log is at least as up to date as its own (Raft
-      5.4.1).
-    - ``own_term_commit``: a leader counts replicas only for entries of its own term (Raft 5.4.2, fig. 8).
-    - ``log_matching``: a follower takes entries only if its log agrees with the leader's before them (Raft 5.3).
-    - ``conflicts_removed``: a follower removes an entry that conflicts with the leader's, and all that follow it
-      (Raft 5.3).
-    - ``matched_before_ack``: a follower acknowledges its log only as far as it matches the leader's (Raft 5.3).
-    - ``commit_bounded``: a follower commits only as far as its log matches the leader's (Raft fig. 2).
-    - ``higher_term_steps_down``: a peer that receives a higher term becomes a follower in that term (Raft 5.1).
-    - ``stale_ignored``: a peer refuses messages of an earlier term (Raft 5.1).
-    - ``pre_vote``: a candidate starts a new term only if a majority hears from no leader and would vote for it
-      (diss. 9.6).
-    - ``check_quorum``: a leader steps down if no quorum has answered it for an election timeout (diss. 6.2). In return,
-      a peer that hears from a leader ignores the candidates of later terms (diss. 4.2.3).
-    - ``read_index``: a leader answers a strong read only after a quorum has confirmed that it still leads (diss.
-      6.4).
-    - ``applied_once``: a command that is sent twice is applied once (diss. 6.3).
-    - ``timers_randomised``: each election timeout is drawn at random from its range (Raft 5.2).
-    - ``one_change_at_a_time``: a leader changes the voters only after the change before is committed (diss. 4.1).
-    - ``own_term_before_change``: a leader changes the voters only after an entry of its own term is committed
-      (found in 2015).
-    - ``joint_consensus``: several changes at once need a majority of the old voters and one of the new ones in
-      between (diss. 4.3).
-    - ``newcomers_catch_up``: a new peer gets a vote only after it has received the log (diss. 4.2.1).
+    Parameters
+    ----------
+    votes_persisted : bool, default True
+        A peer writes its term and its vote to the disk before it answers (Raft 5.1, fig. 2).
+    one_vote_a_term : bool, default True
+        A peer votes for at most one candidate in a term (Raft 5.2).
+    log_up_to_date : bool, default True
+        A peer votes only for a candidate whose log is at least as up to date as its own (Raft 5.4.1).
+    own_term_commit : bool, default True
+        A leader counts replicas only for entries of its own term (Raft 5.4.2, fig. 8).
+    log_matching : bool, default True
+        A follower takes entries only if its log agrees with the leader's before them (Raft 5.3).
+    conflicts_removed : bool, default True
+        A follower removes an entry that conflicts with the leader's, and all that follow it (Raft 5.3).
+    matched_before_ack : bool, default True
+        A follower acknowledges its log only as far as it matches the leader's (Raft 5.3).
+    commit_bounded : bool, default True
+        A follower commits only as far as its log matches the leader's (Raft fig. 2).
+    higher_term_steps_down : bool, default True
+        A peer that receives a higher term becomes a follower in that term (Raft 5.1).
+    stale_ignored : bool, default True
+        A peer refuses messages of an earlier term (Raft 5.1).
+    pre_vote : bool, default True
+        A candidate starts a new term only if a majority hears from no leader and would vote for it (diss. 9.6).
+    check_quorum : bool, default True
+        A leader steps down if no quorum has answered it for an election timeout (diss. 6.2). In return, a peer that
+        hears from a leader ignores the candidates of later terms (diss. 4.2.3).
+    read_index : bool, default True
+        A leader answers a strong read only after a quorum has confirmed that it still leads (diss. 6.4).
+    applied_once : bool, default True
+        A command that is sent twice is applied once (diss. 6.3).
+    timers_randomised : bool, default True
+        Each election timeout is drawn at random from its range (Raft 5.2).
+    one_change_at_a_time : bool, default True
+        A leader changes the voters only after the change before is committed (diss. 4.1).
+    own_term_before_change : bool, default True
+        A leader changes the voters only after an entry of its own term is committed (found in 2015).
+    joint_consensus : bool, default True
+        Several changes at once need a majority of the old voters and one of the new ones in between (diss. 4.3).
+    newcomers_catch_up : bool, default True
+        A new peer gets a vote only after it has received the log (diss. 4.2.1).
     """
 
     votes_persisted: bool = True
@@ -211,17 +248,17 @@ class Rules:
         return f"Rules({', '.join(f'{name}=False' for name in self.off())})"
 
     def off(self) -> tuple[str, ...]:
-        """The names of the rules that are switched off."""
+        """Returns the names of the rules that are switched off."""
         if self is ALL_RULES:
             return ()
         return tuple(field.name for field in fields(self) if not getattr(self, field.name))
 
     def without(self, *names: str) -> Rules:
-        """A copy of these rules with the named ones switched off."""
-        known = [field.name for field in fields(self)]
+        """Returns a copy of these rules with the named ones switched off."""
+        all_names = [field.name for field in fields(self)]
         for name in names:
-            if name not in known:
-                raise ValueError(f"there is no rule {name!r}; the rules are {', '.join(known)}")
+            if name not in all_names:
+                raise ValueError(f"there is no rule {name!r}; the rules are {', '.join(all_names)}")
         changes: dict[str, Any] = dict.fromkeys(names, False)
         return replace(self, **changes)
 

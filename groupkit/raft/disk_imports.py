@@ -1,7 +1,7 @@
 """The default check of a pickle on a disk: it names only what the program has imported, and nothing like ``eval``.
 
 This is no protection from a stranger's file, since libraries have functions that run code. ``disk_pickles.py`` has the
-strict check.
+strict check. Both load the pickle with stand-ins for all that it names, so that none of its code runs.
 """
 
 from __future__ import annotations
@@ -39,11 +39,11 @@ def check_imported(data: bytes) -> None:
     with suppress(NotData):
         check_pickle(data)
         return
-    _Trial(io.BytesIO(data)).load()
+    _ImportsUnpickler(io.BytesIO(data)).load()
 
 
-class _Anything(type):
-    """Stands for every class, function and object. It takes any content, and keeps none."""
+class _AnyValueType(type):
+    """The metaclass of ``_AnyValue``, which lets the class itself take any call and any content."""
 
     def __call__(cls, /, *arguments: Any, **named: Any) -> Any:
         return cls
@@ -51,17 +51,23 @@ class _Anything(type):
     __setstate__ = __setitem__ = extend = __call__
 
 
-class _Value(metaclass=_Anything):
+class _AnyValue(metaclass=_AnyValueType):
+    """Stands for every class, function and object. It takes any content, and keeps none."""
+
     def __new__(cls, /, *arguments: Any, **named: Any) -> Any:
         return cls
 
 
-class _Packed:
+class _PackedStandIn:
+    """Stands for a ``Packed`` command, which holds another pickle."""
+
     def __setstate__(self, state: Any) -> None:
-        check_imported(state[1]["data"])
+        check_imported(state[1]["data"])  # the state of a class with slots is (None, slots)
 
 
-class _Trial(pickle.Unpickler):
+class _ImportsUnpickler(pickle.Unpickler):
+    """Loads a pickle with stand-ins. Raises ``NotData`` for a name that is not allowed."""
+
     def find_class(self, module: str, name: str) -> Any:
         package = module.partition(".")[0]
         if module not in sys.modules and "__main__" not in module:  # a package may load its parts at their first use
@@ -71,22 +77,24 @@ class _Trial(pickle.Unpickler):
                     import_module(module)
         real = find(module, name)
         if real is Packed:
-            return _Packed
-        if any(real is one for one in (getattr, operator.attrgetter, operator.methodcaller)):
+            return _PackedStandIn
+        if any(real is accessor for accessor in (getattr, operator.attrgetter, operator.methodcaller)):
             return _attribute
         if OF_INTERPRETER.search(name) or not (is_data(module, name) or _is_usable(real, module, name)):
             raise NotData(f"{module}.{name}")
-        return _Value
+        return _AnyValue
 
 
 def _attribute(*arguments: Any) -> Any:
+    """Stands for ``getattr`` and the like. Refuses the attributes that lead into the interpreter."""
     for name in arguments:
         if isinstance(name, str) and OF_INTERPRETER.search(name):
             raise NotData(f"the attribute {name!r} of an object")
-    return _Value
+    return _AnyValue
 
 
 def _is_usable(real: Any, module: str, name: str) -> bool:
+    """Whether a pickle may name ``real``, though it is not known to be data."""
     if isinstance(real, type) and issubclass(real, Exception):
         return True
     if isinstance(real, type(sys)) or (package_of(real) != "json" and RUNS_CODE.fullmatch(name.rpartition(".")[2])):

@@ -1,7 +1,11 @@
-"""Checks that a pickle on a disk holds only data, before it is loaded.
+"""The strict check of a pickle on a disk (``trusted=False``): it must hold only data.
 
 To load a pickle calls whatever it names. So it is first loaded with stand-ins for classes and functions, which only
-check how they are used.
+check how they are used. There are two questions:
+
+- May the pickle *name* this? Yes for what ``DATA`` and ``KEPT`` list, classes of data, and the user's own code.
+- May it *call* this? Only what ``DATA`` lists, groupkit's ``REBUILDERS``, and classes that pickle rebuilds by a call.
+  The functions in ``WITH_ARGUMENTS`` only with harmless arguments.
 """
 
 from __future__ import annotations
@@ -65,9 +69,10 @@ KEPT: Final = {  # module -> functions that a state may keep. A pickle must not 
     "time": "monotonic perf_counter time time_ns",
     "uuid": "uuid4",
 }
+# The methods of data that a state may keep.
 METHODS: Final = ("__next__", "casefold", "choice", "copy", "lower", "now", "randint", "random", "strip", "upper")
-LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}
-BASES: Final = (int, float, str, bytes, tuple, list, dict, set, frozenset, StateMachine)
+LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}  # package -> the import that loads its data
+BASES: Final = (int, float, str, bytes, tuple, list, dict, set, frozenset, StateMachine)  # their subclasses are data
 
 
 class NotData(pickle.UnpicklingError):
@@ -76,22 +81,24 @@ class NotData(pickle.UnpicklingError):
 
 def check_pickle(data: bytes) -> None:
     """Raises ``NotData`` if the pickle holds more than data, and another exception if it cannot be loaded."""
-    trial = _Trial(data)
-    trial.load()
-    if Packed in trial.named and len(trial.named) > 1:  # it is a whole command, so nothing else may build it
+    unpickler = _DataUnpickler(data)
+    unpickler.load()
+    if Packed in unpickler.named and len(unpickler.named) > 1:  # it is a whole command, so nothing else may build it
         raise NotData("a packed command inside another value")
 
 
 def is_data(module: str, name: str) -> bool:
     """Whether ``check_pickle`` lets a pickle name this."""
     try:
-        _Trial(b"").find_class(module, name)
+        _DataUnpickler(b"").find_class(module, name)
     except NotData:
         return False
     return True
 
 
-class _Trial(pickle.Unpickler):
+class _DataUnpickler(pickle.Unpickler):
+    """Loads a pickle with stand-ins. ``named`` collects the real classes and functions that it names."""
+
     def __init__(self, data: bytes) -> None:
         super().__init__(io.BytesIO(data))
         self.named: set[Any] = set()
@@ -106,17 +113,17 @@ class _Trial(pickle.Unpickler):
             return _attribute
         if real is definition:  # of the user's own program
             return lambda name: _stand_in(name, None, False)
-        if any(real is one for one in (*WITH_ARGUMENTS, *REBUILDERS)):
+        if any(real is function for function in (*WITH_ARGUMENTS, *REBUILDERS)):
             self.named.add(real)
             return _stand_in(label, real, True)
-        if not (listed or kept or real is BLANK or real is Packed or _is_own(real) or _is_data_class(real)):
+        if not (listed or kept or real is BLANK or real is Packed or _is_users_code(real) or _is_data_class(real)):
             raise NotData(label)
         self.named.add(real)
         return _stand_in(label, real, listed or _is_rebuilt_by_call(real))
 
 
-class _Kind(type):
-    """Stands for the class or function ``real``."""
+class _DataStandInType(type):
+    """The metaclass of stand-ins. Each class that it makes stands for the class or function ``real``."""
 
     real: Any
     may_be_called: bool
@@ -125,20 +132,20 @@ class _Kind(type):
         fits = WITH_ARGUMENTS.get(cls.real)
         if not cls.may_be_called or (fits is not None and not fits(*arguments)):
             raise NotData(f"a call of {cls.__name__}")
-        return _Value.__new__(cls)  # type: ignore[arg-type]
+        return _DataStandIn.__new__(cls)  # type: ignore[arg-type]
 
 
-class _Value(metaclass=_Kind):
+class _DataStandIn(metaclass=_DataStandInType):
     """Stands for an object. It takes any content and keeps none."""
 
-    def __new__(cls, /, *arguments: Any, **named: Any) -> _Value:
+    def __new__(cls, /, *arguments: Any, **named: Any) -> _DataStandIn:
         if cls.real in WITH_ARGUMENTS and (arguments or named):  # only a call checks them
             raise NotData(f"a call of {cls.__name__}")
         return object.__new__(cls)
 
     def __setstate__(self, state: Any) -> None:
         if type(self).real is Packed:
-            check_pickle(state[1]["data"])
+            check_pickle(state[1]["data"])  # the state of a class with slots is (None, slots)
         if type(self).real is partial and not _is_factory(state[0]):
             raise NotData("a call of functools.partial")
 
@@ -156,40 +163,49 @@ def _is_factory(function: Any, *arguments: Any) -> bool:
     """Whether ``partial`` may have this function: it makes data, or it is the user's own."""
     if getattr(type(function), "real", None) is local_function:
         return True
-    if not isinstance(function, _Kind) or function.real in WITH_ARGUMENTS:
+    if not isinstance(function, _DataStandInType) or function.real in WITH_ARGUMENTS:
         return False
-    return function.may_be_called or _is_own(function.real)
+    return function.may_be_called or _is_users_code(function.real)
 
 
 WITH_ARGUMENTS: Final[dict[Any, Any]] = {  # what makes data only from certain arguments -> whether these are such
     partial: _is_factory,
     iter: lambda *given: len(given) == 1,  # with two it calls the first
     type: lambda *given: given == (None,),
-    operator.getitem: lambda owner, key: isinstance(owner, _Kind),  # such as Stack[int]
+    operator.getitem: lambda owner, key: isinstance(owner, _DataStandInType),  # such as Stack[int]
     operator.attrgetter: lambda *names: all(type(name) is str and "__" not in name for name in names),
 }
 
 
 @lru_cache(256)
-def _stand_in(label: str, real: Any, may_be_called: bool) -> _Kind:
-    return _Kind(label, (_Value,), {"real": real, "may_be_called": may_be_called})
+def _stand_in(label: str, real: Any, may_be_called: bool) -> _DataStandInType:
+    return _DataStandInType(label, (_DataStandIn,), {"real": real, "may_be_called": may_be_called})
 
 
-def _attribute(owner: Any, name: str) -> _Kind:
+def _attribute(owner: Any, name: str) -> _DataStandInType:
     """Stands for ``getattr``, by which time zones, methods and, in some Pythons, members of enums are pickled."""
-    real = getattr(owner if isinstance(owner, _Kind) else type(owner), "real", None)
+    real = getattr(owner if isinstance(owner, _DataStandInType) else type(owner), "real", None)
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
-    found = getattr(real, name, None) if isinstance(real, type) else None
+    attribute = getattr(real, name, None) if isinstance(real, type) else None
     if real is the_owner:
-        found = next((getattr(one, name) for one in _machines() if _is_own(getattr(one, name, None))), None)
+        attribute = next(
+            (getattr(machine, name) for machine in _machines() if _is_users_code(getattr(machine, name, None))), None
+        )
     of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
-    if not (is_zone or of_data or isinstance(found, enum.Enum) or _is_own(getattr(found, "__func__", found))):
+    if not (
+        is_zone
+        or of_data
+        or isinstance(attribute, enum.Enum)
+        or _is_users_code(getattr(attribute, "__func__", attribute))
+    ):
         raise NotData(f"the attribute {name!r} of an object")
     return _stand_in(name, None, is_zone)
 
 
 def _is_listed(module: str, name: str) -> bool:
-    """Libraries move their classes between inner modules, so any counts that the package itself has loaded."""
+    """Whether ``DATA`` lists this name.
+
+    Libraries move their classes between inner modules, so any module counts that the package itself has loaded."""
     package = module.partition(".")[0]
     if name not in DATA.get(package, "").split():
         return False
@@ -198,22 +214,22 @@ def _is_listed(module: str, name: str) -> bool:
 
 
 def find(module: str, name: str) -> Any:
-    """What a pickle names. Only groupkit's modules are imported for it, since an import runs code."""
+    """Returns the object that a pickle names. Only groupkit's modules are imported for it: an import runs code."""
     ours = module.partition(".")[0] == "groupkit"
     if not ours and module not in sys.modules:
         raise NotData(f"{module}.{name} (if {module} is your module, import it first)")
     try:
-        found: Any = import_module(module)
+        target: Any = import_module(module)
         for part in name.split("."):
-            found = getattr(found, part)
+            target = getattr(target, part)
     except (ImportError, AttributeError):
         if not ours:
             raise
         return of_groupkit(name)
-    return found
+    return target
 
 
-def _is_own(real: Any) -> bool:
+def _is_users_code(real: Any) -> bool:
     """Whether this is a class or function of the user's program: not installed, or installed with a state machine."""
     if not isinstance(real, type | FunctionType) and type(real) is not type(_stand_in):  # a function with a cache
         return False
@@ -224,6 +240,7 @@ def _is_own(real: Any) -> bool:
 
 
 def _machines() -> list[type[StateMachine]]:
+    """Returns ``StateMachine`` and all its subclasses."""
     machines = [StateMachine]
     for machine in machines:  # grows while it is read
         machines += machine.__subclasses__()

@@ -1,4 +1,4 @@
-"""The errors of commands that the values of ``types.py`` raise. ``cluster/errors.py`` has the others."""
+"""``CommandError`` and the errors that ``Index.result`` can raise. ``cluster/errors.py`` has the other errors."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 
 class CommandError(Exception):
-    """Commands were not executed, or perhaps not. ``commands`` are those, as they were given to the call."""
+    """Commands were not executed, or perhaps not. ``commands`` has them as they were given to the call."""
 
     def __init__(self, text: str, commands: Sequence[Any] = ()) -> None:
         super().__init__(text)

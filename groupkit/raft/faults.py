@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 # be changed is when the election timers that run now run out.
 
 
-def timed(world: World) -> list[list[RaftHost]]:
-    """Of each group, the peers whose election timer runs: not leaders, observers, dead and frozen ones. In id order."""
+def hosts_with_timers(world: World) -> list[list[RaftHost]]:
+    """Returns for each group, in id order, the hosts whose election timer runs: running followers and candidates."""
     groups: dict[str, list[RaftHost]] = {}
     for name in sorted(world.processes):
         for host in world.processes[name].hosts.values():
@@ -28,17 +28,19 @@ def timed(world: World) -> list[list[RaftHost]]:
 
 
 def align_timers(world: World) -> None:
-    """All election timers that run now run out at one instant: the first at which one of them would have, or the end of
-    the last lease, if that is later. This splits the vote, unless a heartbeat arrives first."""
-    for hosts in timed(world):
+    """Let all running election timers run out at one instant. This splits the vote, unless a heartbeat arrives first.
+
+    The instant is the first at which one of them would have run out, or the end of the last lease, if that is later."""
+    for hosts in hosts_with_timers(world):
         instant = max(min(host.election_due for host in hosts), max(host.lease_end for host in hosts))
         _set_timers(world, "align_timers", [(host, instant) for host in hosts])
 
 
 def spread_timers(world: World) -> None:
-    """The election timers that run now run out as far apart as their jitter allows, in the order in which they would
-    have, the first as soon as the last lease has ended: so that it stands alone."""
-    for hosts in timed(world):
+    """Let the running election timers run out as far apart as their jitter allows, so that one candidate stands alone.
+
+    They keep their order, and the first runs out as soon as the last lease has ended."""
+    for hosts in hosts_with_timers(world):
         first = max(world.now, *(host.lease_end for host in hosts))
         gap = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
         hosts.sort(key=lambda host: (host.election_due, host.id))
@@ -46,8 +48,8 @@ def spread_timers(world: World) -> None:
 
 
 def check_spread(world: World) -> tuple[()]:
-    """Refuse to spread timers that may not differ."""
-    for hosts in timed(world):
+    """Raises ``ValueError`` if the configuration has no jitter to spread the timers over."""
+    for hosts in hosts_with_timers(world):
         if len(hosts) > 1 and hosts[0].spec.config.election_timeout_jitter == 0:
             raise ValueError(
                 "spread_timers() spreads them over election_timeout_jitter, which is 0 s in this group: make one with "
@@ -57,7 +59,7 @@ def check_spread(world: World) -> tuple[()]:
 
 
 def _set_timers(world: World, verb: str, dues: list[tuple[RaftHost, float]]) -> None:
-    """A single timer is neither aligned nor spread. What is so already is not recorded."""
+    """Set and record the election timers, unless there is only one, or none would change."""
     if len(dues) > 1 and any(host.election_due != due for host, due in dues):
         for host, due in dues:
             host.set_election_timer(due)
@@ -73,7 +75,7 @@ def timeout_now(world: World, peer: str) -> None:
 
 
 def fail_disk(world: World, peer: str, writes: int = 0) -> None:
-    """After so many more writes the peer's disk is full, until ``mend_disk``."""
+    """Let the peer's disk be full after ``writes`` more writes, until ``mend_disk``."""
     specs = [host.spec for host in find(world, peer).hosts.values()]
     if not any(isinstance(spec.disk, FailingDisk) for spec in specs):
         world.note("fault", peer, "fail_disk", (writes,))
@@ -83,7 +85,7 @@ def fail_disk(world: World, peer: str, writes: int = 0) -> None:
 
 
 def check_fail_disk(world: World, peer: Any, writes: Any = 0) -> tuple[str, int]:
-    """The arguments of ``fail_disk``."""
+    """Checks the arguments of ``fail_disk``."""
     return name_of(world, peer), whole(writes, "writes")
 
 

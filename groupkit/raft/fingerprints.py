@@ -1,7 +1,9 @@
-"""Compares the states of machines, and commands.
+"""Compares any two values, such as the states of machines or commands, by a hash of their content: a fingerprint.
 
 Two states are equal if they hold the same values in the same places. What a snapshot or a restart changes does not
 count: which equal values are one object, and in which order a set or a dict was filled.
+
+Plain data is hashed as a sorted text. Other objects, which may refer to each other in cycles, are hashed as a graph.
 """
 
 from __future__ import annotations
@@ -13,8 +15,8 @@ from typing import Any, Final
 
 from groupkit.plain.objects import Reduced, taken_apart
 
-LEVELS: Final = 6  # so deep may plain data be nested to be compared as text
-ROUNDS: Final = 32  # so many levels deep the places of equal values are told apart; the values themselves always are
+LEVELS: Final = 6  # plain data that is nested deeper is not compared as text
+ROUNDS: Final = 32  # the depth to which the places of equal values are distinguished; the values themselves always are
 Part = str | int  # the text of a plain value, or the place of an object in a list of all objects
 _PLAIN: Final = frozenset({int, float, str, bool, type(None), bytes})
 _BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
@@ -26,18 +28,18 @@ _BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
 _BY_NAME: Final = (type, FunctionType, BuiltinFunctionType)
 
 
-def same(one: Any, other: Any) -> bool:
+def same(value: Any, other: Any) -> bool:
     """Whether two values are equal: by ``==``, or because they hold the same (a NaN, objects without an ``==``)."""
     try:
-        if one is other or one == other:
+        if value is other or value == other:
             return True
     except Exception:  # an == of the user's own
         pass
-    return fingerprint(one)[0] == fingerprint(other)[0]
+    return fingerprint(value)[0] == fingerprint(other)[0]
 
 
 def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
-    """A number that is equal for equal values within this process, and what it cost, in characters of text.
+    """Returns a number that is equal for equal values within this process, and its cost in characters of text.
 
     References to ``owner`` are not followed."""
     try:
@@ -48,7 +50,7 @@ def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
 
 
 def _text(value: Any, levels: int) -> str:
-    """Plain data as text; ``ValueError`` if something else is in it, or if it is nested deeper than ``levels``."""
+    """Returns plain data as text. Raises ``ValueError`` for other objects, or data nested deeper than ``levels``."""
     kind = type(value)
     if kind in _PLAIN:
         return repr(value)
@@ -61,7 +63,8 @@ def _text(value: Any, levels: int) -> str:
                 break
         else:  # the same text as below, made faster
             return "{" + ",".join(sorted(map(repr, value.items()))) + "}"
-        return f"{{{','.join(sorted([f'({_text(k, levels)}, {_text(v, levels)})' for k, v in value.items()]))}}}"
+        pairs = [f"({_text(key, levels)}, {_text(held, levels)})" for key, held in value.items()]
+        return "{" + ",".join(sorted(pairs)) + "}"
     if kind is list or kind is tuple:
         return f"[{','.join([_text(part, levels) for part in value])}]"
     if kind is set or kind is frozenset:
@@ -73,7 +76,7 @@ def _text(value: Any, levels: int) -> str:
 
 
 def _simple(value: Any) -> str | None:
-    """The text of a number, of text, and of what is derived from them: an Index is a number, a PeerId is text."""
+    """Returns the text of None, a number, a str or bytes, also of subclasses such as Index and PeerId; else None."""
     if value is None:
         return "None"
     for base, text_of in _BASES:
@@ -86,10 +89,10 @@ def _simple(value: Any) -> str | None:
 
 
 def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
-    """As ``fingerprint``, for any objects, cyclic ones included.
+    """Returns the fingerprint and its cost for any objects, cyclic ones included.
 
     Each object gets a number from its type and its plain values, then again and again from the numbers of the objects
-    that it holds, until that tells no more objects apart.
+    that it holds, until that distinguishes no more objects (colour refinement).
     """
     objects: list[Any] = []  # also keeps them alive, so that no other object gets the id of one of them
     places: dict[int, int] = {}  # id -> place in ``objects``
@@ -107,22 +110,23 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
         return places[id(value)]
 
     part(value)
-    contents = [_content(each, part) for each in objects]  # ``objects`` grows meanwhile
+    contents = [_content(held, part) for held in objects]  # ``objects`` grows meanwhile
     numbers = [0] * len(objects)
     distinct: set[int] = set()
+
+    def hash_row(row: tuple[Part, ...]) -> int:
+        return hash(tuple([cell if type(cell) is str else numbers[cell] for cell in row]))  # type: ignore[index]
+
     for _ in range(ROUNDS):
-        numbers = [
-            hash((own, *sorted([hash(tuple([p if type(p) is str else numbers[p] for p in row])) for row in rows])))  # type: ignore[index]
-            for own, rows in zip(numbers, contents)
-        ]
-        known, distinct = len(distinct), set(numbers)
-        if len(distinct) == known:
+        numbers = [hash((number, *sorted(map(hash_row, rows)))) for number, rows in zip(numbers, contents)]
+        count_before, distinct = len(distinct), set(numbers)
+        if len(distinct) == count_before:
             break
     return hash((*numbers[:1], *sorted(distinct))), size
 
 
 def _content(value: Any, part: Callable[[Any], Part]) -> list[tuple[Part, ...]]:
-    """What ``value`` holds, as rows in any order. Where the order counts, there is one row."""
+    """Returns what ``value`` holds, as rows in any order. Where the order counts, there is one row."""
     kind = type(value)
     if kind is dict:
         return [("dict",), *[(part(key), part(held)) for key, held in value.items()]]

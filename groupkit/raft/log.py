@@ -11,6 +11,7 @@ from groupkit.plain import Stamp as Stamp
 
 Ident = tuple[str, int]  # (client, its serial number): the identity of a forwarded command (diss. 6.3)
 Entry = tuple[int, Any, Ident | None]  # (term, command, identity)
+# Hot code reads the term of an entry as ``entry[0]``.
 Changes = Sequence[tuple[int, Sequence[Entry]]]  # of the log: entries, and the index of the first
 Known = tuple[int, int, int]  # (serial number, index, term) of a client's last command
 Runs = tuple[tuple[int, int], ...]  # the terms of a log: (index of the last entry with that term, term), ascending
@@ -19,19 +20,17 @@ SLICE: Final = 1024  # entries in one message at most: a peer that is far behind
 
 
 class Log:
-    """The entries behind ``base``, the index up to which a snapshot has replaced them. ``last`` is the newest.
-
-    ``sets`` has the sets of voters in this log with their indexes, the newest last; the first one is that of the
-    configuration, or of the snapshot."""
+    """The log entries of one peer, and what it keeps of those that a snapshot has replaced."""
 
     __slots__ = ("_latest", "_latest_at", "base", "base_term", "entries", "last", "last_term", "past", "pruned", "sets")
 
     def __init__(self, voters: Voters = NO_VOTERS) -> None:
+        # The sets of voters with their indexes, the newest last. The first is that of the configuration or snapshot.
         self.sets = [(0, voters)]
-        self.base = 0
+        self.base = 0  # up to this index a snapshot has replaced the entries
         self.base_term = 0
-        self.entries: list[Entry] = []
-        self.last = 0
+        self.entries: list[Entry] = []  # from index ``base + 1`` on
+        self.last = 0  # the index of the newest entry
         self.last_term = 0
         self.pruned: dict[str, Known] = {}  # as ``latest``, of the entries up to ``base``
         self.past: Runs = ()  # the terms of the entries up to ``base``
@@ -39,17 +38,17 @@ class Log:
         self._latest_at = 0
 
     def term_at(self, index: int) -> int:
-        """The term of the entry at ``index``; 0 at index 0; -1 where the log has no entry, or no longer."""
+        """Returns the term of the entry at ``index``; 0 at index 0; -1 where the log has no entry, or no longer."""
         if self.base < index <= self.last:
             return self.entries[index - self.base - 1][0]
         return self.base_term if index == self.base else -1
 
     def entry(self, index: int) -> Entry:
-        """The entry at ``index``, which must be there."""
+        """Returns the entry at ``index``, which must be there."""
         return self.entries[index - self.base - 1]
 
     def slice(self, first: int) -> tuple[Entry, ...]:
-        """The entries from index ``first`` on, as many as fit into one message."""
+        """Returns the entries from index ``first`` on, as many as fit into one message."""
         start = first - self.base - 1
         return tuple(self.entries[start : start + SLICE])
 
@@ -75,13 +74,19 @@ class Log:
     def find_voters(self, first: int) -> None:
         """Remember the sets of voters among the entries from index ``first`` on."""
         for index in range(max(first, self.base + 1), self.last + 1):
-            command = self.entries[index - self.base - 1][1]
+            _, command, _ = self.entries[index - self.base - 1]
             if type(command) is Voters:
                 self.sets.append((index, command))
 
     def voters_at(self, index: int) -> tuple[int, Voters]:
-        """The newest set of voters up to ``index``, and its own index."""
-        return next(found for found in reversed(self.sets) if found[0] <= index)
+        """Returns the index of the newest set of voters up to ``index``, and that set."""
+        return next((at, voters) for at, voters in reversed(self.sets) if at <= index)
+
+    @property
+    def newest_voters(self) -> Voters:
+        """The newest set of voters in this log, committed or not."""
+        _, voters = self.sets[-1]
+        return voters
 
     @property
     def latest(self) -> dict[str, Known]:
@@ -92,23 +97,28 @@ class Log:
         return self._latest
 
     def _clients(self, after: int, last: int) -> dict[str, Known]:
-        entries = enumerate(self.entries[after - self.base : last - self.base], after + 1)
-        return {ident[0]: (ident[1], index, term) for index, (term, _, ident) in entries if ident is not None}
+        """Returns the last command of each client among the entries from index ``after + 1`` to ``last``."""
+        newest: dict[str, Known] = {}
+        for index, (term, _, ident) in enumerate(self.entries[after - self.base : last - self.base], after + 1):
+            if ident is not None:
+                client, serial = ident
+                newest[client] = (serial, index, term)
+        return newest
 
     def first_of_term(self, index: int) -> int:
-        """The first index of the run of entries with the same term that ends at ``index``."""
+        """Returns the first index of the run of entries with the same term that ends at ``index``."""
         term, entries, place = self.term_at(index), self.entries, index - self.base
         while place > 1 and entries[place - 2][0] == term:
             place -= 1
         return self.base + max(place, 1)
 
     def last_of_term(self, term: int, before: int) -> int:
-        """The last index up to ``before`` whose entry has ``term``; 0 if there is none."""
+        """Returns the last index up to ``before`` whose entry has ``term``, or 0 if there is none."""
         for index in range(min(before, self.last), self.base, -1):
-            at = self.entries[index - self.base - 1][0]
-            if at == term:
+            entry_term = self.entries[index - self.base - 1][0]
+            if entry_term == term:
                 return index
-            if at < term:
+            if entry_term < term:
                 break
         return 0
 
@@ -117,34 +127,43 @@ class Log:
         return (int(last_term), last_index) >= (int(self.last_term), self.last)
 
     def find(self, ident: Ident) -> tuple[int, int] | None:
-        """(term, index) of the command with this identity, or None: it is not in this log."""
-        newest = self.latest.get(ident[0])
-        if newest is None or newest[0] < ident[1]:
+        """Returns (term, index) of the command with this identity, or None if it is not in this log."""
+        client, serial = ident
+        newest = self.latest.get(client)
+        if newest is None:
             return None
-        if newest[0] == ident[1]:
-            return newest[2], newest[1]
-        for place in range(len(self.entries) - 1, -1, -1):
-            if self.entries[place][2] == ident:
-                return self.entries[place][0], self.base + place + 1
+        newest_serial, index, term = newest
+        if newest_serial < serial:
+            return None
+        if newest_serial == serial:
+            return term, index
+        for back, (term, _, entry_ident) in enumerate(reversed(self.entries)):
+            if entry_ident == ident:
+                return term, self.last - back
         return None
 
     def holds_later(self, ident: Ident) -> bool:
         """Whether this log has the command with this identity, or a later one of that client."""
-        newest = self.latest.get(ident[0])
-        return newest is not None and newest[0] >= ident[1]
+        client, serial = ident
+        if client not in self.latest:
+            return False
+        newest_serial, _, _ = self.latest[client]
+        return newest_serial >= serial
 
     def runs(self, last: int) -> Runs:
-        """The terms of all entries up to ``last``, pruned ones included."""
-        found = list(runs_up_to(self.past, last))
+        """Returns the terms of all entries up to ``last``, pruned ones included."""
+        runs = list(runs_up_to(self.past, last))
+        _, previous_term = runs[-1] if runs else (0, None)
         for place in range(min(last, self.last) - self.base):
             term = self.entries[place][0]
-            if found and found[-1][1] == term:
-                found.pop()
-            found.append((self.base + place + 1, term))
-        return tuple(found)
+            if term == previous_term:
+                runs.pop()
+            runs.append((self.base + place + 1, term))
+            previous_term = term
+        return tuple(runs)
 
     def known_term_at(self, index: int) -> int:
-        """As ``term_at``, for pruned entries too."""
+        """Returns the term at ``index`` as ``term_at`` does, but for pruned entries too."""
         if index >= self.base or index <= 0:
             return self.term_at(index) if index else 0
         return next((term for end, term in self.past if index <= end), -1)
@@ -153,7 +172,7 @@ class Log:
         """Remove the entries up to ``index``, which a snapshot replaces (Raft 7)."""
         term = self.term_at(index)
         self.past = self.runs(index)
-        self.sets = [self.voters_at(index), *(found for found in self.sets if found[0] > index)]
+        self.sets = [self.voters_at(index), *((at, voters) for at, voters in self.sets if at > index)]
         self.latest  # noqa: B018 - brings it up to date before the entries are removed
         self.pruned |= self._clients(self.base, index)
         del self.entries[: index - self.base]
@@ -178,15 +197,18 @@ class Log:
 
 
 def runs_up_to(runs: Runs, last: int) -> Runs:
-    """The part of ``runs`` up to the index ``last``."""
-    kept = tuple(run for run in runs if run[0] < last)
-    return (*kept, (last, runs[len(kept)][1])) if len(kept) < len(runs) and last else kept
+    """Returns the part of ``runs`` up to the index ``last``."""
+    kept = tuple((end, term) for end, term in runs if end < last)
+    if len(kept) == len(runs) or not last:
+        return kept
+    _, last_term = runs[len(kept)]
+    return (*kept, (last, last_term))
 
 
-def common_prefix(one: Runs, other: Runs) -> int:
-    """Up to which index two logs are equal. Equal terms at an index mean equal logs up to there (Raft 5.3)."""
+def common_prefix(runs: Runs, other_runs: Runs) -> int:
+    """Returns the index up to which two logs are equal. Equal terms at an index mean equal logs so far (Raft 5.3)."""
     agreed = 0
-    for (end, term), (other_end, other_term) in zip(one, other):
+    for (end, term), (other_end, other_term) in zip(runs, other_runs):
         if term != other_term:
             break
         agreed = min(end, other_end)

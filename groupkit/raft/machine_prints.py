@@ -1,7 +1,8 @@
-"""Decides whether the machines of two peers are equal.
+"""Decides whether the state machines of two peers are equal, by their fingerprints, and says where they differ.
 
-They are if their snapshots are. A ``snapshot`` of the user's own may also write equal states in different orders, such
-as a set as a list. Then the attributes decide from which it is made.
+Machines are equal if their snapshots are. But a user's own ``snapshot`` may write equal states in different orders,
+such as a set as a list. So two snapshots with the same characters also count as equal, if they are made only of
+attributes that are equal in both machines.
 """
 
 from __future__ import annotations
@@ -15,59 +16,58 @@ from groupkit.plain.objects import blank_copy, set_state, state_of, without_cach
 from groupkit.raft.fingerprints import fingerprint
 from groupkit.raft.machine import ApplyError, Replica, StateMachine
 
-LARGER: Final = 256  # an attribute that is so many times as large as the snapshot is no part of it
+LARGER: Final = 256  # an attribute that is this many times as large as the snapshot is no part of it
 SHOWN: Final = 80  # characters of a value; of a longer container the first item that differs is shown
 MISSING: Final = object()
 
 
 class MachinePrint(NamedTuple):
-    """Fingerprints of a machine at one moment: of its ``snapshot``, of the ``characters`` of that in any order, and of
-    each of its ``attributes``. ``size`` is the cost of the first. ``data`` is the snapshot itself, if it was kept
-    for ``difference``."""
+    """The fingerprints of a machine at one moment."""
 
     snapshot: int
-    size: int
-    characters: int | None = None
-    attributes: frozenset[tuple[str, int]] = frozenset()
-    data: bytes = b""
+    size: int  # what the fingerprint of the snapshot has cost, in characters
+    characters: int | None = None  # the fingerprint of the snapshot's characters, in any order
+    attributes: frozenset[tuple[str, int]] = frozenset()  # the name and the fingerprint of each
+    data: bytes = b""  # the snapshot itself, if it was kept for ``difference``
 
 
 def print_of(replica: Replica, like: MachinePrint | None = None) -> MachinePrint:
-    """The print of a machine; ``like`` itself if the machine is equal to that one."""
+    """Returns the fingerprints of a machine, or ``like`` itself if the machine is equal to that one."""
     machine, state = replica.machine, replica.state()
-    own = type(machine).snapshot is not StateMachine.snapshot
-    number, size = fingerprint(state if own else without_caches(machine, state), replica.owner_in(state))
+    custom_snapshot = type(machine).snapshot is not StateMachine.snapshot
+    number, size = fingerprint(state if custom_snapshot else without_caches(machine, state), replica.owner_in(state))
     if like is not None and number == like.snapshot:
         return like
-    if not own:
+    if not custom_snapshot:
         return MachinePrint(number, size)
     parts = {name: fingerprint(part, machine) for name, part in state_of(machine).items() if name not in replica.large}
     replica.large |= {name for name, (_, cost) in parts.items() if cost > LARGER * (size + 16)}
-    found = MachinePrint(number, size, _characters(state), frozenset((name, part[0]) for name, part in parts.items()))
-    if like is not None and found.characters == like.characters:
-        equal = {name for name, _ in found.attributes & like.attributes}
+    attributes = frozenset((name, value) for name, (value, _) in parts.items())
+    ours = MachinePrint(number, size, _characters(state), attributes)
+    if like is not None and ours.characters == like.characters:
+        equal = {name for name, _ in ours.attributes & like.attributes}
         if _snapshot_from(replica, equal) == number:
             return like
-    return found
+    return ours
 
 
 def machines_equal(first: Replica, *others: Replica) -> bool:
-    """Whether these machines hold the same."""
-    known = print_of(first)
-    return all(print_of(other, known) is known for other in others)
+    """Whether these machines have equal states."""
+    first_print = print_of(first)
+    return all(print_of(other, first_print) is first_print for other in others)
 
 
-def with_data(found: MachinePrint, replica: Replica) -> MachinePrint:
-    """The print with the snapshot from which it was made, if that can be written."""
+def with_data(machine_print: MachinePrint, replica: Replica) -> MachinePrint:
+    """Returns ``machine_print`` with the snapshot from which it was made, if that can be written."""
     with suppress(ApplyError):
-        return found._replace(data=replica.snapshot())
-    return found
+        return machine_print._replace(data=replica.snapshot())
+    return machine_print
 
 
 def difference(replica: Replica, other: MachinePrint) -> tuple[str, ...]:
-    """Where a machine differs from the one of a print, as three texts: the place, its value, and that of the other.
+    """Returns where a machine differs from that of ``other``, as three texts: the place, its value, and the other's.
 
-    Empty if that is not known."""
+    The tuple is empty if that is not known."""
     machine = replica.machine
     with suppress(Exception):  # the print has no data, or an object of the user's fails
         ours, theirs = replica.state(), replica.states.load(other.data, machine)
@@ -85,11 +85,11 @@ def difference(replica: Replica, other: MachinePrint) -> tuple[str, ...]:
 
 
 def _first_different(ours: dict[Any, Any], theirs: dict[Any, Any], owner: Any) -> tuple[Any, Any, Any]:
-    """The first key whose values differ, and these values."""
+    """Returns the first key whose values differ, and these values."""
     for key in {**ours, **theirs}:
-        one, other = ours.get(key, MISSING), theirs.get(key, MISSING)
-        if fingerprint(one, owner)[0] != fingerprint(other, owner)[0]:
-            return key, one, other
+        value, other = ours.get(key, MISSING), theirs.get(key, MISSING)
+        if fingerprint(value, owner)[0] != fingerprint(other, owner)[0]:
+            return key, value, other
     raise LookupError
 
 
@@ -112,7 +112,7 @@ def _shown(value: Any) -> str:
 
 
 def _characters(state: Any) -> int | None:
-    """Those of bytes say nothing: a pickle or a compressed text has others in another order."""
+    """Returns a hash of the state's characters in any order. None for bytes: in a pickle the order changes them."""
     try:
         return None if isinstance(state, bytes) else hash("".join(sorted(without_address(stable_repr(state)))))
     except Exception:  # it contains itself
@@ -120,7 +120,7 @@ def _characters(state: Any) -> int | None:
 
 
 def _snapshot_from(replica: Replica, names: set[str]) -> int | None:
-    """The fingerprint of the snapshot that a machine makes of only these attributes; None if it needs others."""
+    """Returns the fingerprint of a snapshot that is made of only these attributes, or None if it needs others."""
     state = state_of(replica.machine)
     usable = names - replica.states.obstacles(state, replica.machine).keys()  # their fingerprints show only the type
     try:
@@ -132,7 +132,7 @@ def _snapshot_from(replica: Replica, names: set[str]) -> int | None:
 
 
 class _Unusable:
-    """Refuses also what every object can do."""
+    """Stands for an attribute that ``snapshot`` must not use. Even ``bool``, ``==`` and ``hash`` fail on it."""
 
     def __bool__(self, *other: object) -> NoReturn:
         raise TypeError

@@ -11,13 +11,15 @@ if TYPE_CHECKING:
     from groupkit.raft.log import Ident
     from groupkit.raft.messages import ChangeVoters
 
-ROUNDS: Final = 10  # so often a newcomer is given the entries that have been added meanwhile (diss. 4.2.1)
+ROUNDS: Final = 10  # the most rounds in which a newcomer gets the entries that were added meanwhile (diss. 4.2.1)
 
 
 def refusal(
     voters: Sequence[str], add: Sequence[str], remove: Sequence[str], passive: dict[str, bool]
 ) -> Reason | None:
-    """Why these voters cannot be changed so; None: they can. ``passive``: by peer, whether its machine never votes."""
+    """Returns the reason why this change of the voters is refused, or None.
+
+    ``passive`` says of each peer whether its machine never votes."""
     for peer in add:
         if peer in voters:
             return "votes_already", peer
@@ -32,7 +34,7 @@ def refusal(
 
 
 class Change:
-    """One change that waits its turn. ``src``: the peer whose client asked for it."""
+    """A change of the voters in the leader's queue. ``src`` is the peer whose client asked for it."""
 
     __slots__ = ("add", "beats", "goal", "held", "ident", "idle", "remove", "round", "rounds", "src")
 
@@ -50,17 +52,17 @@ class Change:
         self.held = -1  # how many entries the newcomers held then
 
     def begin_round(self, goal: int, round: int) -> None:
-        """The newcomers have to reach index ``goal``."""
+        """Begin a round in which the newcomers have to reach index ``goal``."""
         self.rounds += 1
         self.goal, self.round, self.beats = goal, round, 0
 
     def grown(self, held: int) -> None:
-        """The newcomers hold so many entries."""
+        """Note how many entries the newcomers hold. If that is more than before, ``idle`` starts again."""
         if held > self.held:
             self.held, self.idle = held, 0
 
     def result(self, voters: Voters, joint: bool) -> Voters:
-        """The set that follows on ``voters``. ``joint``: several changes at once go through a joint set (diss. 4.3)."""
+        """Returns ``voters`` after this change. With ``joint``, several changes give a joint set first (diss. 4.3)."""
         now = Names(sorted({PeerId(peer) for peer in (*voters.now, *self.add)}.difference(self.remove)))
         if joint and len(self.add) + len(self.remove) > 1:
             return Voters(voters.first, now, voters.now, self.ident)

@@ -19,7 +19,7 @@ NOT_RECORDED: Final = frozenset({"new_voters", "voters"})  # the rows of the log
 
 @dataclass(slots=True, eq=False, repr=False)
 class Message:
-    """A message has a ``kind``, the sender's ``term``, and more ``fields``."""
+    """The base class of messages. Each has a ``kind``, the sender's ``term``, and more ``fields``."""
 
     kind: ClassVar[str] = ""
     fields: ClassVar[tuple[str, ...]] = ()  # what is shown and recorded, in the order of the names
@@ -34,16 +34,16 @@ class Message:
         return {name: getattr(self, name) for name in self.fields}
 
     def flat(self) -> Any:
-        """What the recorder keeps."""
+        """Returns the form in which the recorder keeps this message."""
         return self
 
     def brief(self) -> str:
-        """The message as one line of text."""
+        """Returns the message as one line of text."""
         return f"{self.kind}, term {self.term}"
 
     def __repr__(self) -> str:
-        said = ", ".join(f"{name}={short_repr(value)}" for name, value in self.payload.items())
-        return f"{type(self).__name__}(term={self.term}{', ' if said else ''}{said})"
+        fields = "".join(f", {name}={short_repr(value)}" for name, value in self.payload.items())
+        return f"{type(self).__name__}(term={self.term}{fields})"
 
 
 @dataclass(slots=True, eq=False, repr=False)
@@ -77,12 +77,12 @@ class VoteReply(Message):
     abstains: bool = False
 
     def brief(self) -> str:
-        what = "pre-vote" if self.pre else "vote"
-        return f"{what} {'granted' if self.granted else 'refused'}, term {self.term}: {reason_text(self.reason)}"
+        ballot = "pre-vote" if self.pre else "vote"
+        return f"{ballot} {'granted' if self.granted else 'refused'}, term {self.term}: {reason_text(self.reason)}"
 
 
 class Frequent(Message):
-    """Recorded as a tuple, which costs the garbage collector nothing. ``opened`` makes the message again."""
+    """A message that is recorded as a tuple, which costs the garbage collector nothing. ``opened`` rebuilds it."""
 
     __slots__ = ()
 
@@ -112,13 +112,14 @@ class Append(Frequent):
 
     @property
     def label(self) -> str:
-        """Its kind for drop rules and ``in_flight()``."""
+        """The kind that drop rules and ``in_flight()`` show: "heartbeat" if there are no entries."""
         return "append" if self.entries else "heartbeat"
 
     def brief(self) -> str:
-        what = counted(len(self.entries), "entry") if self.entries else "heartbeat"
+        content = counted(len(self.entries), "entry") if self.entries else "heartbeat"
         return (
-            f"{what} after index {self.prev_index} (term {self.prev_term}), committed {self.commit}, term {self.term}"
+            f"{content} after index {self.prev_index} (term {self.prev_term}), committed {self.commit}, "
+            f"term {self.term}"
         )
 
 
@@ -170,13 +171,16 @@ class Forward(Message):
 
 @dataclass(slots=True, eq=False, repr=False)
 class ForwardReply(Message):
-    """(serial, term, index) of each forwarded command in the leader's log. Index 0: it will never be appended."""
+    """The reply to ``Forward``: where the commands are in the leader's log."""
 
     kind = "forward_reply"
-    places: Sequence[tuple[int, int, int]]
+    places: Sequence[tuple[int, int, int]]  # (serial, term, index) of each; index 0: it will never be appended
 
     def brief(self) -> str:
-        where = f"index {self.places[0][2]}" if self.places else "nothing"
+        where = "nothing"
+        if self.places:
+            _, _, first_index = self.places[0]
+            where = f"index {first_index}"
         return f"{counted(len(self.places), 'command')} taken from {where} on, term {self.term}"
 
 
@@ -213,7 +217,7 @@ class Snapshot(Message):
     index: int
     index_term: int
     data: bytes | None
-    latest: dict[str, Known]
+    latest: dict[str, Known]  # the last command of each client, so that none is applied twice
     round: int
     past: Runs = ()
     voters: tuple[int, Voters] | None = None
@@ -289,18 +293,18 @@ class Fetched(Message):
     kind = "fetched"
 
     def brief(self) -> str:
-        said = self.payload
-        return f"{len(said['entries'])} committed entries from index {said['first']} on, term {self.term}"
+        payload = self.payload
+        return f"{len(payload['entries'])} committed entries from index {payload['first']} on, term {self.term}"
 
 
 def opened(flat: Any) -> Message:
-    """The message that ``flat()`` was called on. An append has the indexes of its entries, a ``range``, instead."""
+    """Rebuilds a message from its ``flat()`` form. An append then has a ``range`` of indexes in place of entries."""
     if type(flat) is not tuple:
         return flat  # type: ignore[no-any-return]
-    kind, term, *said = flat
+    kind, term, *values = flat
     if kind == "append":
-        prev, prev_term, count, commit, round = said
+        prev, prev_term, count, commit, round = values
         return Append(term, prev, prev_term, range(prev + 1, prev + 1 + count), commit, round)  # type: ignore[arg-type]
     if kind == "append_reply":
-        return AppendReply(term, *said)
-    return Commit(term, *said)
+        return AppendReply(term, *values)
+    return Commit(term, *values)

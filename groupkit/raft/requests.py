@@ -1,4 +1,17 @@
-"""Pending commands and strong reads of a peer's own clients, until their outcome is certain (diss. 6.2 to 6.4)."""
+"""The commands, strong reads and admin requests of a peer's own clients: forwarding and retries (diss. 6.2 to 6.4).
+
+A submission of commands moves through three lists of ``ClientRequests``:
+
+1. ``pending``: no leader has given it an index yet. It is forwarded to the leader, and again after a timeout or to the
+   next leader. Its identity keeps a log from taking it twice.
+2. ``waiting``: it has a term and an index, and waits until that index is applied here.
+3. ``astray``: as ``waiting``, but the leader has changed or the log was cut since, so its entries may be replaced.
+
+Once its term and index are known, only that entry counts. If another one is committed there, the submission is lost;
+one that several leaders may have received becomes pending again.
+
+Commands keep their order, and a strong read is sent only when no command is pending. Admin requests go one at a time.
+"""
 
 from __future__ import annotations
 
@@ -17,42 +30,44 @@ if TYPE_CHECKING:
 
 
 @dataclass(slots=True, eq=False)
-class Submission:
-    """Commands that were submitted together. ``report(submission, event, why)`` is called when a leader has given them
-    their indexes ("indexed"), and once at the end: "committed", "lost", "unknown" or "offline"."""
+class ClientSubmission:
+    """Commands that a client has submitted together.
+
+    ``report(submission, event, why)`` is called when a leader has given them their indexes ("indexed"), and once at
+    the end: "committed", "lost", "unknown" or "offline"."""
 
     number: int
     commands: Sequence[Any]
-    report: Callable[[Submission, str, Reason], None]
+    report: Callable[[ClientSubmission, str, Reason], None]
     serial: int = 0  # of the first command, among those of this client
     term: int = 0
     index: int = 0  # of the first command; 0: none yet
     last: int = 0  # index of the last command
     sent: int = 0  # in how many terms a leader may have received it
     last_sent: int = 0  # the newest of those terms
-    kept: int = 0  # so many of its first commands are committed, although the others are lost
+    kept: int = 0  # how many of its first commands are committed, although the others are lost
     results: list[Any] = field(default_factory=list)  # what the machine of this peer returned for them
 
     def indexed(self, term: int, index: int) -> None:
-        """A leader of ``term`` has appended the commands, from ``index`` on."""
+        """Note and report that a leader of ``term`` has appended the commands, from ``index`` on."""
         self.term, self.index, self.last = term, index, index + len(self.commands) - 1
         self.report(self, "indexed", ())
 
 
 @dataclass(slots=True, eq=False)
-class Reading:
+class ReadRequest:
     """A strong query that waits for its read index (diss. 6.4). ``ready()`` is called when everything up to that index
     is applied, ``fail(why)`` if no leader has confirmed it."""
 
     number: int
     ready: Callable[[], None]
     fail: Callable[[Reason], None]
-    index: int = -1
+    index: int = -1  # the read index; -1: not confirmed yet
 
 
 @dataclass(slots=True, eq=False)
 class AdminRequest:
-    """A client wants other voters (``add``, ``remove``), or ``target`` as the leader (diss. 4, 3.10).
+    """A request for other voters (``add``, ``remove``), or for ``target`` as the leader (diss. 4, 3.10).
 
     ``report(outcome, why)`` is called once: "done", "refused" by the leader, "offline" (no leader received it) or
     "unknown"."""
@@ -66,39 +81,34 @@ class AdminRequest:
     sent: bool = False
 
     def message(self, term: int, client: str) -> Message:
-        """What the leader of ``term`` is asked."""
+        """Returns this request as a message to the leader of ``term``."""
         ident = client, self.serial
         if self.target is not None:
             return Transfer(term, ident, self.target)
         return ChangeVoters(term, ident, self.add, self.remove)
 
     def give_up(self, why: Reason) -> None:
-        """Nobody will learn the outcome."""
+        """Report the end of the request without an answer of a leader."""
         self.report("unknown" if self.sent else "offline", why)
 
 
 class ClientRequests:
-    """The submissions and strong queries of one peer. ``client`` is its name in the identities of commands.
-
-    A submission is *pending* until a leader has given it an index, then *waiting* until that index is applied here.
-    While it is pending it is forwarded to the leader, and again to the next one. Its identity keeps a log from taking
-    it twice. Once its term and index are known, only that entry counts: if another one is committed there, it is lost.
-    """
+    """The open requests of one peer's clients. ``client`` is the peer's name in the identities of commands."""
 
     __slots__ = (
-        "admin", "admin_serial", "astray", "busy", "client", "commands_unled", "held_reads", "node", "pending", "reads",
-        "reads_unled", "serial", "tries", "tries_of_reads", "waiting",
+        "admin", "admin_serial", "astray", "busy", "client", "held_reads", "leaderless_reads", "leaderless_retries",
+        "node", "pending", "reads", "serial", "tries", "tries_of_reads", "waiting",
     )  # fmt: skip
 
     def __init__(self, node: Raft, client: str) -> None:
         self.node = node
         self.client = client
-        self.serial = 0
-        self.pending: list[Submission] = []
-        self.waiting: list[Submission] = []  # of the present term, in order of index
-        self.astray: list[Submission] = []  # of former terms: their entries may have been replaced
-        self.reads: dict[int, Reading] = {}
-        self.held_reads: list[Reading] = []  # sent after the commands that were submitted before them
+        self.serial = 0  # of the last command
+        self.pending: list[ClientSubmission] = []
+        self.waiting: list[ClientSubmission] = []  # of the present term, in order of index
+        self.astray: list[ClientSubmission] = []  # of former terms: their entries may have been replaced
+        self.reads: dict[int, ReadRequest] = {}
+        self.held_reads: list[ReadRequest] = []  # sent after the commands that were submitted before them
         self.admin: list[AdminRequest] = []  # one after another: only the first one is sent
         self.admin_serial = 0
         self.busy = False  # a forward is on its way and not answered
@@ -107,11 +117,11 @@ class ClientRequests:
         election = config.election_timeout + config.election_timeout_jitter
         self.tries = 1 + math.ceil(election / config.forward_timeout)
         self.tries_of_reads = 1 + math.ceil(election / config.query_timeout)
-        self.commands_unled = self.reads_unled = 0  # how many there were
+        self.leaderless_retries = self.leaderless_reads = 0  # such timeouts so far, of commands and of reads
 
     # -- from clients ------------------------------------------------------------------------------------------
 
-    def submit(self, submission: Submission, *, hold: bool = False) -> None:
+    def submit(self, submission: ClientSubmission, *, hold: bool = False) -> None:
         """Queue commands behind all earlier ones, and send them unless ``hold`` is set."""
         submission.serial = self.serial + 1
         self.serial += len(submission.commands)
@@ -119,11 +129,11 @@ class ClientRequests:
         if not hold:
             self.flush()
 
-    def read(self, reading: Reading, *, hold: bool = False) -> None:
+    def read(self, read: ReadRequest, *, hold: bool = False) -> None:
         """Request the read index of a strong query, unless ``hold`` is set."""
-        self.reads[reading.number] = reading
+        self.reads[read.number] = read
         if not hold:
-            self._send_read(reading)
+            self._send_read(read)
 
     def administer(self, request: AdminRequest, *, hold: bool = False) -> None:
         """Ask the leader for other voters or another leader, after the requests before."""
@@ -133,8 +143,8 @@ class ClientRequests:
         if not hold and self.admin[0] is request:
             self._send_admin()
 
-    def withdraw(self, submission: Submission | AdminRequest) -> None:
-        """The client has given up: its commands are not sent again, and ``end`` is not called."""
+    def withdraw(self, submission: ClientSubmission | AdminRequest) -> None:
+        """Forget a request whose client has given up. It is not sent again, and nothing more is reported."""
         if isinstance(submission, AdminRequest):
             if submission in self.admin:
                 self.admin.remove(submission)
@@ -149,8 +159,8 @@ class ClientRequests:
 
     def withdraw_number(self, number: int) -> None:
         """Withdraw the submission or request with this number."""
-        found: list[Submission | AdminRequest] = [*self.pending, *self.waiting, *self.astray, *self.admin]
-        for submission in found:
+        requests: list[ClientSubmission | AdminRequest] = [*self.pending, *self.waiting, *self.astray, *self.admin]
+        for submission in requests:
             if submission.number == number:
                 self.withdraw(submission)
 
@@ -174,7 +184,7 @@ class ClientRequests:
     def _propose(self) -> None:
         """Append the first pending submissions, which no other leader can have received. They need no identities."""
         node = self.node
-        fresh: list[Submission] = []
+        fresh: list[ClientSubmission] = []
         entries: list[Entry] = []
         for submission in self.pending:
             if submission.sent:
@@ -198,40 +208,42 @@ class ClientRequests:
             self.busy = True
             node.out.append((str(node.leader), Forward(node.term, entries)))
 
-    def _place(self, submission: Submission) -> None:
+    def _place(self, submission: ClientSubmission) -> None:
         """Append a submission that a former leader may have received, unless the log already holds it."""
         _, term, first = self.node.place(self._hand_out(submission))[0]
         self._placed_at(submission, term, first)
 
-    def _hand_out(self, submission: Submission) -> list[Entry]:
-        """The commands with their identities, for the leader of the present term. It gives them their term."""
-        submission.sent += submission.last_sent != self.node.term
+    def _hand_out(self, submission: ClientSubmission) -> list[Entry]:
+        """Counts a submission as sent in this term. Returns its entries, of term 0: the leader gives them theirs."""
+        if submission.last_sent != self.node.term:
+            submission.sent += 1
         submission.last_sent = self.node.term
-        return [(0, c, (self.client, submission.serial + i)) for i, c in enumerate(submission.commands)]
+        numbered = enumerate(submission.commands, submission.serial)
+        return [(0, command, (self.client, serial)) for serial, command in numbered]
 
-    def _send_read(self, reading: Reading) -> None:
+    def _send_read(self, read: ReadRequest) -> None:
         node = self.node
-        if reading.index >= 0:
+        if read.index >= 0:
             return
         if self.pending:
-            if reading not in self.held_reads:
-                self.held_reads.append(reading)
+            if read not in self.held_reads:
+                self.held_reads.append(read)
         elif node.role == LEADER or node.leader in node.peers:
-            node.send(str(node.leader), Read(node.term, reading.number))
+            node.send(str(node.leader), Read(node.term, read.number))
 
     def _send_held_reads(self) -> None:
         if self.held_reads and not self.pending:
             held, self.held_reads = self.held_reads, []
-            for reading in held:
-                self._send_read(reading)
+            for read in held:
+                self._send_read(read)
 
     @property
     def _admin_client(self) -> str:
-        """Its identities are apart from those of commands, which can overtake a change that waits."""
+        """The client name of admin requests. It differs, since commands can overtake a change that waits."""
         return f"{self.client}/admin"
 
     def _send_admin(self) -> None:
-        """Send the first request to the leader. It is sent again until it has an outcome; its identity tells copies."""
+        """Send the first admin request. It is sent again until it has an outcome; its identity reveals copies."""
         node = self.node
         while self.admin and self._is_done(self.admin[0]):
             self.admin.pop(0).report("done", ())
@@ -241,16 +253,20 @@ class ClientRequests:
             node.send(str(node.leader), request.message(node.term, self._admin_client))
 
     def _is_done(self, request: AdminRequest) -> bool:
+        """Whether the target of a transfer leads, or a change of the voters is committed here."""
         node = self.node
         if request.target is not None:
             return node.leader == request.target
         if node.role == LEADER and node.observer:
             return False  # it was removed, and steps down at the end of this moment
         place = node.log.find((self._admin_client, request.serial))
-        return place is not None and place[1] <= node.commit
+        if place is None:
+            return False
+        _, index = place
+        return index <= node.commit
 
     def refused(self, ident: Ident, why: Reason) -> None:
-        """The leader could not do what was asked for."""
+        """End the admin request that the leader has refused, and send the next one."""
         if self.admin and ident == (self._admin_client, self.admin[0].serial):
             self.admin.pop(0).report("refused", why)
             self._send_admin()
@@ -258,10 +274,10 @@ class ClientRequests:
     # -- timeouts, and changes of this peer --------------------------------------------------------------------
 
     def retry(self) -> None:
-        """The forward timeout has passed: send pending commands again, or fail them if there is still no leader."""
-        self.commands_unled = self.commands_unled + 1 if self.node.leader is None else 0
-        if self.commands_unled >= self.tries:
-            self.commands_unled = 0
+        """After the forward timeout, send pending commands again, or fail them if there is still no leader."""
+        self.leaderless_retries = self.leaderless_retries + 1 if self.node.leader is None else 0
+        if self.leaderless_retries >= self.tries:
+            self.leaderless_retries = 0
             pending, self.pending = self.pending, []
             for submission in pending:
                 _give_up(submission, ("no_leader_found", self.node.id))
@@ -274,19 +290,19 @@ class ClientRequests:
         self._send_held_reads()
 
     def retry_reads(self) -> None:
-        """The query timeout has passed: request read indexes again, or fail if there is still no leader."""
-        unled = bool(self.reads) and self.node.leader is None
-        self.reads_unled = self.reads_unled % self.tries_of_reads + 1 if unled else 0
-        late = self.reads_unled == self.tries_of_reads
-        for reading in list(self.reads.values()):
-            if late and reading.index < 0:
-                del self.reads[reading.number]
-                reading.fail(("read_unconfirmed", self.node.id))
+        """After the query timeout, request read indexes again, or fail the reads if there is still no leader."""
+        leaderless = bool(self.reads) and self.node.leader is None
+        self.leaderless_reads = self.leaderless_reads % self.tries_of_reads + 1 if leaderless else 0
+        late = self.leaderless_reads == self.tries_of_reads
+        for read in list(self.reads.values()):
+            if late and read.index < 0:
+                del self.reads[read.number]
+                read.fail(("read_unconfirmed", self.node.id))
             else:
-                self._send_read(reading)
+                self._send_read(read)
 
     def new_leader(self) -> None:
-        """The term or the leader has changed."""
+        """Send all open requests again, because the term or the leader has changed."""
         self.busy = False
         if self.waiting or self.pending or self.admin or self.reads:
             self.cut()
@@ -296,11 +312,11 @@ class ClientRequests:
         """Send all that is not answered: to a new leader, or after the process was frozen."""
         self.flush()
         self._send_admin()
-        for reading in list(self.reads.values()):
-            self._send_read(reading)
+        for read in list(self.reads.values()):
+            self._send_read(read)
 
     def close(self, why: Reason) -> None:
-        """The peer stops: no outcome can be observed any more."""
+        """End all requests, because the peer stops and can observe no outcome any more."""
         submissions = [*self.pending, *self.waiting, *self.astray]
         reads, admin = list(self.reads.values()), list(self.admin)
         for queue in (self.pending, self.waiting, self.astray, self.reads, self.held_reads, self.admin):
@@ -309,24 +325,24 @@ class ClientRequests:
             request.give_up(why)
         for submission in submissions:
             _give_up(submission, why)
-        for reading in reads:
-            reading.fail(why)
+        for read in reads:
+            read.fail(why)
 
     # -- answers of the leader, and what reaches this peer's log -----------------------------------------------
 
     def placed(self, places: Sequence[tuple[int, int, int]]) -> None:
-        """The leader has answered with (serial, term, index) of forwarded commands."""
+        """Take the leader's answer: (serial, term, index) of forwarded commands."""
         self.busy = False
         where = {serial: (term, index) for serial, term, index in places}
         for submission in list(self.pending):
-            found = where.get(submission.serial)
-            if found is not None:
+            place = where.get(submission.serial)
+            if place is not None:
                 self.pending.remove(submission)
-                self._placed_at(submission, *found)
+                self._placed_at(submission, *place)
         self.flush()
         self._send_held_reads()
 
-    def _placed_at(self, submission: Submission, term: int, index: int) -> None:
+    def _placed_at(self, submission: ClientSubmission, term: int, index: int) -> None:
         if index == 0:
             submission.report(submission, "unknown", ("overtaken",))
             return
@@ -337,35 +353,38 @@ class ClientRequests:
         submission.indexed(term, index)
 
     def seen(self, first: int, entries: Sequence[Entry]) -> None:
-        """Entries were appended to this peer's log. They may be its own, and the leader's answer may be lost."""
+        """Look for own commands among new entries of this peer's log, since the leader's answer may be lost."""
         for index, (term, _, ident) in enumerate(entries, first):
-            if ident is not None and ident[0] == self.client:
+            if ident is None:
+                continue
+            client, serial = ident
+            if client == self.client:
                 for submission in self.pending:
-                    if submission.serial == ident[1]:
+                    if submission.serial == serial:
                         self.pending.remove(submission)
                         self._placed_at(submission, term, index)
                         break
         self._send_held_reads()
 
     def cut(self) -> None:
-        """Entries were removed from this peer's log, or may be."""
+        """Move the waiting submissions to ``astray``, because entries were removed from the log, or may be."""
         self.astray += self.waiting
         self.waiting.clear()
 
     def confirmed(self, number: int, index: int, applied: int) -> None:
-        """The leader has confirmed the read index of a strong query."""
-        reading = self.reads.get(number)
-        if reading is None or reading.index >= 0:
+        """Take the confirmed read index of a strong query. If that is applied already, the query is ready."""
+        read = self.reads.get(number)
+        if read is None or read.index >= 0:
             return
-        reading.index = index
+        read.index = index
         if index <= applied:
             del self.reads[number]
-            reading.ready()
+            read.ready()
 
     # -- outcomes ----------------------------------------------------------------------------------------------
 
     def applied(self, index: int, results: Sequence[Any] | None = None) -> None:
-        """Everything up to ``index`` is applied here: end the requests whose outcome is certain now.
+        """End the requests whose outcome is certain, now that everything up to ``index`` is applied here.
 
         ``results``: what the machine returned for the last entries."""
         waiting, log = self.waiting, self.node.log
@@ -381,6 +400,7 @@ class ClientRequests:
         reached, waiting[:done] = waiting[:done], []
         for submission in reached:
             last = submission.last
+            # The usual case, without a call of ``_judge``: the entry at its last index has its term.
             if log.base < last <= log.last and log.entries[last - log.base - 1][0] == submission.term:
                 submission.report(submission, "committed", ())
             else:
@@ -390,14 +410,14 @@ class ClientRequests:
             for submission in astray:
                 self._judge(submission, index)
         if self.reads:
-            for reading in [r for r in self.reads.values() if 0 <= r.index <= index]:
-                del self.reads[reading.number]
-                reading.ready()
+            for read in [read for read in self.reads.values() if 0 <= read.index <= index]:
+                del self.reads[read.number]
+                read.ready()
         if self.admin and self._is_done(self.admin[0]):
             self._send_admin()
 
-    def _judge(self, submission: Submission, applied: int) -> None:
-        """Compare the entry at the submission's index with what it should be."""
+    def _judge(self, submission: ClientSubmission, applied: int) -> None:
+        """Decide by the term at its last index whether a submission is committed, overwritten, or still open."""
         log, last = self.node.log, submission.last
         term = log.known_term_at(last)
         if term == submission.term:
@@ -412,8 +432,8 @@ class ClientRequests:
         else:
             self.astray.append(submission)
 
-    def _overwritten(self, submission: Submission, applied: int) -> None:
-        """Other entries are committed at its indexes, or at the last of them."""
+    def _overwritten(self, submission: ClientSubmission, applied: int) -> None:
+        """Report or send again a submission whose entries, or the last of them, were replaced by committed ones."""
         log, index = self.node.log, submission.index
         winner = int(log.known_term_at(min(submission.last, applied)))
         # a long batch is sent in parts: the first ones may be committed
@@ -429,10 +449,13 @@ class ClientRequests:
         else:
             # under bonded quorum another history can still win, and that may hold it
             outcome = "unknown" if submission.sent > 1 or self.node.config.bonded else "lost"
-            submission.report(
-                submission, outcome, ("overwritten" if submission.index <= applied else "overwritten_before", winner)
-            )
+            code = "overwritten" if submission.index <= applied else "overwritten_before"
+            submission.report(submission, outcome, (code, winner))
 
 
-def _give_up(submission: Submission, why: Reason) -> None:
+def _give_up(submission: ClientSubmission, why: Reason) -> None:
     submission.report(submission, "unknown" if submission.sent else "offline", why)
+
+
+Submission = ClientSubmission  # TEMPORARY
+Reading = ReadRequest  # TEMPORARY

@@ -1,4 +1,8 @@
-"""A Raft peer after ``slow_disk``: it waits for each write, and then writes together what has piled up."""
+"""A Raft peer after ``slow_disk``: it waits for each write, and then writes together what has piled up.
+
+``RaftHost.settle`` asks ``delays`` before it writes. While the write lasts, the host is not ``running`` and its events
+queue. Then ``_written`` lets ``settle`` go on, and ``_resume`` handles as many queued events as can share one write.
+"""
 
 from __future__ import annotations
 
@@ -51,10 +55,11 @@ class SlowWrites:
         self._begin()
 
     def clear(self) -> None:
-        """The host has stopped."""
+        """Forget the write and the queued events, because the host has stopped. Queued messages are lost."""
         for _, arguments in self.queue.waiting:
             if _is_message(arguments):
-                self._host.lose(arguments[3], "down")
+                _, _, _, number = arguments
+                self._host.lose(number, "down")
         self.queue.clear()
         self._snapshot = None
 

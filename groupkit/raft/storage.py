@@ -1,4 +1,8 @@
-"""What a peer has on its disk (term, vote, log and snapshot): LogStorage, MemoryLog and SqliteLog."""
+"""A peer's disk, with its term, vote, log and snapshot: the interface ``LogStorage``, ``MemoryLog`` and ``SqliteLog``.
+
+``SqliteLog`` never changes a file that it refuses. It first checks the header, then a copy of the file: its tables, the
+checksum of every row, gaps in the log, and every pickle. Only then it opens the file itself, and keeps its lock.
+"""
 
 from __future__ import annotations
 
@@ -28,22 +32,31 @@ class LogStorage(Protocol):
     """The methods of a peer's disk. When ``write`` returns, the data is safe; only then the peer answers."""
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """Write term and vote; for each change, replace the entries from its first index on by its entries; and write
-        the snapshot, if there is a new one, which replaces the entries up to its index.
+        """Write all of the arguments to the disk, or none of them, also if this raises. In that case the peer stops.
 
-        All of it or nothing must be on the disk, also where it raises. In that case the peer stops."""
+        Parameters
+        ----------
+        term : int
+            The peer's current term.
+        vote : str or None
+            The candidate for which it has voted in that term.
+        changes : sequence of (int, sequence of entries)
+            For each change, the entries from that index on are replaced by the given ones.
+        snapshot : Snapshot or None
+            A new snapshot, which replaces the entries up to its index.
+        """
 
     def read(self) -> tuple[int, str | None, int, Sequence[Entry], Snapshot | None]:
-        """(term, vote, index before the first entry, entries, snapshot)."""
+        """Return (term, vote, index before the first entry, entries, snapshot)."""
 
     def wipe(self) -> None:
         """Delete everything."""
 
     def claim(self, owner: str) -> None:
-        """The disk belongs to this peer of this group from now on. Raises if it belongs to another one."""
+        """Mark the disk as belonging to ``owner``, one peer of one group. Raises if it belongs to another one."""
 
     def begin(self, least: int) -> int:
-        """The peer starts. Returns the number of this start: above ``least`` and all former ones, also after a wipe.
+        """Count a start of the peer. Returns its number: above ``least`` and all former ones, also after a wipe.
 
         It is part of the identity of commands, so that they differ from those of an earlier start (diss. 6.3)."""
 
@@ -70,7 +83,7 @@ def ask(disk: LogStorage, call: str, *arguments: Any) -> Any:
 
 
 def checked_disk(disk: Any, taken: str) -> LogStorage:
-    """``disk``, if it has all methods of a disk. ``taken``: the beginning of the error, what is taken where."""
+    """Returns ``disk`` if it has all methods of a disk. Otherwise raises a ``TypeError`` that begins with ``taken``."""
     if isinstance(disk, type):
         raise TypeError(f"{taken}, not the class {disk.__name__}: write {disk.__name__}(...), with brackets")
     if not all(callable(getattr(disk, name, None)) for name in vars(LogStorage) if not name.startswith("_")):
@@ -99,7 +112,7 @@ class MemoryLog:
         self._lives = 0
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """See ``LogStorage``."""
+        """Keep term, vote, changes of the log and a new snapshot. See ``LogStorage.write``."""
         self._term, self._vote = term, vote
         entries = self._entries
         for first, new in changes:
@@ -116,33 +129,33 @@ class MemoryLog:
             self._snapshot, self._base = snapshot, snapshot.index
 
     def read(self) -> tuple[int, str | None, int, Sequence[Entry], Snapshot | None]:
-        """See ``LogStorage``."""
+        """Return (term, vote, index before the first entry, entries, snapshot)."""
         return self._term, self._vote, self._base, list(self._entries), self._snapshot
 
     def wipe(self) -> None:
-        """See ``LogStorage``."""
+        """Delete term, vote, log and snapshot. The owner stays, and so does the number of starts."""
         self._term, self._vote, self._base, self._entries, self._snapshot = 0, None, 0, [], None
 
     def claim(self, owner: str) -> None:
-        """See ``LogStorage``."""
+        """Mark the disk as belonging to ``owner``. Raises ``ValueError`` if it belongs to another peer."""
         if self._owner not in (None, owner):
             raise ValueError(f"{self!r} is the disk of {self._owner}, not of {owner}: give this peer one of its own")
         self._owner = owner
 
     def begin(self, least: int) -> int:
-        """See ``LogStorage``."""
+        """Count a start of the peer. Returns its number, which is above ``least`` and all former ones."""
         self._lives = max(self._lives, least) + 1
         return self._lives
 
     def close(self) -> None:
-        """Nothing is held open."""
+        """Do nothing: a ``MemoryLog`` holds nothing open."""
 
     def __repr__(self) -> str:
         return f"MemoryLog({len(self._entries)} entries, term {self._term})"
 
 
 class FailingDisk:
-    """``disk`` after ``fail_disk``: after ``writes`` more writes it is full. It can still be read."""
+    """A wrapper of ``disk`` for ``fail_disk``: after ``writes`` more writes it is full. It can still be read."""
 
     def __init__(self, disk: LogStorage, writes: int) -> None:
         self.disk = disk
@@ -150,20 +163,22 @@ class FailingDisk:
         self.read, self.wipe, self.claim, self.close = disk.read, disk.wipe, disk.claim, disk.close
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """See ``LogStorage``."""
-        self._use()
+        """Write to the disk, or raise ``OSError`` if it is full."""
+        self._count_write()
         self.disk.write(term, vote, changes, snapshot)
 
     def begin(self, least: int) -> int:
-        """See ``LogStorage``."""
-        self._use()
+        """Count a start of the peer. That is a write, too."""
+        self._count_write()
         return self.disk.begin(least)
 
-    def _use(self) -> None:
+    def _count_write(self) -> None:
         if self.left == 0:
             raise OSError(errno.ENOSPC, "No space left on device")
         self.left -= 1
 
+
+# -- the disk in a file ------------------------------------------------------------------------------------------------
 
 APPLICATION: Final = 0x67726B74  # "grkt": SQLite's own mark of whose file it is, at byte 68
 MAGIC: Final = b"SQLite format 3\0"
@@ -180,15 +195,26 @@ class DamagedLog(Exception):
 
 
 class SqliteLog:
-    """A peer's disk in the file ``path``, made if it is not there. It is kept when the Python process is killed.
+    """A peer's disk in an SQLite file. It is kept when the Python process is killed.
 
-    Term, vote, entries and snapshot that belong together are written in one transaction. A file that is damaged, of
-    something else, or in use raises ``DamagedLog`` and is left untouched.
+    Term, vote, entries and snapshot that belong together are written in one transaction.
 
-    Commands and snapshots are kept as pickles. By default they may hold objects of all packages that the program has
-    imported, but nothing like ``os.system`` or ``eval``. That is no protection from a stranger's file.
-    ``trusted=False`` opens only data and objects of your own classes; ``trusted=True`` opens any pickle.
+    Parameters
+    ----------
+    path : str or path
+        The file. It is made if it is not there.
+    trusted : bool, optional
+        Commands and snapshots are kept as pickles. By default they may hold objects of all packages that the program
+        has imported, but nothing like ``os.system`` or ``eval``. That is no protection from a stranger's file.
+        ``trusted=False`` opens only data and objects of your own classes; ``trusted=True`` opens any pickle.
 
+    Raises
+    ------
+    DamagedLog
+        If the file is damaged, of something else, or in use. It is left untouched.
+
+    Examples
+    --------
     >>> cluster = Cluster(3, machine=Counter, storage=lambda name: SqliteLog(f"{name}.db"))
     >>> await cluster["a"].group.execute(Counter.Increment(1))
     Index(1)
@@ -217,21 +243,21 @@ class SqliteLog:
     # -- the methods of ``LogStorage`` -----------------------------------------------------------------------------
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """See ``LogStorage``."""
+        """Write term, vote, changes of the log and a new snapshot in one transaction. See ``LogStorage.write``."""
         db, last = self._db, self._last
         with self._transaction():
             for first, entries in changes:
                 db.execute("DELETE FROM entries WHERE idx >= ?", (first,))
                 db.executemany("INSERT INTO entries VALUES (?, ?, ?, ?, ?, ?, ?)", _rows(first, entries))
                 last = first + len(entries) - 1
-            if snapshot is not None and not self._keep(snapshot):
+            if snapshot is not None and not self._write_snapshot(snapshot):
                 last = snapshot.index
             self._set_hard(term, vote, self._owner, last, self._lives)
         self._term, self._vote, self._last = term, vote, last
 
     @contextmanager
     def _transaction(self) -> Iterator[None]:
-        """All of it is written, or nothing."""
+        """Commit the statements in the ``with`` block together, or roll them back."""
         self._db.execute("BEGIN IMMEDIATE")
         try:
             yield
@@ -242,15 +268,16 @@ class SqliteLog:
             raise
 
     def _set_hard(self, term: int, vote: str | None, owner: str | None, last: int, lives: int) -> None:
+        """Write the one row of the table ``hard``: Raft's hard state, and what belongs to the whole disk."""
         row = term, vote, owner, last, lives
         change = "UPDATE hard SET term = ?, vote = ?, owner = ?, last = ?, lives = ?, sum = ?"
         self._db.execute(change, (*row, _sum(row)))
 
-    def _keep(self, snapshot: Snapshot) -> bool:
-        """Replace the entries up to its index by it. Returns whether the later ones stay."""
+    def _write_snapshot(self, snapshot: Snapshot) -> bool:
+        """Replace the entries up to the snapshot's index by it. Returns whether the later ones fit it, and stay."""
         db = self._db
-        there = db.execute("SELECT term, leader FROM entries WHERE idx = ?", (snapshot.index,)).fetchone()
-        fits: bool = there == (int(snapshot.index_term), getattr(snapshot.index_term, "leader", None))
+        entry = db.execute("SELECT term, leader FROM entries WHERE idx = ?", (snapshot.index,)).fetchone()
+        fits: bool = entry == (int(snapshot.index_term), getattr(snapshot.index_term, "leader", None))
         db.execute("DELETE FROM entries WHERE idx <= ? OR NOT ?", (snapshot.index, fits))
         voters = () if snapshot.voters is None else (snapshot.voters,)  # version 0.1.0 has none
         latest = to_bytes((snapshot.latest, 0, snapshot.past, *voters))
@@ -260,21 +287,22 @@ class SqliteLog:
         return fits
 
     def read(self) -> tuple[int, str | None, int, Sequence[Entry], Snapshot | None]:
-        """See ``LogStorage``."""
+        """Return (term, vote, index before the first entry, entries, snapshot)."""
         term, vote = self._db.execute("SELECT term, vote FROM hard").fetchone()
-        kept = self._db.execute("SELECT idx, stamp, data, latest FROM snapshot").fetchone()
         snapshot = None
-        if kept is not None:
-            snapshot = Snapshot(term, kept[0], from_bytes(kept[1]), kept[2], *from_bytes(kept[3]))
+        if row := self._db.execute("SELECT idx, stamp, data, latest FROM snapshot").fetchone():
+            index, stamp, data, later_fields = row
+            snapshot = Snapshot(term, index, from_bytes(stamp), data, *from_bytes(later_fields))
+        entries: list[Entry] = []
         rows = self._db.execute("SELECT term, leader, command, client, serial FROM entries ORDER BY idx")
-        entries: list[Entry] = [
-            (t if of is None else Stamp(t, of), from_bytes(c), None if who is None else (who, n))
-            for t, of, c, who, n in rows
-        ]
+        for entry_term, leader, command, client, serial in rows:
+            stamp = entry_term if leader is None else Stamp(entry_term, leader)
+            ident = None if client is None else (client, serial)
+            entries.append((stamp, from_bytes(command), ident))
         return term, vote, 0 if snapshot is None else snapshot.index, entries, snapshot
 
     def wipe(self) -> None:
-        """See ``LogStorage``. The owner stays, and so does the number of starts."""
+        """Delete term, vote, log and snapshot. The owner stays, and so does the number of starts."""
         with self._transaction():
             self._db.execute("DELETE FROM entries")
             self._db.execute("DELETE FROM snapshot")
@@ -282,7 +310,7 @@ class SqliteLog:
         self._term, self._vote, self._last = 0, None, 0
 
     def claim(self, owner: str) -> None:
-        """See ``LogStorage``."""
+        """Mark the file as belonging to ``owner``. Raises ``DamagedLog`` if it belongs to another peer."""
         if self._owner is None:
             self._set_hard(self._term, self._vote, owner, self._last, self._lives)
             self._owner = owner
@@ -293,7 +321,7 @@ class SqliteLog:
             )
 
     def begin(self, least: int) -> int:
-        """See ``LogStorage``."""
+        """Count a start of the peer. Returns its number, which is above ``least`` and all former ones."""
         number: int = max(self._lives, least) + 1
         self._set_hard(self._term, self._vote, self._owner, self._last, number)
         self._lives = number
@@ -311,6 +339,7 @@ class SqliteLog:
     # -- opening -------------------------------------------------------------------------------------------------------
 
     def _open(self) -> sqlite3.Connection:
+        """Open and lock the file, and create its tables if it is new."""
         try:
             db = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, timeout=0)
         except sqlite3.Error as error:
@@ -341,6 +370,7 @@ class SqliteLog:
             raise DamagedLog(f"{self.path} cannot be used: another peer of this notebook is using it, close that first")
         with self.path.open("rb") as file:
             head = file.read(72)
+        # SQLite's header has the page size at byte 16, and at byte 18 two ones if the file has no write-ahead log.
         if head[:16] != MAGIC:
             self._refuse("it is not an SQLite file")
         if int.from_bytes(head[68:72], "big") != APPLICATION or head[18:20] != b"\1\1":
@@ -372,35 +402,38 @@ class SqliteLog:
         if tables != [statement.strip() for statement in SCHEMA.split(";")[:-1]]:
             self._refuse("it is damaged (its tables are not those of a peer's disk)")
         rows = {table: list(db.execute(f"SELECT * FROM {table}")) for table in ("hard", "entries", "snapshot")}
-        for table, found in rows.items():
-            for row in found:
+        for table, table_rows in rows.items():
+            for row in table_rows:
                 if row[-1] != _sum(row[:-1]):
                     self._refuse(f"it is damaged (a row of {table!r} has another checksum than its content)")
         if len(rows["hard"]) != 1 or len(rows["snapshot"]) > 1:
             self._refuse("it is damaged (not one term and vote, and at most one snapshot)")
-        base, last = max([row[0] for row in rows["snapshot"]], default=0), rows["hard"][0][3]
-        if [row[0] for row in rows["entries"]] != list(range(base + 1, last + 1)):
+        [(_, _, _, last, _, _)] = rows["hard"]
+        base = max([index for index, *_ in rows["snapshot"]], default=0)
+        if [index for index, *_ in rows["entries"]] != list(range(base + 1, last + 1)):
             self._refuse(f"entries are missing: there are {len(rows['entries'])} of those from {base + 1} to {last}")
-        for row in rows["entries"]:
-            self._inspect_pickle("a command", row[2])
+        for _, _, command, *_ in rows["entries"]:
+            self._inspect_pickle("a command", command)
         for _, stamp, state, latest, _ in rows["snapshot"]:
             for blob in (stamp, latest) if state is None else (stamp, state, latest):
                 self._inspect_pickle("the snapshot", blob)
 
-    def _inspect_pickle(self, what: str, blob: bytes) -> None:
+    def _inspect_pickle(self, subject: str, blob: bytes) -> None:
         try:
-            if not self._trusted:
-                (check_imported if self._trusted is None else check_pickle)(blob)
+            if self._trusted is None:
+                check_imported(blob)
+            elif not self._trusted:
+                check_pickle(blob)
             from_bytes(blob)
         except NeedsOwner:
             pass  # its machine reads the rest
         except NotData as error:
             raise DamagedLog(
-                f"{self.path} was not opened: {what} in it has {error}, which is not plain data and could run code. "
+                f"{self.path} was not opened: {subject} in it has {error}, which is not plain data and could run code. "
                 "If you or your peers wrote the file, use SqliteLog(path, trusted=True)"
             ) from None
         except Exception as error:
-            self._refuse(f"{what} in it cannot be read ({short_repr(error)})")
+            self._refuse(f"{subject} in it cannot be read ({short_repr(error)})")
 
     def _refuse(self, why: str) -> None:
         raise DamagedLog(
@@ -413,12 +446,13 @@ _in_use: weakref.WeakValueDictionary[tuple[int, int], SqliteLog] = weakref.WeakV
 
 
 def _identity(path: Path) -> tuple[int, int]:
-    there = path.stat()
-    return there.st_dev, there.st_ino
+    """Returns what identifies a file under any of its names."""
+    status = path.stat()
+    return status.st_dev, status.st_ino
 
 
 def _sum(row: Sequence[Any]) -> int:
-    """A checksum of plain values."""
+    """Returns a checksum of plain values."""
     total = 0
     for value in row:
         total = zlib.crc32(value if isinstance(value, bytes) else f"{value!r};".encode(), total)
@@ -426,6 +460,7 @@ def _sum(row: Sequence[Any]) -> int:
 
 
 def _rows(first: int, entries: Sequence[Entry]) -> list[tuple[Any, ...]]:
+    """Returns the rows of the table ``entries`` for these entries, from index ``first`` on."""
     rows = []
     for index, (term, command, ident) in enumerate(entries, first):
         packed = to_bytes(command)

@@ -23,7 +23,7 @@ class GroupId(str):
         return f"GroupId({self.short()}…)"
 
     def short(self) -> str:
-        """The first ten hex digits."""
+        """Returns the first ten hex digits."""
         return str(self)[:10]
 
 
@@ -44,12 +44,12 @@ class GroupKey:
 
     @classmethod
     def random(cls) -> GroupKey:
-        """A new random key of 32 bytes."""
+        """Returns a new random key of 32 bytes."""
         return cls(secrets.token_bytes(32))
 
     @classmethod
     def from_secret(cls, text: str) -> GroupKey:
-        """The key derived from ``text``. Equal texts give equal keys."""
+        """Returns the key derived from ``text``. Equal texts give equal keys."""
         if not isinstance(text, str):
             raise TypeError(f"GroupKey.from_secret takes a str, not {type(text).__name__}")
         if not text:
@@ -59,11 +59,11 @@ class GroupKey:
         return cls(hashlib.sha256(b"groupkit key\0" + text.encode()).digest())
 
     def prove(self, *parts: bytes) -> bytes:
-        """HMAC-SHA256 of ``parts`` under this key, which proves that a peer has the key."""
+        """Returns the HMAC-SHA256 of ``parts`` under this key, which proves that a peer has the key."""
         return hmac.new(self._secret, b"\0".join(parts), hashlib.sha256).digest()
 
     def group_id(self, configuration: str, signature: str) -> GroupId:
-        """The id of the group with this key, consensus configuration and machine signature."""
+        """Returns the id of the group with this key, consensus configuration and machine signature."""
         return _group_id(self, configuration, signature)
 
     def __eq__(self, other: object) -> bool:
@@ -91,12 +91,12 @@ class _Count(int):
 
     @classmethod
     def zero(cls) -> Self:
-        """0, which means "nothing yet"."""
+        """Returns 0, which means "nothing yet"."""
         return cls(0)
 
     @classmethod
     def one(cls) -> Self:
-        """1, the first one."""
+        """Returns 1, the first index or term."""
         return cls(1)
 
     def is_zero(self) -> bool:
@@ -104,15 +104,15 @@ class _Count(int):
         return self == 0
 
     def prev(self) -> Self:
-        """One less; 0 stays 0."""
+        """Returns the number before this one; 0 stays 0."""
         return type(self)(max(0, int(self) - 1))
 
     def next(self) -> Self:
-        """One more; 2**64-1 stays."""
+        """Returns the number after this one; 2**64-1 stays."""
         return type(self)(min(LARGEST, int(self) + 1))
 
     def distance(self, other: int) -> int:
-        """The absolute difference to ``other``."""
+        """Returns the absolute difference to ``other``."""
         return abs(int(self) - whole(other, type(self).__name__))
 
     def __repr__(self) -> str:
@@ -141,30 +141,31 @@ class Index(_Count):
 
     @classmethod
     def _with_results(cls, index: int, results: Sequence[Any]) -> Self:
-        """Pickles name this method."""
-        found = int.__new__(cls, index)  # an index of the log needs no check
-        found.results = results
-        return found
+        """Returns an index with the result of its command. Pickles name this method."""
+        instance = int.__new__(cls, index)  # an index of the log needs no check
+        instance.results = results
+        return instance
 
     @property
     def result(self) -> Any:
         """What ``apply`` returned for the command at this peer."""
         if "results" not in self.__dict__:
             raise AttributeError("this Index has no result: only the one that group.execute(command) gives has one")
-        return _results(self.results, 1)[0]
+        return _checked_results(self.results, 1)[0]
 
     def __reduce__(self) -> tuple[Any, ...]:
-        known = "results" in self.__dict__
-        return (Index._with_results, (int(self), self.results)) if known else (Index, (int(self),))
+        has_results = "results" in self.__dict__
+        return (Index._with_results, (int(self), self.results)) if has_results else (Index, (int(self),))
 
 
-def _results(found: Sequence[Any], count: int) -> Sequence[Any]:
-    if len(found) < count:
+def _checked_results(results: Sequence[Any], count: int) -> Sequence[Any]:
+    """Returns ``results``. Raises ``ResultUnknown`` if there are fewer than ``count``."""
+    if len(results) < count:
         raise ResultUnknown(
             "the result is not known at this peer, since it received a snapshot instead of the command: "
             "ask the machine with group.query(...)"
         )
-    return found
+    return results
 
 
 class Term(_Count):
@@ -178,6 +179,8 @@ class Term(_Count):
 
 
 class _Frozen:
+    """A base class whose attributes cannot be set or deleted."""
+
     __slots__ = ()
 
     def __setattr__(self, name: str, value: object) -> None:
@@ -191,6 +194,15 @@ class _Frozen:
 class Cursor(_Frozen):
     """A position in a log, ordered by term, then index. Compared with an int, only the index counts. Immutable.
 
+    Parameters
+    ----------
+    term : int, default 0
+        The term of the entry at this position.
+    index : int, default 0
+        The index of the entry.
+
+    Examples
+    --------
     >>> Cursor(term=1, index=9) < Cursor(term=2, index=3)
     True
     """
@@ -233,6 +245,15 @@ class Cursor(_Frozen):
 class IndexRange(_Frozen):
     """The indexes from ``start`` to ``end``, both included.
 
+    Parameters
+    ----------
+    start : int
+        The first index.
+    end : int
+        The last index, not before ``start``.
+
+    Examples
+    --------
     >>> len(IndexRange(2, 4)), 4 in IndexRange(2, 4)
     (3, True)
     """
@@ -252,7 +273,7 @@ class IndexRange(_Frozen):
     @property
     def results(self) -> list[Any]:
         """After ``execute_many``: what ``apply`` returned for each command at this peer, in order."""
-        return list(_results(self._found, len(self)))  # type: ignore[attr-defined]
+        return list(_checked_results(self._found, len(self)))  # type: ignore[attr-defined]
 
     def __len__(self) -> int:
         return int(self.end) - int(self.start) + 1

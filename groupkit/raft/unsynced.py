@@ -1,4 +1,4 @@
-"""The disk of a Raft peer after ``unsynced_disk``."""
+"""The disk of a Raft peer after ``unsynced_disk``: a crash loses its newest writes."""
 
 from __future__ import annotations
 
@@ -27,14 +27,17 @@ class UnsyncedDisk:
         self.read, self.wipe, self.claim, self.begin = disk.read, disk.wipe, disk.claim, disk.begin
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """See ``LogStorage``."""
+        """Put a write into the cache. It reaches the disk after the process's ``sync_delay``."""
         self.sync(self._world.now)
         self._cache.append((self._world.now + self._process.sync_delay, (term, vote, changes, snapshot)))
 
     def sync(self, until: float = inf) -> None:
         """Pass on the writes that are due up to this time."""
-        while self._cache and self._cache[0][0] <= until:
-            self.disk.write(*self._cache[0][1])
+        while self._cache:
+            due, arguments = self._cache[0]
+            if due > until:
+                break
+            self.disk.write(*arguments)
             self._cache.popleft()
 
     def crash(self) -> int:
@@ -46,7 +49,7 @@ class UnsyncedDisk:
         return lost
 
     def close(self) -> None:
-        """An orderly end loses nothing."""
+        """Sync all writes and close the disk: an orderly end loses nothing."""
         try:
             self.sync()
         finally:

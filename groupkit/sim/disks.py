@@ -1,4 +1,4 @@
-"""What slow and unsynced disks have in common for all protocols: the wait for a write, and the loss of writes."""
+"""Slow and unsynced disks, for all protocols: the wait for a write, and the loss of writes in a crash."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class WriteQueue:
         self._written = written
         self._resume = resume
         self._token = 0  # an event with another token is out of date
-        self._due: float | None = None
+        self._due: float | None = None  # when the present write ends
         self.waiting: deque[tuple[Callable[..., None], tuple[Any, ...]]] = deque()
 
     @property
@@ -49,7 +49,7 @@ class WriteQueue:
             self._world.at(self._world.now, self._event, self._token, self._resume)
 
     def clear(self) -> None:
-        """The host has stopped: the write never ends, and what waits is lost."""
+        """Forget the write and the events that wait, because the host has stopped."""
         self._stop_writing()
         self.waiting.clear()
 
@@ -65,6 +65,7 @@ class WriteQueue:
             self.resume_next()
 
     def _event(self, token: int, action: Callable[[], None]) -> None:
+        """Run ``action``, unless it is out of date. In a frozen process it waits for the thaw."""
         if self._process.frozen:
             self._process.held.append((self._event, (token, action)))
         elif token == self._token:
@@ -72,11 +73,11 @@ class WriteQueue:
 
 
 def lose_writes(world: World, peer: str, count: int) -> None:
-    """Record that a crash has lost so many acknowledged writes."""
+    """Record that a crash has lost ``count`` acknowledged writes."""
     world.lost_writes.add(peer)
     world.note("fault", peer, "lose_writes", (count,))
 
 
 def with_cause(world: World, reason: Reason) -> Reason:
-    """The reason of a violation, followed by the peers that have lost acknowledged writes, if there are any."""
+    """Returns the reason of a violation, followed by the peers that have lost acknowledged writes, if any have."""
     return (*reason, AFTER_LOST_WRITES, ", ".join(sorted(world.lost_writes))) if world.lost_writes else reason

@@ -31,6 +31,7 @@ class SharedEntries(Sequence[Any]):
         return self._kept + len(self._added)
 
     def _between(self, start: int, stop: int) -> Iterator[Any]:
+        """Iterates over ``self[start:stop]``. It collects the parts from the newest copy back to the oldest."""
         parts = []
         entries: Sequence[Any] = self
         while start < stop and type(entries) is SharedEntries:
@@ -64,17 +65,19 @@ class SharedEntries(Sequence[Any]):
 
 
 def first_of(entries: Sequence[Any], kept: int) -> Sequence[Any]:
-    """``entries[:kept]``, without a copy if they are many."""
+    """Returns ``entries[:kept]``, without a copy if they are many."""
     return entries[:kept] if kept < FEW else SharedEntries(entries, kept, ())
 
 
 def shared_copy(entries: Sequence[Any], earlier: Sequence[Any]) -> Sequence[Any]:
-    """A copy of ``entries`` that never changes. It refers to the ``earlier`` copy as far as both are equal."""
+    """Returns an immutable copy of ``entries``, which refers to the ``earlier`` copy as far as both are equal."""
     kept = min(len(entries), len(earlier))
     if kept >= FEW:
         before = tuple(earlier)
         for place in compress(count(), map(is_not, entries, before)):  # a disk in a file gives new objects
-            if entries[place][0] != before[place][0] or stable_repr(entries[place]) != stable_repr(before[place]):
+            new, old = entries[place], before[place]
+            new_term, old_term = new[0], old[0]
+            if new_term != old_term or stable_repr(new) != stable_repr(old):
                 kept = place
                 break
     return tuple(entries) if kept < FEW else SharedEntries(earlier, kept, tuple(islice(entries, kept, None)))

@@ -1,4 +1,11 @@
-"""Links between processes: latency, loss, drop rules, and the messages on their way."""
+"""Links between processes, with loss and drop rules, and the faults of single messages: drop, delay, duplicate.
+
+``World.send`` has the fast path for a healthy link, and calls ``send_with_faults`` for any other.
+
+There is no list of the messages in flight. A message is an event in the world's queue, with the arguments
+``(to, message, link, number)``, and its number is the serial number of that event. So the functions for single
+messages search the queue.
+"""
 
 from __future__ import annotations
 
@@ -16,33 +23,33 @@ if TYPE_CHECKING:
     from groupkit.sim.world import Event, World
 
 USUAL: Final = (0.010, 0.015)  # the default latency, in seconds
-REORDERED_BY: Final = 3.0  # a reordered message takes up to so many times the longest latency more
-LISTED: Final = 8  # so many numbers of messages are listed in an error
-Receive = Callable[[Any, Any, "Link", int], None]  # (to, message, link, number)
+REORDERED_BY: Final = 3.0  # the most extra delay of a reordered message, as a multiple of the longest latency
+LISTED: Final = 8  # the most numbers of messages that an error lists
+Receive = Callable[[Any, Any, "SimLink", int], None]  # (to, message, link, number)
 
 
-class Link:
-    """One direction between two processes. Latency: from ``low`` to ``low + span`` seconds, messages keep their order.
-
-    ``loss``, ``duplicate``, ``reorder``: fractions of the messages. ``cut``: None, or why nothing passes: "cut" or
-    "partition". ``faulty``: any of these is set, so that ``World.send`` cannot take its fast path. ``closed``: what
-    arrives now is not received, see ``World.miss``.
-    """
+class SimLink:
+    """One direction between two processes. Messages on it keep their order, unless ``reorder`` is set."""
 
     __slots__ = ("closed", "cut", "dst", "duplicate", "faulty", "last", "loss", "low", "reorder", "span", "src")
 
     def __init__(self, src: str, dst: str, low: float, high: float) -> None:
         self.src = src
         self.dst = dst
+        # The latency is from ``low`` to ``low + span`` seconds.
         self.low = low
         self.span = high - low
+        # Fractions of the messages.
         self.loss = 0.0
         self.duplicate = 0.0
         self.reorder = 0.0
-        self.cut: str | None = None
+        self.cut: str | None = None  # why nothing passes: "cut" or "partition"
         self.last = 0.0  # when the newest message on it arrives: no later one overtakes it
-        self.faulty = False
-        self.closed = False
+        self.faulty = False  # it is cut or has a fraction set, so ``World.send`` cannot take its fast path
+        self.closed = False  # a message that arrives now is not received, see ``World.miss``
+
+
+Link = SimLink  # TEMPORARY
 
 
 class DropRule:
@@ -81,8 +88,8 @@ class Parcel:
 # -- sending -----------------------------------------------------------------------------------------------------------
 
 
-def send_with_faults(world: World, link: Link, receive: Receive, to: Any, message: Any, recorder: Any) -> None:
-    """As ``World.send``, over a link with faults or past the drop rules of users."""
+def send_with_faults(world: World, link: SimLink, receive: Receive, to: Any, message: Any, recorder: Any) -> None:
+    """Send a message as ``World.send`` does, but apply the faults of the link and the drop rules of users."""
     random = world.seeds.stream("faults").random
     fate = ""
     if link.cut is not None:
@@ -105,8 +112,9 @@ def send_with_faults(world: World, link: Link, receive: Receive, to: Any, messag
 
 
 def _deliver(
-    world: World, link: Link, receive: Receive, to: Any, message: Any, recorder: Any, random: Callable[[], float]
+    world: World, link: SimLink, receive: Receive, to: Any, message: Any, recorder: Any, random: Callable[[], float]
 ) -> int:
+    """Draw a latency, and put the arrival of the message into the queue. Returns the message's number."""
     now = world.now
     if link.reorder and random() < link.reorder:
         longest = link.low + link.span
@@ -121,7 +129,6 @@ def _deliver(
 
 
 # -- single messages on their way --------------------------------------------------------------------------------------
-# ``World.send`` keeps no list of them: whoever asks searches the event queue.
 
 
 class NotInFlight(LookupError):
@@ -147,31 +154,32 @@ class InFlight:
 
 
 def in_flight(world: World) -> list[InFlight]:
-    """All messages on their way, ordered by arrival."""
-    found = []
-    for event in _events(world):
-        arrival, number, _, (_, message, link, _) = event
-        record = _recorded(world, number)
-        sent = None if record is None else record[0].sent[record[1]][1]
+    """Returns all messages on their way, ordered by arrival."""
+    messages = []
+    for arrival, number, _, (_, message, link, _) in _deliveries(world):
+        sent = None
+        if record := _find_record(world, number):
+            recorder, place = record
+            _, sent, *_ = recorder.sent[place]
         parcel = Parcel(link.src, link.dst, message)
         ends = PeerId(link.src), PeerId(link.dst)
-        found.append(
+        messages.append(
             InFlight(number, *ends, parcel.kind, int(message.term), sent, arrival, message.brief(), parcel.payload)
         )
-    return found
+    return messages
 
 
 def drop_message(world: World, number: int) -> None:
-    """The message is lost where it is. Nothing happens if it has arrived by now; so for the two functions below."""
-    event = _find(world, number)
+    """Drop the message of this number, if it is still on its way."""
+    event = _find_delivery(world, number)
     if event is not None:
         _lose(world, event, "dropped")
-        _note(world, event, "drop_message")
+        _record_fault(world, event, "drop_message")
 
 
 def delay_message(world: World, number: int, later: float) -> None:
-    """The message arrives ``later`` seconds after it would have; later ones may overtake it."""
-    event = _find(world, number)
+    """Let the message arrive ``later`` seconds after it would have, if it is on its way. Others may overtake it."""
+    event = _find_delivery(world, number)
     if event is None:
         return
     _remove(world, event)
@@ -179,110 +187,128 @@ def delay_message(world: World, number: int, later: float) -> None:
     arrival = before + later
     heappush(world.heap, (arrival, number, receive, arguments))
     _record_arrival(world, number, arrival)
-    _note(world, event, "delay_message", later, before, arrival)
+    _record_fault(world, event, "delay_message", later, before, arrival)
 
 
 def duplicate_message(world: World, number: int, after: float) -> None:
-    """A copy is sent now, and arrives ``after`` seconds behind the message itself."""
-    event = _find(world, number)
+    """Send a copy of the message, if it is on its way. The copy arrives ``after`` seconds behind it."""
+    event = _find_delivery(world, number)
     if event is None:
         return
     before, _, receive, (to, message, link, _) = event
     world.serial = copy = world.serial + 1
     heappush(world.heap, (before + after, copy, receive, (to, message, link, copy)))
-    record = _recorded(world, number)
+    record = _find_record(world, number)
     if record is not None:
-        record[0].sent.append((copy, world.now, before + after, link.src, link.dst, message.flat()))
-        record[0].fates[copy] = ("duplicate", world.now)
-    _note(world, event, "duplicate_message", copy, after)
+        recorder, _ = record
+        recorder.sent.append((copy, world.now, before + after, link.src, link.dst, message.flat()))
+        recorder.fates[copy] = ("duplicate", world.now)
+    _record_fault(world, event, "duplicate_message", copy, after)
 
 
 def deliver_now(world: World, number: int) -> None:
-    """The message arrives at this moment."""
-    event = _find(world, number)
+    """Deliver the message at this moment, if it is on its way."""
+    event = _find_delivery(world, number)
     if event is not None:
         _remove(world, event)
         _record_arrival(world, number, world.now)
-        event[2](*event[3])
+        _, _, receive, arguments = event
+        receive(*arguments)
 
 
-def lose_all(world: World, link: Link) -> None:
-    """All messages on their way over this link are lost."""
-    for event in _events(world):
-        if event[3][2] is link:
+def lose_all(world: World, link: SimLink) -> None:
+    """Lose all messages that are on their way over this link."""
+    for event in _deliveries(world):
+        _, _, _, (_, _, event_link, _) = event
+        if event_link is link:
             _lose(world, event, "cut")
 
 
 def _lose(world: World, event: Event, fate: str) -> None:
     _remove(world, event)
-    record = _recorded(world, event[1])
-    if record is not None:
-        record[0].fates[event[1]] = (fate, world.now)
+    _, number, _, _ = event
+    if record := _find_record(world, number):
+        recorder, _ = record
+        recorder.fates[number] = (fate, world.now)
 
 
 def not_before(world: World, time: float) -> None:
-    """What is due before ``time`` comes at ``time``, in the same order."""
-    late = sorted(event for event in world.heap if event[0] < time)
-    for event in late:
-        if _is_delivery(event):
-            _record_arrival(world, event[1], time)
+    """Postpone all events that are due before ``time`` to ``time``."""
+    early = sorted(event for event in world.heap if event[0] < time)
     world.heap[:] = [event for event in world.heap if event[0] >= time]
-    world.heap += [(time, *event[1:]) for event in late]
+    for event in early:
+        _, serial, action, arguments = event
+        if _is_delivery(event):
+            _record_arrival(world, serial, time)
+        world.heap.append((time, serial, action, arguments))
     heapify(world.heap)
 
 
 def _record_arrival(world: World, number: int, time: float) -> None:
-    found = _recorded(world, number)
-    if found is not None:
-        recorder, place = found
+    """Change the recorded arrival of a message to ``time``."""
+    if record := _find_record(world, number):
+        recorder, place = record
         number, sent, _, *rest = recorder.sent[place]
         recorder.sent[place] = (number, sent, time, *rest)
 
 
 def check_message(world: World, message: Any) -> tuple[int]:
-    """The number of ``message``: a whole number (numpy's too), or one of ``in_flight()``. It must be on its way."""
+    """Returns the number of ``message``, given as a whole number or an ``InFlight``. It must be on its way."""
     given = getattr(message, "number", message)
     if not is_whole(given):
         raise TypeError(f"a message is named by its number, as in in_flight() and timeline.messages(), not {message!r}")
     number = int(given)
-    if _find(world, number) is None:
-        raise NotInFlight(f"{_fate(world, number)}; {_others(world)}")
+    if _find_delivery(world, number) is None:
+        raise NotInFlight(f"{_fate_text(world, number)}; {_in_flight_text(world)}")
     return (number,)
 
 
 def check_delay(world: World, message: Any, seconds: Any) -> tuple[int, float]:
-    """The arguments of ``delay_message``."""
+    """Checks the arguments of ``delay_message``."""
     later = check_seconds(seconds, "delay_message(number, seconds)")
     return *check_message(world, message), later
 
 
 def check_duplicate(world: World, message: Any, after: Any = 0.0) -> tuple[int, float]:
-    """The arguments of ``duplicate_message``."""
+    """Checks the arguments of ``duplicate_message``."""
     later = check_seconds(after, "duplicate_message(number, seconds)", zero=True)
     return *check_message(world, message), later
 
 
 def check_arrival(world: World, number: int, verb: str, time: float) -> None:
-    """Refuse a ``verb`` over a message that will have arrived at ``time``."""
-    event = _find(world, number)
-    if event is not None and world.now < time >= event[0]:
-        raise NotInFlight(f"message {number} arrives at {event[0]:.6g} s, so {verb} at {time:.6g} s would be too late")
+    """Raises ``NotInFlight`` if the message will have arrived at ``time``, when ``verb`` is to act on it."""
+    event = _find_delivery(world, number)
+    if event is None:
+        return
+    arrival, *_ = event
+    if time > world.now and time >= arrival:
+        raise NotInFlight(f"message {number} arrives at {arrival:.6g} s, so {verb} at {time:.6g} s would be too late")
 
 
-def _events(world: World) -> list[Event]:
-    """The deliveries in the event queue, in order."""
+def _deliveries(world: World) -> list[Event]:
+    """Returns the deliveries in the event queue, in order."""
     return sorted((event for event in list(world.heap) if _is_delivery(event)), key=lambda event: event[:2])
 
 
 def _is_delivery(event: Event) -> bool:
-    """A delivery has the arguments (to, message, link, number). A message that waited for a frozen process has arrived
-    already: it keeps its number, and its event has another one."""
-    arguments = event[3]
-    return len(arguments) == 4 and type(arguments[2]) is Link and arguments[3] == event[1]
+    """Whether the event is the arrival of a message.
+
+    A message that waited for a frozen process has arrived already: it keeps its number, and its event has another one.
+    """
+    _, serial, _, arguments = event
+    if len(arguments) != 4:
+        return False
+    _, _, link, number = arguments
+    return type(link) is SimLink and number == serial
 
 
-def _find(world: World, number: int) -> Event | None:
-    return next((event for event in list(world.heap) if event[1] == number and _is_delivery(event)), None)
+def _find_delivery(world: World, number: int) -> Event | None:
+    """Returns the arrival of the message with this number, or None if it is not on its way."""
+    for event in list(world.heap):
+        _, serial, _, _ = event
+        if serial == number and _is_delivery(event):
+            return event
+    return None
 
 
 def _remove(world: World, event: Event) -> None:
@@ -292,8 +318,8 @@ def _remove(world: World, event: Event) -> None:
     heapify(heap)
 
 
-def _recorded(world: World, number: int) -> tuple[Any, int] | None:
-    """The recorder that holds this message, and its place there."""
+def _find_record(world: World, number: int) -> tuple[Any, int] | None:
+    """Returns the recorder that holds this message, and the message's index in its ``sent``."""
     for recorder in world.recorders:
         place = bisect_left(recorder.sent, number, key=lambda row: row[0])
         if place < len(recorder.sent) and recorder.sent[place][0] == number:
@@ -301,30 +327,31 @@ def _recorded(world: World, number: int) -> tuple[Any, int] | None:
     return None
 
 
-def _note(world: World, event: Event, verb: str, *more: Any) -> None:
-    _, message, link, number = event[3]
+def _record_fault(world: World, event: Event, verb: str, *more: Any) -> None:
+    _, _, _, (_, message, link, number) = event
     kind = Parcel(link.src, link.dst, message).kind
     world.note("fault", link.src, verb, (link.dst, kind, number, *more))
 
 
-def _fate(world: World, number: int) -> str:
-    """What became of a message that is not on its way, for an error."""
+def _fate_text(world: World, number: int) -> str:
+    """Returns what became of a message that is not on its way, for an error."""
     if not 0 < number <= world.serial:
         return f"there has been no message {number} so far"
-    record = _recorded(world, number)
+    record = _find_record(world, number)
     if record is None:
         return f"no message {number} is on its way: it has arrived, was lost, or never was"
     recorder, place = record
     _, _, arrival, src, dst, _ = recorder.sent[place]
     fate, time = recorder.fates.get(number, ("", arrival))
-    what = f"message {number} from {src} to {dst}"
+    subject = f"message {number} from {src} to {dst}"
     if fate in ("", "duplicate"):
-        return f"{what} has arrived, at {arrival:.6g} s"
-    return f"{what} did not arrive ({fate}, at {time:.6g} s)"
+        return f"{subject} has arrived, at {arrival:.6g} s"
+    return f"{subject} did not arrive ({fate}, at {time:.6g} s)"
 
 
-def _others(world: World) -> str:
-    numbers = [str(event[1]) for event in _events(world)]
+def _in_flight_text(world: World) -> str:
+    """Returns which messages are on their way, for an error."""
+    numbers = [str(number) for _, number, _, _ in _deliveries(world)]
     if not numbers:
         return "nothing is on its way at the moment: pause the clock and step() until something is"
     more = f" and {len(numbers) - LISTED} more" if len(numbers) > LISTED else ""

@@ -1,7 +1,7 @@
 """Random faults that go on until they are ended, drawn from a seed of their own.
 
 The draws do not depend on the state of the cluster: the same seed names the same peers at the same distances in time,
-and passes over what is faulty already. The random numbers of the simulation itself are not used.
+and skips what is faulty already. The random numbers of the simulation itself are not used.
 """
 
 from __future__ import annotations
@@ -17,11 +17,13 @@ BETWEEN: Final = (0.5, 2.5)  # from one to the next
 LASTS: Final = (1.0, 4.0)  # until it is ended
 Pair = tuple[str, str]  # source and destination of a link
 Ended = tuple[str, tuple[str, ...]]  # the verb that ended a fault, and its peers
-End = Callable[[], Ended | None]  # ends a fault; None: somebody else has ended it before
+End = Callable[[], Ended | None]  # ends a fault; returns None if another call has ended it before
 
 
 class RandomFaults:
-    """One stretch of random faults, drawn from ``seed``. ``cause(world, verb, *arguments)`` causes a fault."""
+    """Causes faults drawn from ``seed``, while it is the world's ``random_faults``.
+
+    ``cause(world, verb, *arguments)`` is ``faults.cause``, which this module cannot import."""
 
     __slots__ = ("_cause", "_lasting", "_numbers", "_random", "_world", "seed")
 
@@ -31,7 +33,7 @@ class RandomFaults:
         self._cause = cause
         self._random = Seeds(seed).stream("weather")  # the name is part of the seed: another one, other faults
         self._numbers = count()
-        self._lasting: dict[int, End] = {}
+        self._lasting: dict[int, End] = {}  # the faults that last now, by their number
         world.at(world.now + FIRST, self._next)
 
     def end(self) -> list[Ended]:
@@ -41,10 +43,11 @@ class RandomFaults:
         return [ended for ended in done if ended is not None]
 
     def keep(self) -> None:
-        """The faults that last now will not be ended."""
+        """Keep the faults that last now: they will not be ended."""
         self._lasting.clear()
 
     def _next(self) -> None:
+        """Cause the next fault, and plan its end and the fault after it."""
         world, random = self._world, self._random
         if world.random_faults is not self:
             return
@@ -73,7 +76,8 @@ class RandomFaults:
         process = self._world.processes[names[0]]
         return self._stop("freeze", "thaw", process.id, lambda: not process.frozen)
 
-    def _stop(self, verb: str, back: str, peer: str, ended: Callable[[], bool]) -> End | None:
+    def _stop(self, verb: str, repair: str, peer: str, ended: Callable[[], bool]) -> End | None:
+        """Kill or freeze a running peer. Returns the function that undoes it with the verb ``repair``."""
         process = self._world.processes[peer]
         if process.frozen or not process.alive:
             return None
@@ -82,8 +86,8 @@ class RandomFaults:
         def end() -> Ended | None:
             if ended():
                 return None
-            self._cause(self._world, back, peer)
-            return back, (peer,)
+            self._cause(self._world, repair, peer)
+            return repair, (peer,)
 
         return end
 
@@ -92,18 +96,21 @@ class RandomFaults:
         return self._disconnect("isolate", (peer,), [(peer, other) for other in self._world.processes if other != peer])
 
     def _cut(self, names: list[str]) -> End | None:
-        return self._disconnect("cut", tuple(names), [(names[0], names[1])]) if len(names) == 2 else None
+        if len(names) != 2:  # the cluster has one peer
+            return None
+        a, b = names
+        return self._disconnect("cut", (a, b), [(a, b)])
 
     def _disconnect(self, verb: str, peers: tuple[str, ...], pairs: list[Pair]) -> End | None:
-        both = [way for a, b in pairs for way in ((a, b), (b, a))]
-        whole = [way for way in both if self._world.link(*way).cut is None]
-        if not whole:
+        directions = [link for a, b in pairs for link in ((a, b), (b, a))]
+        intact = [link for link in directions if self._world.link(*link).cut is None]
+        if not intact:
             return None
         self._cause(self._world, verb, *peers)
-        return lambda: self._heal(whole, peers)
+        return lambda: self._heal(intact, peers)
 
     def _heal(self, pairs: list[Pair], peers: tuple[str, ...]) -> Ended | None:
-        """Heal only what was cut here. What somebody else cut since, or a partition, stays."""
+        """Heal only the links that this fault has cut. Other cuts and partitions stay."""
         links = self._world.links
         cut = [pair for pair in pairs if links[pair].cut == "cut"]
         if not cut:

@@ -1,4 +1,4 @@
-"""The description of a fault verb, and those of the verbs that every protocol has. ``faults.py`` has what they do."""
+"""Describes the fault verbs of every protocol as data, for files, menus and labels. ``faults.py`` has what they do."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 
 class Description(NamedTuple):
-    """What files, frames, pictures and storms need to know of a verb.
+    """The description of one fault verb, which files, frames, pictures and storms read.
 
     ``peer_row`` and ``world_row`` are the arguments in its row, if that is about a peer or about the whole network;
     None: it has no such row. Each word names a check in ``timeline/schema.py``. With "?" the argument may be missing,

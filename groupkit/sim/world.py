@@ -1,4 +1,11 @@
-"""The simulated world: virtual clock, event queue, and seeded random streams."""
+"""The simulated world: virtual clock, event queue, and seeded random streams.
+
+This is a discrete-event simulation. An event is a function call at a virtual time, such as a timer or the arrival of a
+message. ``World.run_events`` takes the earliest event from a heap, sets the clock to its time, and calls it.
+
+The same seed and the same calls must give the same run. So events of one time run in the order of their serial
+numbers, all random numbers come from ``Seeds``, and alarms and watchers use neither serial nor random numbers.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.arguments import is_whole
 from groupkit.plain import short_repr
-from groupkit.sim.links import USUAL, DropRule, Link, Parcel, Receive, send_with_faults
+from groupkit.sim.links import USUAL, DropRule, Parcel, Receive, SimLink, send_with_faults
 from groupkit.sim.places import Latencies
 from groupkit.warning_types import PredicateWarning
 
@@ -22,6 +29,7 @@ if TYPE_CHECKING:
 TRIM_EVERY: Final = 20_000  # events between two checks of the recorders' sizes
 SAME: Final = 1e-9  # s: times that differ by less are one moment. The sum of ten times 0.1 is not exactly 1.0
 Event = tuple[float, int, Callable[..., None], tuple[Any, ...]]  # (time, serial number, function, arguments)
+ALARM_TIME: Final = 2  # the index of the time in an entry of ``World.alarms``
 
 
 class Seeds:
@@ -33,30 +41,30 @@ class Seeds:
     def __init__(self, seed: int) -> None:
         if not is_whole(seed):
             raise TypeError(f"seed is a whole number, not {seed!r} ({type(seed).__name__})")
-        self.seed = int(seed)  # of an integer of numpy's, Python's own
+        self.seed = int(seed)  # it may be an integer of numpy
         self._streams: dict[str, Random] = {}
         self._root = f"groupkit/{self.seed}"
 
     def branch(self, label: str) -> None:
-        """From now on all streams give other numbers, which depend on ``label``."""
+        """Reseed all streams, so that from now on they give other numbers, which depend on ``label``."""
         self._root += f"+{label}"
         for name, stream in self._streams.items():
             stream.seed(f"{self._root}/{name}")
 
     def stream(self, name: str) -> Random:
-        """The stream of this name, made at its first mention."""
+        """Returns the stream of this name, and creates it on first use."""
         stream = self._streams.get(name)
         if stream is None:
             stream = self._streams[name] = Random(f"{self._root}/{name}")
         return stream
 
     def of_peer(self, peer: str, life: int) -> PeerRandom:
-        """The random numbers of a user's node in one life of its peer."""
+        """Returns the random generator of a user's node, for one life of its peer."""
         return PeerRandom(f"{self._root}/node {peer} {life}")
 
 
 class PeerRandom(Random):
-    """As ``random.Random``, but sets have an order here, so that a choice from one is the same in each run."""
+    """A ``random.Random`` that sorts sets first, so that a choice from a set is the same in each run."""
 
     def choice(self, seq: Any) -> Any:
         return super().choice(_ordered(seq))
@@ -65,12 +73,12 @@ class PeerRandom(Random):
         return super().sample(_ordered(population), k, counts=counts)
 
     def shuffle(self, x: Any) -> Any:
-        """As ``random.shuffle``; of a set, which has no order, it returns a list."""
+        """Shuffle a list in place, as ``random.shuffle`` does. For a set, returns a shuffled list."""
         if not isinstance(x, Set):
             return super().shuffle(x)
-        row = _ordered(x)
-        super().shuffle(row)
-        return row
+        ordered = _ordered(x)
+        super().shuffle(ordered)
+        return ordered
 
     def choices(self, population: Any, *arguments: Any, **named: Any) -> list[Any]:
         return super().choices(_ordered(population), *arguments, **named)
@@ -90,23 +98,23 @@ def _nanoseconds(time: float) -> int:
 
 
 class Watcher(Protocol):
-    """Something that follows a world without changing it."""
+    """An observer that follows a world without changing it."""
 
     def look(self) -> None:
         """Called after each event, and after each call from outside."""
 
     def end(self, error: BaseException) -> None:
-        """The simulation is about to end. ``error`` is for code that waits."""
+        """Called just before the simulation ends. ``error`` is to be raised in code that still waits."""
 
 
-class Playback(Protocol):
-    """Recorded calls that are still to come. Each has a place between two events."""
+class CallPlayer(Protocol):
+    """Makes the recorded calls of a replay or fork, each at its place between two events."""
 
     def next_time(self) -> float:
-        """When the next call is due."""
+        """Returns the time at which the next call is due."""
 
     def run(self, until: float, most: int) -> int:
-        """As ``World.run``: it runs the events with ``run_events``, and makes its calls in between."""
+        """Replaces ``World.run``: runs the events with ``run_events``, and makes the calls in between."""
 
 
 class World:
@@ -121,13 +129,13 @@ class World:
 
     def __init__(self, seed: int = 0, latency: tuple[float, float] = USUAL) -> None:
         self.seeds = Seeds(seed)
-        self.built = Latencies(latency)
+        self.built = Latencies(latency)  # as the cluster was built
         self.latency = self.built  # of links yet to come: ``set_latency`` changes it
         self.now = 0.0
-        self.serial = 0
+        self.serial = 0  # the last serial number that was given to an event, a message or a drop rule
         self.heap: list[Event] = []
         self.events = 0  # how many have run: with the time, the exact place of an input in the run
-        self.alarms: list[tuple[int, int, float, Callable[[], None]]] = []  # see ``alarm``
+        self.alarms: list[tuple[int, int, float, Callable[[], None]]] = []  # a heap: nanosecond, number, time, action
         self._alarm_number = 0
         self._moments: dict[int, float] = {}  # see ``moment``: by nanosecond
         self._trim_at = TRIM_EVERY
@@ -139,12 +147,12 @@ class World:
         self.busy = False  # an event is running: calls of users from inside are refused
         self.processes: dict[str, Process] = {}
         self.writing: set[str] = set()  # the processes that wait for a slow disk
-        self.lost_writes: set[str] = set()  # those whose disk has lost acknowledged writes
-        self.links: dict[tuple[str, str], Link] = {}
+        self.lost_writes: set[str] = set()  # the processes whose disk has lost acknowledged writes
+        self.links: dict[tuple[str, str], SimLink] = {}  # by source and destination
         self.rules: list[DropRule] = []
         self.random_faults: RandomFaults | None = None  # while they last
         self.skipped_faults: set[float] = set()  # the times at which random faults do nothing, in a fork
-        self.playback: Playback | None = None  # in a replay or a fork
+        self.playback: CallPlayer | None = None  # in a replay or a fork
         self.recorders: list[Any] = []  # one for each group, see ``Recorder``
         self.history: list[tuple[Any, ...]] = []  # rows of no single group, for the recorders of later groups
         self.latency_random = self.seeds.stream("latency").random
@@ -165,17 +173,17 @@ class World:
         heappush(self.alarms, (_nanoseconds(time), self._alarm_number, time, action))
 
     def moment(self, time: float) -> float:
-        """``time``, or the time within a nanosecond of it that this method has returned before.
+        """Returns ``time``, or a time within a nanosecond of it that this method has returned before.
 
         Events that users plan for one moment so run in the order in which they were planned."""
         return self._moments.setdefault(_nanoseconds(time), time)
 
     def next_time(self) -> float:
-        """When the next event, alarm or recorded call is due; ``math.inf`` if there is none."""
-        event = self.heap[0][0] if self.heap else math.inf
+        """Returns the time of the next event, alarm or recorded call, or ``math.inf`` if there is none."""
+        due = self.heap[0][0] if self.heap else math.inf
         if self.playback is not None:
-            event = min(event, self.playback.next_time())
-        return min(event, self.alarms[0][2]) if self.alarms else event
+            due = min(due, self.playback.next_time())
+        return min(due, self.alarms[0][ALARM_TIME]) if self.alarms else due
 
     def run(self, until: float, most: int) -> int:
         """Run events up to and at ``until``, at most ``most`` of them, none after one that woke a task.
@@ -187,14 +195,14 @@ class World:
         return self.run_events(until, most)
 
     def run_events(self, until: float, most: int) -> int:
-        """As ``run``, without the calls of a playback."""
-        heap, alarms, left, before = self.heap, self.alarms, most, self.events
+        """Run events and alarms as ``run`` does, without the calls of a playback."""
+        heap, alarms, left, events_before = self.heap, self.alarms, most, self.events
         until += SAME
         self.woken = False
         self.busy = True
         try:
             while left:
-                limit = min(until, alarms[0][2] + SAME) if alarms else until
+                limit = min(until, alarms[0][ALARM_TIME] + SAME) if alarms else until
                 after_event = self.after_event
                 while heap:
                     time, number, action, arguments = heappop(heap)
@@ -205,24 +213,24 @@ class World:
                     left -= 1
                     action(*arguments)
                     if after_event is not None:
-                        self.events, self.busy = before + most - left, False
+                        self.events, self.busy = events_before + most - left, False
                         after_event()
                         self.busy = True
                     if self.watchers:
                         self.call_watchers()
                     if self.woken or not left:
                         return most - left
-                if not left or not alarms or alarms[0][2] > until:
+                if not left or not alarms or alarms[0][ALARM_TIME] > until:
                     break
                 _, _, time, alarm = heappop(alarms)
                 self.now = max(self.now, time)
-                self.events = before + most - left
+                self.events = events_before + most - left
                 alarm()
                 if self.woken:
                     break
         finally:
             self.busy = False
-            self.events = before + most - left
+            self.events = events_before + most - left
             if self.serial > self._trim_at:
                 self._trim_at = self.serial + TRIM_EVERY
                 self._moments = {key: time for key, time in self._moments.items() if time >= self.now}
@@ -232,7 +240,7 @@ class World:
 
     def ring_alarm(self, until: float) -> bool:
         """Run the next alarm alone, if it is due by ``until``. Returns whether it was."""
-        if not self.alarms or self.alarms[0][2] > until + SAME:
+        if not self.alarms or self.alarms[0][ALARM_TIME] > until + SAME:
             return False
         _, _, time, alarm = heappop(self.alarms)
         self.now, self.busy = max(self.now, time), True
@@ -243,14 +251,15 @@ class World:
         return True
 
     def call_watchers(self) -> None:
-        """Something may have changed."""
+        """Call ``look`` of every watcher, because something may have changed."""
         for watcher in list(self.watchers):
             watcher.look()
 
     def end_watchers(self, error: BaseException) -> None:
-        """Nothing will change any more. They can still read the last state."""
+        """Call the functions in ``before_end``, then ``end`` of every watcher. They can still read the last state."""
         while self.before_end:
-            self.before_end.popitem()[0]()
+            read_last_state, _ = self.before_end.popitem()
+            read_last_state()
         for watcher in list(self.watchers):
             watcher.end(error)
 
@@ -267,11 +276,11 @@ class World:
 
     # -- messages ------------------------------------------------------------------------------------------------------
 
-    def link(self, src: str, dst: str) -> Link:
-        """The link from ``src`` to ``dst``, made at its first mention."""
+    def link(self, src: str, dst: str) -> SimLink:
+        """Returns the link from ``src`` to ``dst``, and creates it on first use."""
         link = self.links.get((src, dst))
         if link is None:
-            link = self.links[src, dst] = Link(src, dst, *self.latency.between(src, dst))
+            link = self.links[src, dst] = SimLink(src, dst, *self.latency.between(src, dst))
             self.update_link(link)
         return link
 
@@ -279,13 +288,13 @@ class World:
         """Whether neither direction between two processes is cut."""
         return self.link(a, b).cut is None and self.link(b, a).cut is None
 
-    def update_link(self, link: Link) -> None:
-        """Call this after a change of the link, or of the process at its end."""
+    def update_link(self, link: SimLink) -> None:
+        """Update ``faulty`` and ``closed``. Call this after a change of the link, or of the process at its end."""
         link.faulty = link.cut is not None or link.loss + link.duplicate + link.reorder > 0
         process = self.processes.get(link.dst)
         link.closed = link.cut is not None or (process is not None and (process.frozen or not process.alive))
 
-    def send(self, link: Link, receive: Receive, to: Any, message: Any, recorder: Any) -> None:
+    def send(self, link: SimLink, receive: Receive, to: Any, message: Any, recorder: Any) -> None:
         """Send ``message`` over ``link``. At its arrival ``receive(to, message, link, number)`` runs.
 
         ``number`` is the serial number of that event. ``recorder`` may be None. This is the hot path of every run.
@@ -295,7 +304,7 @@ class World:
             return
         now = self.now
         time = now + link.low + link.span * self.latency_random()
-        if time < link.last:
+        if time < link.last:  # it must not overtake the message before it
             time = link.last
         link.last = time
         self.serial = number = self.serial + 1
@@ -303,8 +312,8 @@ class World:
         if recorder is not None:
             recorder.sent.append((number, now, time, link.src, link.dst, message.flat()))
 
-    def miss(self, receive: Receive, to: Any, message: Any, link: Link, number: int, recorder: Any) -> str:
-        """``message`` has arrived over a closed link. A frozen process receives it later; otherwise it is lost.
+    def miss(self, receive: Receive, to: Any, message: Any, link: SimLink, number: int, recorder: Any) -> str:
+        """Handle a message that has arrived over a closed link: a frozen process gets it later, otherwise it is lost.
 
         Returns why it is not received now: "cut", "frozen" or "down"."""
         process = self.processes[link.dst]

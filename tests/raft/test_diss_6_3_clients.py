@@ -9,11 +9,11 @@ from groupkit.raft.bonded import BondedRaft
 from groupkit.raft.config import ALL_RULES, ConsensusConfig
 from groupkit.raft.messages import Append, Forward, VoteReply
 from groupkit.raft.protocol import LEADER
-from groupkit.raft.requests import ClientRequests, Reading, Submission
+from groupkit.raft.requests import ClientRequests, ClientSubmission, ReadRequest
 from tests.raft.nodes import Nodes
 
 
-class Client(Submission):
+class Client(ClientSubmission):
     """Remembers what was reported of it."""
 
     def __init__(self, number: int, *commands: Any) -> None:
@@ -28,7 +28,7 @@ class Client(Submission):
             self.fate.append(event)
 
 
-class Asked(Reading):
+class Asked(ReadRequest):
     def __init__(self, number: int) -> None:
         self.fate: list[str] = []
         super().__init__(number, lambda: self.fate.append("ready"), lambda why: self.fate.append(why[0]))

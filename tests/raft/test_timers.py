@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, GroupKey, Network, reluctant
-from groupkit.raft.faults import timed
+from groupkit.raft.faults import hosts_with_timers
 
 
 def orphaned(count: int = 5, **options: Any) -> Cluster:
@@ -129,7 +129,7 @@ def test_groups_of_one_network_are_aligned_each_for_itself() -> None:
         key = GroupKey.from_secret("one" if name in "ab" else "two")
         network.peer(name).groups().with_key(key).with_state_machine(Counter()).join()
     network._world.run(1.0, 1000)
-    assert [[host.id for host in hosts] for hosts in timed(network._world)] == [["a", "b"], ["c", "d"]]
+    assert [[host.id for host in hosts] for hosts in hosts_with_timers(network._world)] == [["a", "b"], ["c", "d"]]
     network.align_timers()
     reported = [row[4] for row in network.peer("a")._network._world.history if row[3] == "align_timers"]
     assert [[name for name, _ in row] for row in reported] == [["a", "b"], ["c", "d"]]
