@@ -6,12 +6,10 @@ Both sides of a partition can elect a leader, even of the same term. So entries 
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any
 
 from groupkit.plain import Reason, Stamp
-from groupkit.raft.log import Ident, Log, common_prefix
+from groupkit.raft.log import common_prefix
 from groupkit.raft.messages import Append, AppendReply, PreVote, Snapshot, Vote, VoteReply
 from groupkit.raft.protocol import CANDIDATE, HEARD, LEADER, NO_PEERS, QUORUM, Progress, Raft, outcome_of
 
@@ -203,73 +201,3 @@ BondedRaft.handlers = {
     VoteReply: BondedRaft.handle_vote_reply,
     AppendReply: BondedRaft.handle_append_reply,
 }
-
-
-@dataclass(slots=True)
-class AckedSubmission:
-    """A submission whose client got the answer that it is committed."""
-
-    number: int
-    last: int  # index of the last command
-    place: tuple[int, int, int]  # term, first index, count
-    ident: Ident  # of the last command
-    lost: bool = False  # it is recorded as reverted
-
-
-class Acked:
-    """The acknowledged submissions of one peer, whose entries can still be lost to another history.
-
-    ``record("command", number, outcome, details)`` is called when that happens, and when they are committed again.
-    """
-
-    __slots__ = ("_committed", "_record", "doubtful")
-
-    def __init__(self, record: Callable[..., None]) -> None:
-        self._record = record
-        self._committed: list[AckedSubmission] = []
-        self.doubtful: list[AckedSubmission] = []  # to be checked when this peer has committed their indexes again
-
-    def add(self, number: int, place: tuple[int, int, int], ident: Ident) -> None:
-        """Note that a client got the answer that its commands are committed."""
-        _, first, count = place
-        self._committed.append(AckedSubmission(number, first + count - 1, place, ident))
-
-    def doubt(self) -> None:
-        """Mark all submissions as doubtful, because the committed index begins again at 0 or at a snapshot."""
-        self.doubtful += self._committed
-        self._committed = []
-
-    def removed(self, first: int) -> None:
-        """Record as reverted the submissions whose entries were removed, from index ``first`` on."""
-        gone = [acked for acked in self._committed if acked.last >= first]
-        if gone:
-            self._committed = [acked for acked in self._committed if acked.last < first]
-            self.doubtful += gone
-        for acked in self.doubtful:
-            if acked.last >= first and not acked.lost:
-                self._lose(acked)
-
-    def reached(self, old: int, index: int, log: Log) -> None:
-        """Check the doubtful submissions up to ``index``, to which the committed index has moved from ``old``."""
-        doubtful, self.doubtful = self.doubtful, []
-        newly = log.entries[max(old - log.base, 0) : max(index - log.base, 0)]
-        index_of = {ident: at for at, (_, _, ident) in enumerate(newly, max(old, log.base) + 1)}
-        for acked in doubtful:
-            term, _, count = acked.place
-            if acked.lost and acked.ident in index_of:  # it was sent to several leaders, so another history has it too
-                acked.last = index_of[acked.ident]
-                term = log.term_at(acked.last)
-                acked.place = (term, acked.last - count + 1, count)
-            if acked.last <= index and log.known_term_at(acked.last) == term:
-                self._committed.append(acked)
-                if acked.lost:
-                    acked.lost = False
-                    self._record("command", acked.number, "committed", acked.place)
-                continue
-            self.doubtful.append(acked)
-            if acked.last <= index and not acked.lost:
-                self._lose(acked)
-
-    def _lose(self, acked: AckedSubmission) -> None:
-        acked.lost = True
-        self._record("command", acked.number, "reverted", ("acknowledged_then_lost", acked.last))
