@@ -25,6 +25,7 @@ MODULES: Final = frozenset(  # of earlier versions, with classes that pickles ma
 )  # fmt: skip
 RENAMED: Final = {  # old path -> new path. A module that stays goes on exporting the classes that have left it.
     "groupkit.check.histories": "groupkit.check.formats",
+    "groupkit.check.work": "groupkit.check.monitor",
     "groupkit.checks": "groupkit.arguments",
     "groupkit.cluster.between_cells": "groupkit.cluster.waits.between_cells",
     "groupkit.cluster.callbacks": "groupkit.cluster.widget_callbacks",

@@ -9,7 +9,8 @@ from numbers import Integral, Real
 from typing import Any, Protocol
 
 from groupkit.check.short_text import short_repr, short_text, time_text
-from groupkit.check.values import Token, same, token
+from groupkit.check.values import Token, token
+from groupkit.check.values import same as same  # TEMPORARY
 
 
 @dataclass(frozen=True, slots=True)

@@ -144,6 +144,9 @@ class CallBar:
     effect: float | None  # when the call took effect, if it is in the order
 
 
+Bar = CallBar  # the name in pickles of earlier versions
+
+
 @dataclass(frozen=True, slots=True)
 class Drawing:
     """The layout that the SVG picture and the matplotlib plot share."""

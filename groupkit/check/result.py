@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.check.doubts import doubt, warn_user
 from groupkit.check.models import Operation
-from groupkit.check.picture import WIDTH, CallBar, Drawing, lay_out, plot, svg
+from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
+from groupkit.check.picture import Bar as Bar  # pickles may name it here
 from groupkit.check.short_text import short_repr, short_text, time_text
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 LINES_SHOWN, BARS_SHOWN = 12, 30  # of the failing prefix, as text and in a cell's output
-Bar = CallBar  # the name in pickles of earlier versions
 
 
 class Undecided(RuntimeError):

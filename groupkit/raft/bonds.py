@@ -327,11 +327,8 @@ class Pair:
         passes = able and link.cut is None and not world.dropped(src.id, dst.id, PING)
         if passes and (not link.loss or world.seeds.stream("bonds").random() >= link.loss):
             end.heard = world.now
-        if (
-            dst.awake
-            and world.now >= end.heard + _timeout(dst)
-            and not (self._has_named_voters and self._hears(src, dst))
-        ):
+        timed_out = dst.awake and world.now >= end.heard + _timeout(dst)
+        if timed_out and not (self._has_named_voters and self._hears(src, dst)):
             self._send(dst, src, Bye(end.serial, dst.group))
             self._drop(dst, src, ("missed_heartbeats", dst.spec.config.max_missed_heartbeats, src.id))
             return True

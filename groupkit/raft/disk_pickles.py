@@ -188,16 +188,11 @@ def _attribute(owner: Any, name: str) -> _DataStandInType:
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
     attribute = getattr(real, name, None) if isinstance(real, type) else None
     if real is the_owner:
-        attribute = next(
-            (getattr(machine, name) for machine in _machines() if _is_users_code(getattr(machine, name, None))), None
-        )
+        methods = (getattr(machine, name, None) for machine in _machines())
+        attribute = next(filter(_is_users_code, methods), None)
     of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
-    if not (
-        is_zone
-        or of_data
-        or isinstance(attribute, enum.Enum)
-        or _is_users_code(getattr(attribute, "__func__", attribute))
-    ):
+    function = getattr(attribute, "__func__", attribute)  # of a class method
+    if not (is_zone or of_data or isinstance(attribute, enum.Enum) or _is_users_code(function)):
         raise NotData(f"the attribute {name!r} of an object")
     return _stand_in(name, None, is_zone)
 

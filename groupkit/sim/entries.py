@@ -76,8 +76,8 @@ def shared_copy(entries: Sequence[Any], earlier: Sequence[Any]) -> Sequence[Any]
         before = tuple(earlier)
         for place in compress(count(), map(is_not, entries, before)):  # a disk in a file gives new objects
             new, old = entries[place], before[place]
-            new_term, old_term = new[0], old[0]
-            if new_term != old_term or stable_repr(new) != stable_repr(old):
+            terms_differ = new[0] != old[0]
+            if terms_differ or stable_repr(new) != stable_repr(old):
                 kept = place
                 break
     return tuple(entries) if kept < FEW else SharedEntries(earlier, kept, tuple(islice(entries, kept, None)))

@@ -102,8 +102,8 @@ class RandomFaults:
         return self._disconnect("cut", (a, b), [(a, b)])
 
     def _disconnect(self, verb: str, peers: tuple[str, ...], pairs: list[Pair]) -> End | None:
-        directions = [link for a, b in pairs for link in ((a, b), (b, a))]
-        intact = [link for link in directions if self._world.link(*link).cut is None]
+        directions = [pair for a, b in pairs for pair in ((a, b), (b, a))]
+        intact = [pair for pair in directions if self._world.link(*pair).cut is None]
         if not intact:
             return None
         self._cause(self._world, verb, *peers)

@@ -181,7 +181,10 @@ class OrderSearch:
             if len(rest) == len(waiting):
                 break
             first = waiting[0]
-            waiting = tuple(rest) if rest and rest[0] == first else table.arrive(rest, table.called_by[first])
+            if rest and rest[0] == first:
+                waiting = tuple(rest)
+            else:  # the first return is later now, so more operations may wait
+                waiting = table.arrive(rest, table.called_by[first])
         return waiting, tuple(placed)
 
     def _after(self, state: int, kind: int) -> int:

@@ -130,11 +130,8 @@ class Lookahead:
         last = self._lost.get((current, following))
         if last is None:
             assert self._needed is not None
-            call_ranks, met_now, met_later = (
-                self._needed.call_ranks,
-                self._needed.span(current),
-                self._needed.span(following),
-            )
+            call_ranks = self._needed.call_ranks
+            met_now, met_later = self._needed.span(current), self._needed.span(following)
             last = max((call_ranks[need] for need in met_now if need not in met_later), default=-1)
             self._lost[current, following] = last
         return last
@@ -217,15 +214,16 @@ class Lookahead:
         spans = [(timed.call, inf if timed.ret is None else timed.ret, kind) for timed, kind in table.all()]
         writers = sorted((call, end) for call, end, kind in spans if kind in avoided)
         calls = [call for call, _ in writers]
-        latest = list(accumulate((end for _, end in writers), max))
+        latest = list(accumulate((end for _, end in writers), max))  # the latest end among the writers up to each
         for call, end, kind in spans:
             if kind in dead_writes and kind not in ending:
-                earlier = bisect_left(calls, end)
+                earlier = bisect_left(calls, end)  # how many writers are called before this dead write ends
                 if earlier and latest[earlier - 1] > call:
                     ending.add(kind)
         return frozenset(ending)
 
     def _sources_of(self, current: Token, needed: NeededStates) -> Sources:
+        """Returns the operations that can write this state again."""
         sources = self._sources.get(current)
         if sources is None:
             table = self._table
