@@ -28,14 +28,14 @@ _BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
 _BY_NAME: Final = (type, FunctionType, BuiltinFunctionType)
 
 
-def same(value: Any, other: Any) -> bool:
+def same(one: Any, other: Any) -> bool:  # a released name, with these arguments, in groupkit.machines
     """Whether two values are equal: by ``==``, or because they hold the same (a NaN, objects without an ``==``)."""
     try:
-        if value is other or value == other:
+        if one is other or one == other:
             return True
     except Exception:  # an == of the user's own
         pass
-    return fingerprint(value)[0] == fingerprint(other)[0]
+    return fingerprint(one)[0] == fingerprint(other)[0]
 
 
 def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
