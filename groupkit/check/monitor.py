@@ -1,0 +1,67 @@
+"""Watches a long check or a long read: enforces ``max_memory``, and reports progress on standard error."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Iterator
+from time import monotonic
+from typing import Final, TypeVar
+
+from groupkit.check.short_text import short_repr
+
+T = TypeVar("T")
+MAX_MEMORY: Final = 1_000_000_000  # bytes
+POLL_EVERY: Final = 0.02  # seconds; a short check never asks the system
+REPORT_EVERY: Final = 5.0  # seconds
+
+
+class MemoryBound(MemoryError):
+    """The work needs more than ``max_memory``."""
+
+
+class WorkMonitor:
+    """Monitors one read or check. Sets ``out_of_memory`` when the process has grown by more than ``max_memory``."""
+
+    def __init__(self, max_memory: float = MAX_MEMORY, quiet: bool = False) -> None:
+        if isinstance(max_memory, bool) or not isinstance(max_memory, int | float) or not max_memory >= 1e6:
+            raise ValueError(f"max_memory is a number of bytes from 1e6, such as 4e9, not {short_repr(max_memory)}")
+        self.out_of_memory = False
+        self._max_memory, self._quiet = max_memory, quiet
+        self._began = self._polled = self._reported = monotonic()
+        self._baseline: int | None = None  # the bytes in use at the first measurement
+
+    @property
+    def limit_message(self) -> str:
+        """The end of a sentence that names the memory limit and how to raise it."""
+        megabytes = self._max_memory / 1e6
+        return f"needs more than {megabytes:,.0f} MB of memory; max_memory= (--max-memory) raises this bound"
+
+    def poll(self, template: str, count: int) -> None:
+        """Measures the memory and prints ``template.format(count)``, each if it is due. Call it often."""
+        now = monotonic()
+        if now - self._polled < POLL_EVERY:
+            return
+        self._polled, used = now, _memory()
+        self._baseline = self._baseline or used
+        self.out_of_memory = used - self._baseline > self._max_memory
+        if now - self._reported >= REPORT_EVERY and not self._quiet:
+            self._reported = now
+            print(f"{template.format(count)} in {now - self._began:.0f} s", file=sys.stderr, flush=True)
+
+    def track(self, items: Iterable[T], template: str) -> Iterator[T]:
+        """Yields the items, and polls between them. Raises ``MemoryBound`` when the memory limit is reached."""
+        for count, item in enumerate(items, 1):
+            if not count % 256:
+                self.poll(template, count)
+                if self.out_of_memory:
+                    raise MemoryBound(f"the history {self.limit_message}")
+            yield item
+
+
+def _memory() -> int:
+    """Returns the bytes that this process uses; in a browser, an estimate."""
+    try:
+        import psutil
+    except ImportError:
+        return 100 * sys.getallocatedblocks()
+    return int(psutil.Process().memory_info().rss)
