@@ -47,6 +47,7 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit.cluster.raft_cluster": "groupkit.cluster.protocols.raft_cluster",
     "groupkit.cluster.replay": "groupkit.cluster.replays.replay",
     "groupkit.cluster.source_writer": "groupkit.codegen.source_writer",
+    "groupkit.cluster.summary": "groupkit.cluster.views",
     "groupkit.cluster.voters": "groupkit.cluster.groups.voters",
     "groupkit.cluster.when": "groupkit.cluster.waits.when",
     "groupkit.exercises.archives": "groupkit.exercises.classroom.archives",

@@ -10,8 +10,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Never, Self
 
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
-from groupkit.cluster import posted_calls, summary
+from groupkit.cluster import posted_calls, views
 from groupkit.cluster.groups.group import Group
+from groupkit.cluster.links import Dropping
+from groupkit.cluster.links import Link as Link  # TEMPORARY
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
 from groupkit.cluster.protocols.nodes import NodeProtocol
 from groupkit.cluster.protocols.raft import RaftProtocol
@@ -32,8 +34,7 @@ from groupkit.sim.world import World
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.sim.links import DropRule, Parcel
-    from groupkit.sim.links import Link as SimLink
+    from groupkit.sim.links import Parcel
     from groupkit.sim.recorder import Recorder
     from groupkit.timeline.timeline import Timeline
     from groupkit.timeline.violation import Violation
@@ -51,101 +52,6 @@ OTHER_WORDS: Final = {
     "split": "cluster.partition({a, b})",
     "unfreeze": "cluster.thaw(peer)",
 }
-
-
-def _fraction(name: str, doc: str) -> Any:
-    """An attribute of a ``Link`` that can be set."""
-
-    def read(link: Link) -> Any:
-        return getattr(link._link, name)
-
-    def write(link: Link, value: float) -> None:
-        link._run.do("link", link.src, link.dst, name, value)
-
-    return property(read, write, doc=doc)
-
-
-class Link(HelpfulHandle):
-    """The link from one peer to another, in that direction only. Setting an attribute takes effect at once.
-
-    ``latency``: seconds, or (low, high); ``loss``, ``duplicate``, ``reorder``: fractions from 0 to 1.
-    """
-
-    __slots__ = ("_link", "_run")
-    cut = Misplaced()
-
-    def __init__(self, run: Run, link: SimLink) -> None:
-        self._run = run
-        self._link = link
-
-    @property
-    def src(self) -> PeerId:
-        """Where it begins."""
-        return PeerId(self._link.src)
-
-    @property
-    def dst(self) -> PeerId:
-        """Where it ends."""
-        return PeerId(self._link.dst)
-
-    @property
-    def is_cut(self) -> bool:
-        """Whether nothing passes."""
-        return self._link.cut is not None
-
-    @property
-    def latency(self) -> tuple[float, float]:
-        """(low, high) in seconds: each message takes a time drawn evenly from between them."""
-        return self._link.low, self._link.low + self._link.span
-
-    @latency.setter
-    def latency(self, value: float | tuple[float, float]) -> None:
-        self._run.do("link", self._link.src, self._link.dst, "latency", value)
-
-    loss = _fraction("loss", "The fraction of messages that is lost.")
-    duplicate = _fraction("duplicate", "The fraction of messages that arrives twice.")
-    reorder = _fraction("reorder", "The fraction of messages that is held up and may be overtaken.")
-
-    def _where(self, name: str) -> str:
-        ends = f"{self._link.src!r}, {self._link.dst!r}"
-        return {
-            "cut": f"cluster.cut({ends}) for both directions, or cluster.cut({ends}, one_way=True) for this one",
-            "heal": f"cluster.heal({ends})",
-            "delay": "link.latency",
-            "drop": "link.loss",
-        }.get(name, "")
-
-    def __repr__(self) -> str:
-        low, high = self.latency
-        cut = ", cut" if self.is_cut else ""
-        return (
-            f"<link {self.src}→{self.dst}: {low * 1000:g}–{high * 1000:g} ms, loss {self.loss:g}, "
-            f"duplicate {self.duplicate:g}, reorder {self.reorder:g}{cut}>"
-        )
-
-
-class Dropping(Handle):
-    """A rule that drops messages; ``remove()`` ends it."""
-
-    __slots__ = ("_rule", "_run")
-
-    def __init__(self, run: Run, rule: DropRule) -> None:
-        self._run = run
-        self._rule = rule
-
-    @property
-    def active(self) -> bool:
-        """Whether it still drops; a predicate that raised was switched off."""
-        return self._rule.active
-
-    def remove(self) -> None:
-        """Drop nothing more. Twice is harmless."""
-        self._run.pump.check_caller("remove()")
-        self._run.journal("undrop", self._rule.name)
-        faults.undrop(self._run.world, self._rule)
-
-    def __repr__(self) -> str:
-        return f"<drop rule {self._rule.name!r}, {'active' if self.active else 'over'}>"
 
 
 class Network(HelpfulHandle):
@@ -486,8 +392,8 @@ class Network(HelpfulHandle):
         return self._protocol.history(weak=weak)
 
     def view(self, *, wires: bool = True) -> dict[str, Any]:
-        """The current state of all peers as plain data, see ``groupkit.cluster.summary``. Never waits."""
-        return summary.view(self._run, self._protocol.view(), wires=wires)
+        """The current state of all peers as plain data, see ``groupkit.cluster.views``. Never waits."""
+        return views.view(self._run, self._protocol.view(), wires=wires)
 
     # -- the end
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.arguments import is_whole
 from groupkit.cluster.groups.group import Group
-from groupkit.cluster.invariants import ReadOnly
+from groupkit.cluster.protocols.node_views import ReadOnly
 from groupkit.plain import PeerId
 from groupkit.runtime.handles import HelpfulHandle
 from groupkit.timeline.verbs import PEER_VERBS

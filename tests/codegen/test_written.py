@@ -14,7 +14,7 @@ import pytest
 
 from groupkit import KeyValue
 from groupkit.check import KeyValueModel
-from groupkit.cluster.as_python import written
+from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.faults import Flood
 
 

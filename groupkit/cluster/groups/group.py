@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import html
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
-from groupkit.arguments import is_whole, seconds
-from groupkit.cluster import status, summary
+from groupkit.arguments import seconds
+from groupkit.cluster import html_tables, status
 from groupkit.cluster.errors import CommandError, NoCommands, as_timeout, command_error
 from groupkit.cluster.groups import queries, voters
+from groupkit.cluster.groups.bonds import Bonds
 from groupkit.cluster.run import timeline_of
-from groupkit.cluster.waits import missed_changes
 from groupkit.plain import Names, PeerId, Reason, checked, copied, short_repr
 from groupkit.raft.machine import check_command
 from groupkit.raft.protocol import LEADER, LOG
@@ -303,129 +302,12 @@ class Group(Handle):
         return f"<Group {self.id().short()} at {self._member.describe()}>"
 
     def _repr_html_(self) -> str:
-        return summary.of_group(self._host, self._member.ended)
+        return html_tables.of_group(self._host, self._member.ended)
 
 
 def member_of(group: Group) -> Member:
     """What is behind a group, for ``when.py``."""
     return group._member
-
-
-# -- group.bonds()
-
-
-class Bond(Handle):
-    """The connection of a peer with another peer of its group."""
-
-    __slots__ = ("_group", "_peer", "_serial")
-
-    def __init__(self, group: Group, peer: str, serial: int) -> None:
-        self._group = group
-        self._peer = peer
-        self._serial = serial
-
-    def peer_id(self) -> PeerId:
-        """The peer on the other side."""
-        return PeerId(self._peer)
-
-    def id(self) -> int:
-        """The number of the connection. It is the same on both sides; a new connection gets a new number."""
-        return self._serial
-
-    def is_up(self) -> bool:
-        """Whether this connection is still up on this side."""
-        end = self._group._host.bonds.get(self._peer)
-        return end is not None and end.serial == self._serial
-
-    def cut(self) -> None:
-        """Cut the link between the two peers, both ways. The bond ends after some missed heartbeats."""
-        self._group.network.cut(self._group.peer_id(), self._peer)
-
-    def heal(self) -> None:
-        """Heal the link between the two peers. If the bond has ended, they make a new one."""
-        self._group.network.heal(self._group.peer_id(), self._peer)
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, Bond) and (self._serial, self._peer) == (other._serial, other._peer)
-
-    def __hash__(self) -> int:
-        return hash((self._serial, self._peer))
-
-    def __repr__(self) -> str:
-        state = "up" if self.is_up() else "down"
-        return f"<bond {self._serial} of {self._group.peer_id()} with {self._peer}, {state}>"
-
-
-class Bonds(Handle):
-    """The present bonds of a peer, ordered by peer id; ``bonds["b"]`` is one of them.
-
-    An iteration does not see changes meanwhile.
-
-    >>> group = Cluster(3)["a"].group
-    >>> await group.when().online()
-    >>> [bond.peer_id() for bond in group.bonds()]
-    [PeerId('b'), PeerId('c')]
-    """
-
-    __slots__ = ("_group",)
-
-    def __init__(self, group: Group) -> None:
-        self._group = group
-
-    def __iter__(self) -> Iterator[Bond]:
-        return self.iter()
-
-    def iter(self) -> Iterator[Bond]:
-        """An iterator over the present bonds."""
-        ends = self._group._host.bonds
-        return iter([Bond(self._group, peer, ends[peer].serial) for peer in sorted(ends)])
-
-    def __len__(self) -> int:
-        return len(self._group._host.bonds)
-
-    def __contains__(self, peer: object) -> bool:
-        name = peer.peer_id() if isinstance(peer, Bond) else getattr(peer, "id", peer)
-        return isinstance(name, str) and name in self._group._host.bonds
-
-    def get(self, peer: str) -> Bond | None:
-        """The present bond with ``peer``, or None. An unknown peer is ``UnknownPeer``."""
-        name = self._group._member.name(peer)
-        end = self._group._host.bonds.get(name)
-        return None if end is None else Bond(self._group, name, end.serial)
-
-    def __getitem__(self, peer: Any) -> Bond:
-        """The present bond with ``peer``, or the one at this position. ``LookupError`` if there is none."""
-        if is_whole(peer):
-            if not -len(self) <= peer < len(self):
-                raise IndexError(f"there is no bond at position {peer} of {self!r}")
-            return list(self)[int(peer)]
-        bond = self.get(peer)
-        if bond is None:
-            ends = f"{self._group._host.id!r}, {self._group._member.name(peer)!r}"
-            raise KeyError(
-                f"there is no bond with {peer} in {self!r}. A bond needs two running peers and whole links; for the "
-                f"links, use cluster.cut({ends}) and cluster.heal({ends})"
-            )
-        return bond
-
-    def _ipython_key_completions_(self) -> list[str]:
-        """What the Tab key offers after ``bonds["``."""
-        return sorted(self._group._host.bonds)
-
-    def changed(self, *, timeout: float | None = None) -> Wait[Bonds]:
-        """Waits for the next change: a bond comes up or goes down. The result is this view."""
-        wait: Wait[Bonds] = self._group._member.future("bonds().changed()", timeout, change=missed_changes.BONDS, of="")
-        self._group._member.changes().bonded.add(wait, lambda: self)
-        return wait
-
-    def __repr__(self) -> str:
-        names = ", ".join(sorted(self._group._host.bonds)) or "nobody"
-        return f"<bonds of {self._group.peer_id()}: {names}>"
-
-    def _repr_html_(self) -> str:
-        rows = "".join(f"<tr><td>{html.escape(bond.peer_id())}</td><td>{bond.id()}</td></tr>" for bond in self.iter())
-        me = html.escape(self._group.peer_id())
-        return f"<table><caption>bonds of {me}</caption><tr><th>peer</th><th>bond</th></tr>{rows}</table>"
 
 
 # -- helpers

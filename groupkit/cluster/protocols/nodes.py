@@ -8,7 +8,7 @@ from inspect import signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from groupkit.arguments import seconds
-from groupkit.cluster import summary
+from groupkit.cluster import html_tables
 from groupkit.cluster.client_history import NodeHistory, operation_of
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
 from groupkit.cluster.peer import checked_peers
@@ -235,7 +235,7 @@ class NodeProtocol:
             online = "no" if not host.process.alive else "frozen" if host.process.frozen else "yes"
             shown = attributes(host.node) if host.process.alive else {}
             values = [value_text(shown[name]) if name in shown else "" for name in names]
-            rows.append(summary.cells(map(escape, [host.id, host.protocol, online, *values])))
+            rows.append(html_tables.cells(map(escape, [host.id, host.protocol, online, *values])))
         return "", ["peer", "class", "online", *names], rows
 
 

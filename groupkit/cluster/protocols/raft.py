@@ -8,12 +8,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 from weakref import WeakValueDictionary
 
-from groupkit.cluster import summary
+from groupkit.cluster import views
 from groupkit.cluster.client_history import RaftHistory, operations
 from groupkit.cluster.groups.builder import GroupBuilder
 from groupkit.cluster.groups.group import Group
 from groupkit.cluster.groups.member import Member
-from groupkit.cluster.invariants import OF_RAFT
+from groupkit.cluster.protocols.node_views import OF_RAFT
 from groupkit.cluster.waits.changes import PeerChanges
 from groupkit.plain.objects import copy_to_read
 from groupkit.raft.config import ConsensusConfig, Rules
@@ -155,7 +155,7 @@ class RaftProtocol:
     def view(self) -> dict[str, dict[str, Any]]:
         """The state of each peer as plain data, see ``Network.view``."""
         hosts = sorted(self.members(), key=lambda host: (host.id, host.group))
-        return {host.id: summary.view_of(host) for host in hosts}
+        return {host.id: views.view_of(host) for host in hosts}
 
     def history(self, *, weak: bool = True) -> list[Operation]:
         """All commands and queries with their results."""

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit import machines
 from groupkit.arguments import check_function, choice
-from groupkit.cluster import summary
+from groupkit.cluster import html_tables
 from groupkit.cluster.groups.builder import group_id
-from groupkit.cluster.invariants import RaftNode
 from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
+from groupkit.cluster.protocols.node_views import RaftNode
 from groupkit.cluster.protocols.raft import RaftProtocol
 from groupkit.cluster.waits import obstacles
 from groupkit.nodes.node import Nodes
@@ -191,8 +191,8 @@ class RaftCluster(RaftProtocol):
         hosts = sorted(self.led(), key=lambda host: host.id)
         changes = self.run.changes  # None after the end
         state = f"led by <b>{escape(leader)}</b>" if leader else escape(changes.no_leader() if changes else "")
-        caption = f"{state} · {self.quorum.value} quorum{summary.rules_off(self._rules)}"
-        return caption, summary.COLUMNS, [summary.row_of(host, bold=host.id == leader) for host in hosts]
+        caption = f"{state} · {self.quorum.value} quorum{html_tables.rules_off(self._rules)}"
+        return caption, html_tables.COLUMNS, [html_tables.row_of(host, bold=host.id == leader) for host in hosts]
 
 
 # -- the arguments of Cluster

@@ -1,0 +1,69 @@
+"""Read-only views of nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from groupkit.nodes.node import Node
+from groupkit.plain import opened, short_repr
+
+if TYPE_CHECKING:
+    from groupkit.raft.host import RaftHost
+
+
+class ReadOnly:
+    """A copy of a node's attributes at one moment. What its class defines, such as properties, works on the copy."""
+
+    _name: str
+    _class: type
+
+    def __init__(self, name: str, attributes: Mapping[str, Any], cls: type = object) -> None:
+        self.__dict__.update(attributes, _name=name, _class=cls)
+
+    def __getattr__(self, name: str) -> Any:
+        if "_class" not in self.__dict__:  # copy and pickle ask before they have set any attribute
+            raise AttributeError(name)
+        if not name.startswith("_"):
+            for owner in self._class.__mro__:
+                if name in vars(owner) and owner is not Node:
+                    found = vars(owner)[name]
+                    return found.__get__(self, type(self)) if hasattr(found, "__get__") else found
+        raise AttributeError(f"{self._name} has no {name}: this is a copy of its attributes")
+
+    def __setattr__(self, name: str, value: object) -> NoReturn:
+        raise AttributeError(f"this is a copy of {self._name}, taken when you asked: setting {name} would do nothing")
+
+    def __repr__(self) -> str:
+        shown = ", ".join(f"{name}={short_repr(value, 60)}" for name, value in vars(self).items() if name[0] != "_")
+        return f"<{self._name}: {shown}>"
+
+
+OF_RAFT: Final[Mapping[str, Callable[[RaftHost], Any]]] = {
+    "id": lambda host: host.id,
+    "role": lambda host: host.node.role,
+    "term": lambda host: int(host.node.term),
+    "leader": lambda host: host.node.leader,
+    "log": lambda host: [(int(term), opened(command)) for term, command, _ in host.node.log.entries],
+    "committed": lambda host: host.committed,
+    "machine": lambda host: host.replica.machine,
+}
+
+
+class RaftNode:
+    """A peer of groupkit's own Raft, as conditions and invariants see it, with the attributes of ``OF_RAFT``.
+
+    ``log`` has (term, command) of each entry that is not in a snapshot. Only read the ``machine``."""
+
+    __slots__ = ("_host",)
+
+    def __init__(self, host: RaftHost) -> None:
+        self._host = host
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in OF_RAFT:
+            raise AttributeError(f"a peer of groupkit's own Raft has no {name!r}, but {', '.join(OF_RAFT)}")
+        return OF_RAFT[name](self._host)
+
+    def __repr__(self) -> str:
+        return f"<{self.id}: {self.role} of term {self.term}>"
