@@ -1,1 +1,7 @@
-"""codegen"""
+"""Writes Python source for the cells and scripts that groupkit prints. Start with ``source_writer.py``.
+
+- ``source_writer.py``: writes a value as an expression.
+- ``preamble.py``: writes the imports and definitions that such expressions need.
+- ``find_source.py``: finds the statements with which a script or a notebook has defined a name.
+- ``import_paths.py``: imports a user's file, and writes the lines that import it in a script.
+"""

@@ -1,4 +1,8 @@
-"""Finds the source of what was defined in a script or a notebook, so that another script can define it, too."""
+"""Finds the source of what was defined in a script or a notebook, so that another script can define it, too.
+
+``MainModule`` parses the cells that have run, or the script up to its running line. For each name it notes the
+top-level statement that defined it last, and those that have changed it since, such as ``x.append(1)``.
+"""
 
 from __future__ import annotations
 import __future__
@@ -16,37 +20,37 @@ from groupkit.bytecode import globals_set
 
 DEFINITIONS: Final = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
-ANNOTATIONS: Final = "from __future__ import annotations"
-LAZY: Final = __future__.annotations.compiler_flag
+FUTURE_IMPORT: Final = "from __future__ import annotations"
+LAZY_ANNOTATIONS: Final = __future__.annotations.compiler_flag
 
 
 class Statement(NamedTuple):
-    """A statement at the top level. What a ``block`` sets cannot be told from its text."""
+    """A statement at the top level of a script or a cell."""
 
     text: str
     code: CodeType
-    block: bool
+    block: bool  # such as ``if`` or ``for``: its text does not show which values it has set
 
 
-class Main:
-    """What has run at the top level of ``__main__``. ``lazy``: its annotations are not evaluated.
-
-    ``places`` has for each name the statement that defined it last, and those that have changed it since."""
+class MainModule:
+    """The statements that have run at the top level of ``__main__``, and the names that they define."""
 
     def __init__(self) -> None:
         self.variables = vars(sys.modules["__main__"])
         self.statements: list[Statement] = []
-        self.places: dict[str, list[int]] = {}
-        self.lazy = False
+        self.places: dict[str, list[int]] = {}  # for each name, the positions in ``statements`` that make its value
+        self.lazy = False  # whether ``from __future__ import annotations`` has run
         for cell in self._cells():
             with suppress(SyntaxError, ValueError):  # a cell that did not run either
                 self._read(cell)
 
     def _cells(self) -> list[str]:
+        """Returns the source of each cell that IPython has run, or that of the script as a single cell."""
         file = str(self.variables.get("__file__", ""))
         return list(self.variables.get("In", ())) or ["".join(linecache.getlines(file))]
 
     def _read(self, cell: str) -> None:
+        """Add the statements of a cell that have run. A ``%%time`` cell counts as its body."""
         lines, running = cell.splitlines(), self._running_line(cell)
         for node in ast.parse(cell).body:
             if node.lineno > running:
@@ -60,7 +64,7 @@ class Main:
                     self._add(node, lines)
 
     def _running_line(self, cell: str) -> int:
-        """The last line that has begun to run."""
+        """Returns the line at which ``cell`` is running now, or ``sys.maxsize`` if it is not running."""
         for frame, line in walk_stack(sys._getframe()):
             at_top = frame.f_globals is self.variables and frame.f_code.co_name == "<module>"
             if at_top and "".join(linecache.getlines(frame.f_code.co_filename)).strip() == cell.strip():
@@ -68,7 +72,8 @@ class Main:
         return sys.maxsize
 
     def _add(self, node: ast.stmt, lines: list[str]) -> None:
-        first = min(one.lineno for one in (node, *getattr(node, "decorator_list", ())))
+        """Add a statement, and note which names it defines and which it changes."""
+        first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
         text, place = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
         code = compiled(text, self.lazy)
         text = f"\n\n{text}\n\n" if isinstance(node, DEFINITIONS) else text
@@ -81,7 +86,7 @@ class Main:
             self.places.setdefault("*", []).append(place)
 
     def _changed(self, node: ast.AST) -> Iterator[str]:
-        """The variables in ``x += 1``, ``x[key] = 1`` and ``x.append(1)``."""
+        """Yields the variables that a statement changes in place: ``x += 1``, ``x[key] = 1``, ``x.append(1)``."""
         match node:
             case ast.AugAssign(ast.Name(name)):
                 yield name
@@ -95,13 +100,18 @@ class Main:
                     yield from self._changed(part)
 
 
+Main = MainModule  # TEMPORARY
+
+
 def compiled(text: str, lazy: bool) -> CodeType:
-    """The code of statements. ``lazy``: their annotations are not evaluated."""
-    code: CodeType = compile(text, "", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT | LAZY * lazy, dont_inherit=True)
+    """Returns the code of the statements in ``text``. With ``lazy``, their annotations are not evaluated."""
+    flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT | (LAZY_ANNOTATIONS if lazy else 0)
+    code: CodeType = compile(text, "", "exec", flags, dont_inherit=True)
     return code
 
 
 def _first_name(node: ast.expr) -> str:
+    """Returns "x" for ``x.a[0].b``, or "" if the expression does not begin with a name."""
     while isinstance(node, ast.Subscript | ast.Attribute):
         node = node.value
     return node.id if isinstance(node, ast.Name) else ""

@@ -34,25 +34,22 @@ CONTAINERS: Final[tuple[Any, ...]] = (list, tuple, set, frozenset, dict)
 
 
 def written(value: Any, placeholder: str = "...") -> str:
-    """Python source that makes the same value. Parts that cannot be written become the ``placeholder``."""
+    """Returns Python source that makes the same value. Parts that cannot be written become the ``placeholder``."""
     return SourceWriter(placeholder).write(value)
 
 
 class SourceWriter:
-    """``write(value)`` returns source, and adds to these attributes what it needs.
-
-    ``definitions``: the classes and functions that it names. ``paths``: its names that begin with a module, such as
-    "datetime.date". ``unwritten``: the values for which it has the ``placeholder``."""
+    """Writes values as Python source, and collects what that source needs."""
 
     def __init__(self, placeholder: str = "...") -> None:
         self._placeholder = placeholder
         self._inside: set[int] = set()  # ids of the values that are being written
-        self.definitions: list[Any] = []
-        self.paths: set[str] = set()
-        self.unwritten: list[Any] = []
+        self.definitions: list[Any] = []  # the classes and functions that the source names
+        self.paths: set[str] = set()  # its names that begin with a module, such as "datetime.date"
+        self.unwritten: list[Any] = []  # the values for which it has the placeholder
 
     def write(self, value: Any) -> str:
-        """The source of ``value``."""
+        """Returns the source of ``value``, and adds what it needs to the attributes of this writer."""
         if id(value) in self._inside:  # it contains itself
             return self._give_up(value)
         self._inside.add(id(value))
@@ -72,7 +69,7 @@ class SourceWriter:
         if kind in CONTAINERS:
             return container_text(value, self.write)
         if isinstance(value, Enum):
-            return self._member(value)
+            return self._enum_member(value)
         if isinstance(value, MethodType):
             return f"{self.write(value.__self__)}.{value.__name__}"
         if hasattr(value, "__qualname__"):  # a class or a function
@@ -81,12 +78,13 @@ class SourceWriter:
             off = ", ".join(f'"{name}"' for name in value.off())
             return self._call(Rules, []) + (f".without({off})" if off else "")
         if (arguments := _record_arguments(value)) is not None:
-            return self._call(kind, arguments) if _is_made_by(arguments, value) else self._give_up(value)
+            return self._call(kind, arguments) if _remakes(arguments, value) else self._give_up(value)
         if package_of(kind) == "numpy":
-            return self._of_numpy(value)
-        return self._of_python(value) if _is_standard(kind) else self._object(value)
+            return self._numpy_value(value)
+        return self._standard_object(value) if _is_standard(kind) else self._other_object(value)
 
     def _name(self, definition: Any) -> str:
+        """Returns the name of a class or a function, or the source of a lambda, and notes that it is needed."""
         name = class_name(definition)
         if name == "<lambda>":
             name = lambda_source(definition)
@@ -113,14 +111,17 @@ class SourceWriter:
         self.unwritten.append(value)
         return self._placeholder
 
-    def _member(self, member: Enum) -> str:
+    def _enum_member(self, member: Enum) -> str:
         kind = type(member)
         if member.name in kind.__members__ and _is_python(f"kind.{member.name}") and member.name.isidentifier():
             return f"{self._name(kind)}.{member.name}"
         return self._call(kind, _positional(member.value))  # several flags have no single name
 
-    def _of_numpy(self, value: Any) -> str:
-        """Its ``repr`` has no module in numpy 1, and that of a large array lacks elements."""
+    def _numpy_value(self, value: Any) -> str:
+        """Returns the source of an array or a scalar of numpy.
+
+        Its ``repr`` will not do: it has no module in numpy 1, and that of a large array lacks elements.
+        """
         dtype = getattr(value, "dtype", None)
         if dtype is None or dtype.kind not in "biufcUS" or dtype.char in "gG":  # Python has no such values
             return self._give_up(value)
@@ -130,42 +131,48 @@ class SourceWriter:
             return self._give_up(value)
         return f"{self._path(f'numpy.{type(value).__name__}')}({self.write(value.item())})"
 
-    def _of_python(self, value: Any) -> str:
-        """An object of the standard library."""
+    def _standard_object(self, value: Any) -> str:
+        """Returns the source of an object whose class belongs to the standard library."""
         kind = type(value)
         if value is datetime.UTC:
             return self._path("datetime.timezone") + ".utc"
         if kind is datetime.timezone:
             return self._call(kind, _positional(*value.__getinitargs__()))
         if kind in (datetime.datetime, datetime.time) and value.tzinfo is not None:
-            return f"{self._of_python(value.replace(tzinfo=None))[:-1]}, tzinfo={self.write(value.tzinfo)})"
+            open_call = self._standard_object(value.replace(tzinfo=None))[:-1]  # without its closing bracket
+            return f"{open_call}, tzinfo={self.write(value.tzinfo)})"
         if isinstance(value, partial):
             return self._call(kind, [*_positional(value.func, *value.args), *value.keywords.items()])
         if (arguments := _base_arguments(value)) is not None:
             return self._call(kind, arguments)
         callee, _, rest = full_repr(value).partition("(")
-        if callee.rpartition(".")[2] == kind.__name__ and _names_in(f"callee({rest}") == {"callee"}:
+        _, _, callee_name = callee.rpartition(".")
+        if callee_name == kind.__name__ and _names_in(f"callee({rest}") == {"callee"}:
             return f"{self._name(kind)}({rest}"  # such as Decimal('1.5')
         return self._give_up(value)
 
-    def _object(self, value: Any) -> str:
-        """An object of any other class: its ``repr`` if that can run, or else the call that has probably made it."""
+    def _other_object(self, value: Any) -> str:
+        """Returns the source of any other object: its ``repr`` if that can run, or else a guess of its call."""
         kind, text = type(value), full_repr(value)
         arguments = _base_arguments(value) or _guessed_arguments(value)
-        inside = SourceWriter()
-        inside._inside = self._inside
-        inside._listed(arguments or [])
-        known = {class_name(definition).partition(".")[0]: definition for definition in (kind, *inside.definitions)}
+        # A second writer finds the classes inside the object, which its repr may name.
+        inner = SourceWriter()
+        inner._inside = self._inside
+        inner._listed(arguments or [])
+        available = {class_name(definition).partition(".")[0]: definition for definition in (kind, *inner.definitions)}
         names = _names_in(text)
-        is_no_call = (callee := text.partition("(")[0]).isidentifier() and callee != kind.__name__
-        is_no_call |= is_dataclass(kind) and _record_arguments(value) is None  # its repr has fields, not arguments
-        if names and not is_no_call and all(name in known or hasattr(builtins, name) for name in names):
-            self.definitions += [definition for name, definition in known.items() if name in names]
+        callee = text.partition("(")[0]
+        calls_other_name = callee.isidentifier() and callee != kind.__name__
+        shows_fields = is_dataclass(kind) and _record_arguments(value) is None  # which are not its arguments
+        is_usable = names and not calls_other_name and not shows_fields
+        if is_usable and all(name in available or hasattr(builtins, name) for name in names):
+            self.definitions += [definition for name, definition in available.items() if name in names]
             return text
         return self._give_up(value) if arguments is None else self._call(kind, arguments)
 
 
 def _is_standard(definition: Any) -> bool:
+    """Whether a class or a function belongs to the standard library."""
     return package_of(definition) in sys.stdlib_module_names - {"__main__"} and is_library(definition.__module__)
 
 
@@ -174,7 +181,7 @@ def _positional(*values: Any) -> Arguments:
 
 
 def _record_arguments(value: Any) -> Arguments | None:
-    """The fields of a named tuple or a dataclass, if its class takes them."""
+    """Returns the fields of a named tuple or a dataclass as arguments, or None if its class does not take them."""
     kind = type(value)
     if is_named_tuple(kind):
         names = list(value._fields)
@@ -190,8 +197,11 @@ def _record_arguments(value: Any) -> Arguments | None:
     return [("" if is_ours else name, getattr(value, name)) for name in names]
 
 
-def _is_made_by(arguments: Arguments, record: Any) -> bool:
-    """False for a frozen dataclass that computes fields, if a call with these arguments gives another value."""
+def _remakes(arguments: Arguments, record: Any) -> bool:
+    """Whether a call with ``arguments`` gives ``record`` again.
+
+    This is tried only for a user's frozen dataclass that computes fields. For other records it is assumed.
+    """
     kind = type(record)
     if not is_dataclass(kind) or package_of(kind) == "groupkit" or not kind.__dataclass_params__.frozen:  # type: ignore[attr-defined]
         return True
@@ -204,7 +214,10 @@ def _is_made_by(arguments: Arguments, record: Any) -> bool:
 
 
 def _base_arguments(value: Any) -> Arguments | None:
-    """The content of an object whose class extends a container, a number or text, and is called as that is."""
+    """Returns the content of an object as arguments, if its class extends a container, a number or text.
+
+    It is None for other objects, and if the class has a constructor of its own.
+    """
     kind = type(value)
     if isinstance(value, deque):
         return [("", list(value)), *([] if value.maxlen is None else [("maxlen", value.maxlen)])]
@@ -221,13 +234,16 @@ def _base_arguments(value: Any) -> Arguments | None:
 
 
 def _guessed_arguments(value: Any) -> Arguments | None:
-    """The attributes with the names of its class's parameters. None if one without a default has no attribute."""
+    """Returns as arguments the attributes that are named like the parameters of the object's class.
+
+    It is None if a parameter without a default has no such attribute.
+    """
     arguments: Arguments = []
     try:
         parameters = signature(type(value)).parameters.values()
     except (TypeError, ValueError):
         return None
-    in_order = True
+    in_order = True  # no parameter was skipped so far, so arguments need no names
     for parameter in parameters:
         if parameter.kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
             continue
@@ -243,7 +259,7 @@ def _guessed_arguments(value: Any) -> Arguments | None:
 
 
 def _names_in(text: str) -> set[str]:
-    """The global names in an expression; none if it is not Python."""
+    """Returns the global names in the expression ``text``; none if it is not Python."""
     return set(globals_read(compile(text, "", "eval"))) if _is_python(text) else set()
 
 
@@ -256,14 +272,14 @@ def _is_python(text: str) -> bool:
 
 
 def lambda_source(function: Any) -> str:
-    """The source of a lambda; "" if it is not known."""
+    """Returns the source of a lambda, or "" if it cannot be found."""
     code = function.__code__
     with suppress(SyntaxError, ValueError):
         for node in ast.walk(ast.parse("".join(linecache.getlines(code.co_filename)))):
             if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno:
                 text = ast.unparse(node)
-                around = _first_function(compile(f"lambda {', '.join(code.co_freevars)}: {text}", "", "eval"))
-                if same_instructions(_first_function(around), code):  # there may be several in this line
+                enclosing = _first_function(compile(f"lambda {', '.join(code.co_freevars)}: {text}", "", "eval"))
+                if same_instructions(_first_function(enclosing), code):  # there may be several in this line
                     return text
     return ""
 
