@@ -1,1 +1,31 @@
-"""The public interface: networks, clusters, groups and waits."""
+"""The public interface: ``Cluster``, ``Network``, ``Peer``, ``Group``, ``when()``, ``replay`` and ``fork``.
+
+Start with ``cluster.py`` and ``network.py``, then read ``run.py``. A public method mostly checks its arguments, records
+the call for ``replay``, and passes it on to the simulation.
+
+Objects that users hold:
+
+- ``cluster.py``: ``Cluster``, a network whose peers have all joined one group.
+- ``network.py``: ``Network``, with a method for each fault.
+- ``peer.py``: ``Peer``, and the rules for names of peers.
+- ``links.py``: ``Link`` and ``Dropping``, the results of ``link()`` and ``drop()``.
+- ``apps.py``: ``App``, a user's async function that runs on peers.
+- ``status.py``: ``Status`` and ``ClusterStatus``.
+- ``errors.py``: the exceptions, and the texts of failed commands.
+
+Behind these objects:
+
+- ``run.py``: ``Run``, the simulation that they share.
+- ``invariants.py``: checks invariants and conditions after every event.
+- ``client_history.py``: makes the operations of ``history()``.
+- ``views.py``, ``html_tables.py``: the current state as plain data for widgets, and as HTML for notebooks.
+- ``actions.py``, ``as_python.py``: make a call that is given as data, and write it as Python.
+- ``posted_calls.py``, ``widget_callbacks.py``: report errors of code that runs outside any cell.
+
+Folders:
+
+- ``groups/``: ``Group``, with its commands, queries and changes of the voters.
+- ``waits/``: ``when()`` and its futures, and why a wait does not end.
+- ``protocols/``: what differs between groupkit's Raft and users' ``Node`` classes.
+- ``replays/``: ``replay`` and ``fork``.
+"""

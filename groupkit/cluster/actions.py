@@ -1,6 +1,7 @@
-"""What a user does to a cluster, as data: ``do`` does it, and ``as_python.py`` writes it as a line of Python.
+"""Actions: calls of a cluster as data. ``do`` makes the call, and ``as_python.py`` writes it as a line of Python.
 
-An action is a verb with its arguments, as a recording has them (docs/recording.md):
+Replays, storms and the dashboard use them. An action is a verb with its arguments, as in a recording
+(docs/recording.md):
 
 - ``("submit", peer, "execute", commands)``, ``("query", peer, query)`` and ``("request", peer, value)``;
 - ``("administer", peer, add, remove, target)``: other voters, or ``target`` as the new leader;
@@ -16,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from enum import Enum
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.plain import Packed, opened
 
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Someone(Enum):
-    """Peers that are known only at the time of the fault."""
+    """Placeholders for peers that are only known at the time of the fault."""
 
     LEADER = "the leader of that moment, if there is one"
     EVERYBODY = "each peer"
@@ -33,48 +34,71 @@ class Someone(Enum):
 
 LEADER: Final = Someone.LEADER
 EVERYBODY: Final = Someone.EVERYBODY
-BEFORE_TIMEOUT: Final = {"submit": 2, "request": 2, "administer": 3}  # how many arguments, after the peer
+# For each verb that may end with a timeout: the number of arguments between the peer and that timeout.
+ARGUMENTS_BEFORE_TIMEOUT: Final = {"submit": 2, "request": 2, "administer": 3}
+
+
+class PeerCall(NamedTuple):
+    """A call of a method of a ``Peer``. ``method`` is its path, such as "group.execute"."""
+
+    method: str
+    positional: Sequence[Any]
+    named: dict[str, Any]
 
 
 def do(cluster: Network, verb: str, *arguments: Any) -> Any:
-    """Do this to ``cluster`` now, as the call that ``as_python`` writes. Returns what the call returns."""
-    everybody: Any = cluster  # a ``Network`` has neither a leader nor an order of peers
-    call = call_of_peer(verb, arguments[1:])
+    """Make the call that an action stands for, and return its result. ``as_python`` writes the same call."""
+    call = peer_call(verb, arguments[1:])
     if call is not None:
-        method, positional, named = call
-        return attrgetter(method)(cluster.peer(arguments[0]))(*positional, **named)
+        peer = cluster.peer(arguments[0])
+        return attrgetter(call.method)(peer)(*call.positional, **call.named)
+    real_cluster: Any = cluster  # the placeholders need a ``Cluster``: a ``Network`` has no leader and is not iterable
     if arguments[:1] == (LEADER,):
-        leader = everybody.leader()
+        leader = real_cluster.leader()
         return None if leader is None else do(cluster, verb, leader, *arguments[1:])
     if arguments[:1] == (EVERYBODY,):
-        return [do(cluster, verb, peer, *arguments[1:]) for peer in everybody]
+        return [do(cluster, verb, peer, *arguments[1:]) for peer in real_cluster]
     if verb == "link":
-        a, b, name, value = arguments
-        return setattr(cluster.link(a, b), name, value)
+        a, b, setting, value = arguments
+        return setattr(cluster.link(a, b), setting, value)
     return getattr(cluster, verb)(*arguments)
 
 
-def call_of_peer(verb: str, given: Sequence[Any]) -> tuple[str, Sequence[Any], dict[str, Any]] | None:
-    """The method of a ``Peer``, and its arguments; None if ``verb`` is not for one peer's clients."""
-    if verb in BEFORE_TIMEOUT and len(given) > BEFORE_TIMEOUT[verb] and (call := call_of_peer(verb, given[:-1])):
-        method, positional, named = call
-        return method, positional, {**named, "timeout": given[-1]}
+def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
+    """Returns the call of a ``Peer`` that an action stands for, or None if the action is a call of the cluster.
+
+    ``arguments`` are those after the name of the peer."""
+    has_timeout = verb in ARGUMENTS_BEFORE_TIMEOUT and len(arguments) > ARGUMENTS_BEFORE_TIMEOUT[verb]
+    if has_timeout and (call := peer_call(verb, arguments[:-1])):
+        return call._replace(named={**call.named, "timeout": arguments[-1]})
     if verb == "submit":
-        how, commands = given
-        if any(type(command) is Packed for command in commands):  # as the recorder keeps what could change
-            commands = [opened(command) for command in commands]
-        return f"group.{how}", (commands if how.endswith("many") else commands[0],), {}
+        method, commands = arguments
+        return _submit_call(method, commands)
     if verb == "query":
-        return "group.query", given[:1] if given[1:] == ("strong",) else given, {}
+        has_default_consistency = arguments[1:] == ("strong",)
+        return PeerCall("group.query", arguments[:1] if has_default_consistency else arguments, {})
     if verb == "request":
-        return "request", given[:1], {"key": given[1]} if given[1:] not in ((), (None,)) else {}
+        key = arguments[-1] if len(arguments) > 1 else None
+        return PeerCall("request", arguments[:1], {} if key is None else {"key": key})
     if verb == "leave":
-        return "group.leave", (), {}
-    if verb != "administer":
-        return None
-    add, remove, target = given
+        return PeerCall("group.leave", (), {})
+    if verb == "administer":
+        add, remove, target = arguments
+        return _administer_call(add, remove, target)
+    return None
+
+
+def _submit_call(method: str, commands: Sequence[Any]) -> PeerCall:
+    if any(type(command) is Packed for command in commands):  # the recorder packs commands that could change
+        commands = [opened(command) for command in commands]
+    argument = commands if method.endswith("many") else commands[0]
+    return PeerCall(f"group.{method}", (argument,), {})
+
+
+def _administer_call(add: Sequence[str], remove: Sequence[str], target: str | None) -> PeerCall:
     if target is not None:
-        return "group.transfer_leadership", (target,), {}
+        return PeerCall("group.transfer_leadership", (target,), {})
     if len(add) + len(remove) == 1:
-        return ("group.add_voter", add, {}) if add else ("group.remove_voter", remove, {})
-    return "group.change_voters", (), {name: list(peers) for name, peers in (("add", add), ("remove", remove)) if peers}
+        return PeerCall("group.add_voter", add, {}) if add else PeerCall("group.remove_voter", remove, {})
+    named = {name: list(peers) for name, peers in (("add", add), ("remove", remove)) if peers}
+    return PeerCall("group.change_voters", (), named)

@@ -1,28 +1,30 @@
-"""Actions as Python source, for copied cells and the scripts of storms."""
+"""Writes an action (see ``actions.py``) as a line of Python, for copied cells and the scripts of storms."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from groupkit.cluster.actions import EVERYBODY, LEADER, Someone, call_of_peer
-from groupkit.codegen.source_writer import written as written
+from groupkit.cluster.actions import EVERYBODY, LEADER, Someone, peer_call
+from groupkit.codegen.source_writer import written as written  # TEMPORARY
 
 
 def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:
-    """The line of Python that does this. ``cluster`` is the variable of the cluster."""
-    call = call_of_peer(verb, arguments[1:])
+    """Returns the line of Python that performs an action. ``cluster`` is the name of the cluster's variable."""
+    call = peer_call(verb, arguments[1:])
     if call is not None:
-        method, positional, named = call
-        texts = [*map(written, positional), *[f"{name}={written(value)}" for name, value in named.items()]]
-        return f"{cluster}[{arguments[0]!r}].{method}({', '.join(texts)})"
+        texts = [*map(written, call.positional), *[f"{name}={written(value)}" for name, value in call.named.items()]]
+        return f"{cluster}[{arguments[0]!r}].{call.method}({', '.join(texts)})"
     if verb == "link":
-        a, b, name, value = arguments
-        return f"{cluster}.link({a!r}, {b!r}).{name} = {written(value)}"
-    while verb != "set_latency" and arguments and (arguments[-1] is None or arguments[-1] is False):  # defaults
+        a, b, setting, value = arguments
+        return f"{cluster}.link({a!r}, {b!r}).{setting} = {written(value)}"
+    # None and False at the end are defaults, and are left out. Only ``set_latency`` has no default.
+    while verb != "set_latency" and arguments and (arguments[-1] is None or arguments[-1] is False):
         arguments = arguments[:-1]
-    names = {LEADER: f"{cluster}.leader()", EVERYBODY: "peer"}
-    texts = [names[one] if isinstance(one, Someone) else written(one) for one in arguments]
+    placeholders = {LEADER: f"{cluster}.leader()", EVERYBODY: "peer"}
+    texts = [placeholders[value] if isinstance(value, Someone) else written(value) for value in arguments]
     line = f"{cluster}.{verb}({', '.join(texts)})"
     if LEADER in arguments[:1]:
         return f"if {cluster}.leader(): {line}"
-    return f"[{line} for peer in {cluster}]" if EVERYBODY in arguments[:1] else line
+    if EVERYBODY in arguments[:1]:
+        return f"[{line} for peer in {cluster}]"
+    return line

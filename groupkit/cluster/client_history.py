@@ -1,4 +1,17 @@
-"""``cluster.history()``: commands and queries as operations for the linearizability checker."""
+"""``cluster.history()``: commands, queries and requests as operations for the linearizability checker.
+
+For groupkit's Raft, ``HistoryReader`` makes the operations from the recorded rows:
+
+- A row "submitted" or "query" begins a call. Later rows with the same number give its outcome.
+- No two times are equal, so that the checker sees the order of events within one moment.
+- The rows "log" and "committed" show in which order the commands took effect. The history carries that order as a hint
+  for the checker.
+
+Users' nodes keep their requests themselves (``nodes/requests.py``), and ``operation_of`` converts each one.
+
+``RaftHistory`` and ``NodeHistory`` serve the invariant ``Linearizable``, which checks after every answer. They return
+only the operations that have changed since the last check.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +19,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import count, repeat
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.machines import Counter, KeyValue, Register
@@ -14,17 +28,21 @@ from groupkit.plain import opened
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.nodes.requests import Operation as Asked
+    from groupkit.nodes.requests import Operation as NodeRequest
     from groupkit.nodes.requests import Requests
     from groupkit.sim.recorder import Recorder, Row
 
-STEP: Final = 1e-9  # seconds between two events of the same instant: no two times are equal, and the order is kept
-LEFT_OUT: Final = object()
-UNKNOWN: Final = object()  # the result of a command
+STEP: Final = 1e-9  # the least time between two rows of the history, in seconds
+LEFT_OUT: Final = object()  # in place of an input: the model has no such operation
+UNKNOWN: Final = object()  # in place of an output: the result is not known
+READ_KINDS: Final = frozenset({"command", "query", "answer", "log", "committed"})  # the rows that a history needs
 
 
-class History(list["Operation"]):
-    """Operations with their ``likely_order``, which ``check.Linearizable`` tries before it searches."""
+class OrderedHistory(list["Operation"]):
+    """A list of operations with their ``likely_order``, which ``check.Linearizable`` tries before it searches.
+
+    It is pickled as a plain list.
+    """
 
     likely_order: Sequence[Operation] = ()
 
@@ -32,18 +50,13 @@ class History(list["Operation"]):
         return list, (list(self),)
 
 
+History = OrderedHistory  # TEMPORARY
+
+
 def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *, weak: bool = True) -> list[Operation]:
-    """The commands and queries among recorded ``rows``, with their ``results``, for the linearizability checker.
+    """Returns the commands and queries among the recorded ``rows``, as ``Network.history`` describes them.
 
-    Those of groupkit's own machines become the inputs of the ready-made models:
-
-    - ``Register``: ``("write", v)``, ``("cas", old, new)``, ``("read",)``;
-    - ``KeyValue``: ``("put", k, v)`` (a delete puts ``""``), ``("append", k, v)``, ``("get", k)``;
-    - ``Counter``: ``("inc", n)``, ``("dec", n)``, ``("reset",)``, ``("value",)``.
-
-    Others stay as they are. Left out are commands that were certainly not executed, ``KeyValue.Items()``, which has no
-    single key, and with ``weak=False`` weak queries. A peer that received a snapshot instead of a command does not know
-    its result: the command counts as not answered, unless its ready-made model needs no result.
+    ``results`` has the results of the commands, by the number of their call.
     """
     reader = HistoryReader(results)
     reader.read(rows)
@@ -51,170 +64,194 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
 
 
 class HistoryReader:
-    """Makes operations of the rows of a run, which it may get a few at a time."""
+    """Makes operations from the rows of a run. It can read the rows a few at a time."""
 
     def __init__(self, results: Mapping[int, Sequence[Any]]) -> None:
         self._results = results
-        self._calls: dict[int, _Call] = {}
-        self._now, self._log = 0.0, _Log()
+        self._calls: dict[int, _ClientCall] = {}  # by number
+        self._now = 0.0  # the last time that was given to a row
+        self._log = _CommittedLog()
 
-    def read(self, rows: Iterable[Row]) -> list[_Call]:
-        """Take over the next rows. Returns the calls that they begin or change."""
-        calls, changed = self._calls, {}
+    def read(self, rows: Iterable[Row]) -> list[_ClientCall]:
+        """Read the next rows. Returns the calls that they begin or change."""
+        changed: dict[int, _ClientCall] = {}
         for row in rows:
-            if row[1] in ("log", "committed"):
-                self._log.learn(row)
-            if row[1] not in ("command", "query", "answer"):
+            kind = row[1]  # most rows are of other kinds, and an index skips them fastest
+            if kind not in READ_KINDS:
                 continue
-            now = self._now = max(row[0], self._now + STEP)
-            number, what = row[3], row[4]
-            if row[1] == "query":
-                calls[number] = _Call(row[2], now, (row[5],), happened=False, weak=what == "weak")
-            elif what == "submitted":
-                calls[number] = _Call(row[2], now, row[5][1], happened=True, weak=False)
-            elif number in calls:
-                calls[number].learn(row, now, self._results.get(number, ()), self._log)
-            else:  # its first row was trimmed
-                continue
-            changed[number] = calls[number]
+            if kind == "committed":
+                _, _, peer, index = row
+                self._log.commit(peer, index)
+            elif kind == "log":
+                _, _, peer, first_index, entries, _, _ = row
+                self._log.append(peer, first_index, entries)
+            elif (number := self._read_client_row(row)) in self._calls:  # else the recorder has dropped its first row
+                changed[number] = self._calls[number]
         for call in changed.values():
             call.former, call.placed = call.placed, list(call.operations())
         return list(changed.values())
 
-    def history(self, *, weak: bool = True) -> History:
-        """The operations of all rows so far."""
-        placed = [one for call in self._calls.values() if weak or not call.weak for one in call.placed]
-        history = History(one.operation for one in placed)
-        history.likely_order = self._log.order(placed)
+    def _read_client_row(self, row: Row) -> int:
+        """Begin or update the call that a row "command", "query" or "answer" belongs to. Returns its number."""
+        time, _, peer, number = row[:4]
+        now = self._now = max(time, self._now + STEP)
+        call = self._calls.get(number)
+        match row:
+            case (_, "command", _, _, "submitted", (_, commands)):
+                self._calls[number] = _ClientCall(peer, now, commands, may_have_happened=True, weak=False)
+            case (_, "command", _, _, "committed", (_, first_index, _)) if call is not None:
+                call.finish(now, self._results.get(number, ()), first_index)
+            case (_, "command", _, _, "lost" | "offline", _) if call is not None:
+                call.may_have_happened = False
+            case (_, "query", _, _, consistency, query):
+                self._calls[number] = _ClientCall(
+                    peer, now, (query,), may_have_happened=False, weak=consistency == "weak"
+                )
+            case (_, "answer", _, _, result) if call is not None:
+                # A query has no index. It takes effect between the last committed entry and the next one.
+                call.may_have_happened = True
+                call.finish(now, (result,), self._log.committed[call.client] + 0.5)
+        return int(number)
+
+    def history(self, *, weak: bool = True) -> OrderedHistory:
+        """Returns the operations of all rows that were read so far."""
+        all_placed = [placed for call in self._calls.values() if weak or not call.weak for placed in call.placed]
+        history = OrderedHistory(placed.operation for placed in all_placed)
+        history.likely_order = self._log.order(all_placed)
         return history
 
 
 class RaftHistory:
-    """The ``GrowingHistory`` of a run of groupkit's own Raft."""
+    """The history of a running Raft group, read step by step. It implements the checker's ``GrowingHistory``."""
 
     def __init__(self, recorder: Recorder) -> None:
-        self._recorder, self._read = recorder, 0
+        self._recorder, self._rows_read = recorder, 0
         self._reader = HistoryReader(recorder.results)
         self.history = self._reader.history
 
     def changes(self) -> tuple[list[Operation], list[Operation]]:
-        """See ``GrowingHistory``."""
-        self._read, rows = self._recorder.since(self._read)
+        """Returns the operations that have left the history since the last call, and those that have entered it."""
+        self._rows_read, rows = self._recorder.since(self._rows_read)
         calls = self._reader.read(rows)
-        gone = [one.operation for call in calls for one in call.former]
-        return gone, [one.operation for call in calls for one in call.placed]
+        gone = [placed.operation for call in calls for placed in call.former]
+        new = [placed.operation for call in calls for placed in call.placed]
+        return gone, new
 
 
 class NodeHistory:
-    """The ``GrowingHistory`` of the requests to users' nodes."""
+    """The history of the requests to users' nodes, step by step. It implements the checker's ``GrowingHistory``."""
 
     def __init__(self, requests: Requests) -> None:
         self._requests = requests
         self._changed = requests.follow()
-        self._operations: dict[Asked, Operation] = {}
+        self._operations: dict[NodeRequest, Operation] = {}
 
     def changes(self) -> tuple[list[Operation], list[Operation]]:
-        """See ``GrowingHistory``."""
-        gone = [self._operations.pop(asked) for asked in self._changed if asked in self._operations]
-        new = {asked: operation_of(asked) for asked in self._changed if asked.counts}
+        """Returns the operations that have left the history since the last call, and those that have entered it."""
+        gone = [self._operations.pop(request) for request in self._changed if request in self._operations]
+        new = {request: operation_of(request) for request in self._changed if request.counts}
         self._operations |= new
         self._changed.clear()
         return gone, list(new.values())
 
     def history(self) -> list[Operation]:
-        """See ``GrowingHistory``."""
-        return [self._operations[asked] for asked in self._requests.history()]
+        """Returns all operations, as of the last call of ``changes``."""
+        return [self._operations[request] for request in self._requests.history()]
 
 
-def operation_of(asked: Asked) -> Operation:
-    """A request to a node, with copies of its value and its answer."""
-    from groupkit.check import Operation  # the checker would be a tenth of the time to import Cluster
+def operation_of(request: NodeRequest) -> Operation:
+    """Returns a request to a node as an operation, with copies of its value and its answer."""
+    from groupkit.check import Operation  # here, since it would take a tenth of the time to import Cluster
 
-    return Operation(asked.client, asked.call, asked.ret, kept_copy(asked.value), kept_copy(asked.output))
+    return Operation(request.client, request.call, request.ret, kept_copy(request.value), kept_copy(request.output))
 
 
 class _Placed(NamedTuple):
+    """An operation with its place in the log."""
+
     operation: Operation
-    given: Any
-    place: float | None  # the index of a command that was acknowledged; a query lies between two
+    value: Any  # the recorded command or query; a command is the same object as in the log entry
+    place: float | None  # the index of an acknowledged command; a query lies between two; None without an answer
 
 
-class _Log:
-    """The committed commands, as far as the rows show them."""
+class _CommittedLog:
+    """The committed commands of a group, as far as the rows show them."""
 
     def __init__(self) -> None:
-        self.committed: dict[str, int] = defaultdict(int)
-        self._entries: dict[str, dict[int, Any]] = defaultdict(dict)  # of each peer, until it commits them
-        self._commands: dict[int, Any] = {}
+        self.committed: dict[str, int] = defaultdict(int)  # the committed index of each peer
+        self._entries: dict[str, dict[int, Any]] = defaultdict(dict)  # by peer and index, until the peer commits them
+        self._commands: dict[int, Any] = {}  # by index
 
-    def learn(self, row: Row) -> None:
-        """Take over new entries of a peer, or its committed index."""
-        peer, index = row[2:4]
+    def append(self, peer: str, first_index: int, entries: Iterable[Any]) -> None:
+        """Note new entries in the log of a peer."""
+        self._entries[peer].update(enumerate(entries, first_index))
+
+    def commit(self, peer: str, last_index: int) -> None:
+        """Note that a peer has committed its log up to ``last_index``."""
         entries = self._entries[peer]
-        if row[1] == "log":
-            entries.update(enumerate(row[4], index))
-            return
-        for place in range(self.committed[peer] + 1, index + 1):
-            if place in entries:
-                self._commands.setdefault(place, entries.pop(place)[1])
-        self.committed[peer] = index
+        for index in range(self.committed[peer] + 1, last_index + 1):
+            if index in entries:
+                _, command, _ = entries.pop(index)
+                self._commands.setdefault(index, command)
+        self.committed[peer] = last_index
 
-    def order(self, found: Sequence[_Placed]) -> list[Operation]:
-        """Those that took effect, in the order of the log. A command without an answer is looked for in it."""
-        placed = [(one.place, one.operation) for one in found if one.place is not None]
-        unanswered = defaultdict(list)
-        for one in reversed(found):
-            if one.place is None:
-                unanswered[id(one.given)].append(one.operation)
-        for index in sorted(self._commands.keys() - {place for place, _ in placed}):
-            if same := unanswered.get(id(self._commands[index])):
-                placed.append((index, same.pop()))
-        return [operation for _, operation in sorted(placed, key=lambda one: one[0])]
+    def order(self, all_placed: Sequence[_Placed]) -> list[Operation]:
+        """Returns the operations that took effect, in the order of the log.
+
+        A command without an answer took effect if the log has it at an index that no answered command has."""
+        ordered = [(place, operation) for operation, _, place in all_placed if place is not None]
+        unanswered = defaultdict(list)  # by the identity of their command, the oldest last
+        for operation, command, place in reversed(all_placed):
+            if place is None:
+                unanswered[id(command)].append(operation)
+        for index in sorted(self._commands.keys() - {place for place, _ in ordered}):
+            if candidates := unanswered.get(id(self._commands[index])):
+                ordered.append((index, candidates.pop()))
+        return [operation for _, operation in sorted(ordered, key=itemgetter(0))]
 
 
 @dataclass(slots=True, eq=False)
-class _Call:
-    client: str
-    call: float
-    given: Iterable[Any]
-    happened: bool  # or may have happened
-    weak: bool
-    ret: float | None = None
-    outputs: Sequence[Any] = ()
-    place: float | None = None
-    placed: Sequence[_Placed] = ()  # its operations
-    former: Sequence[_Placed] = ()  # the same, before its last change
+class _ClientCall:
+    """One call of a client: a query, or one or several commands that were submitted together."""
 
-    def learn(self, row: Row, now: float, results: Sequence[Any], log: _Log) -> None:
-        """Take over the outcome from a later row."""
-        if row[1] == "answer":
-            self.happened, self.ret, self.outputs = True, now, (row[4],)
-            self.place = log.committed[self.client] + 0.5
-        elif row[4] == "committed":
-            self.ret, self.outputs, self.place = now, results, row[5][1]
-        elif row[4] in ("lost", "offline"):
-            self.happened = False
+    client: str
+    call: float  # when it began
+    values: Iterable[Any]  # its commands, or its query
+    may_have_happened: bool  # False for a lost command, and for a query without an answer
+    weak: bool
+    ret: float | None = None  # when it was answered
+    outputs: Sequence[Any] = ()
+    place: float | None = None  # that of its first value, see ``_Placed``
+    placed: Sequence[_Placed] = ()  # its operations
+    former: Sequence[_Placed] = ()  # its operations before its last change
+
+    def finish(self, now: float, outputs: Sequence[Any], place: float) -> None:
+        """Note the answer to this call, and its place in the log."""
+        self.ret, self.outputs, self.place = now, outputs, place
 
     def operations(self) -> Iterator[_Placed]:
-        """One for each command."""
+        """Yields an operation for each command, or for the query."""
         from groupkit.check import Operation
 
+        if not self.may_have_happened:
+            return
         places = repeat(None) if self.place is None else count(self.place)
-        for given, result, place in zip(self.given if self.happened else (), self.outputs or repeat(UNKNOWN), places):
-            input, output = _translated(opened(given), result)
+        for value, result, place in zip(self.values, self.outputs or repeat(UNKNOWN), places):
+            input, output = _for_model(opened(value), result)
             if output is UNKNOWN:
-                yield _Placed(Operation(self.client, self.call, None, input), given, place)
+                yield _Placed(Operation(self.client, self.call, None, input), value, place)
             elif input is not LEFT_OUT:
-                yield _Placed(Operation(self.client, self.call, self.ret, input, output), given, place)
+                yield _Placed(Operation(self.client, self.call, self.ret, input, output), value, place)
 
 
-def _translated(given: Any, output: Any) -> tuple[Any, Any]:
-    number = None if output is UNKNOWN else output  # the model of a counter does not need it
-    match given:
+def _for_model(command: Any, output: Any) -> tuple[Any, Any]:
+    """Returns input and output as the ready-made models take them. Those of users' machines stay as they are."""
+    number = None if output is UNKNOWN else output  # the model of a counter needs no result
+    match command:
         case Register.Write(value=value):
             return ("write", value), None
         case Register.CompareAndSet(old=old, new=new):
-            return ("cas", old, new), output if isinstance(output, bool) else UNKNOWN  # a subclass may not say
+            return ("cas", old, new), output if isinstance(output, bool) else UNKNOWN  # a subclass may return None
         case Register.Read():
             return ("read",), output
         case KeyValue.Put(key=key, value=value):
@@ -235,4 +272,4 @@ def _translated(given: Any, output: Any) -> tuple[Any, Any]:
             return ("reset",), number
         case Counter.Value():
             return ("value",), output
-    return given, output
+    return command, output

@@ -1,4 +1,4 @@
-"""The exceptions of the public interface, and the texts of those of commands."""
+"""The exceptions of the public interface, and the functions that make the error of a failed request."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 
 class Offline(CommandError):
-    """No leader has received the commands: it is safe to try again."""
+    """No leader has received the commands. It is safe to try again."""
 
 
 class CommandLost(CommandError):
-    """The commands were overwritten in the log and will never be applied: it is safe to try again."""
+    """The commands were overwritten in the log and will never be applied. It is safe to try again."""
 
 
 class NoCommands(CommandError, ValueError):
@@ -43,7 +43,7 @@ class ApplyFailed(CommandError):
 
     If it was raised in ``snapshot`` or ``restore``, ``commands`` is empty."""
 
-    # unpickling calls it with the text alone, and sets the attributes afterwards
+    # The defaults are for pickle, which passes only the text and sets the attributes afterwards.
     def __init__(self, text: str, commands: Sequence[Any] = (), peer: str = "", index: int = 0) -> None:
         super().__init__(text, commands)
         self.peer = peer
@@ -51,8 +51,10 @@ class ApplyFailed(CommandError):
 
 
 class DiskFailed(OutcomeUnknown):
-    """The disk of ``peer`` raised an exception (``__cause__``), and the peer has stopped. The text says whether the
-    commands may yet commit or were never submitted."""
+    """The disk of ``peer`` raised an exception (``__cause__``), and the peer has stopped.
+
+    The text says whether the commands may still be committed, or were never submitted.
+    """
 
     def __init__(self, text: str, commands: Sequence[Any] = (), peer: str = "") -> None:
         super().__init__(text, commands)
@@ -60,7 +62,7 @@ class DiskFailed(OutcomeUnknown):
 
 
 class Refused(CommandError):
-    """A peer refused a client's request; ``reason`` is what it said."""
+    """A peer refused a client's request. ``reason`` is the value that it gave as the reason."""
 
     def __init__(self, text: str, commands: Sequence[Any] = (), reason: Any = None) -> None:
         super().__init__(text, commands)
@@ -80,11 +82,11 @@ class QueryError(Exception):
     """A query could not be answered."""
 
 
-# What the argument ``timeout=`` ends in is a ``TimeoutError`` everywhere, and also says what is known of the call.
+# Every ``timeout=`` raises a ``TimeoutError``. The other base class of these errors says what is known of the call.
 
 
 class OfflineTimeout(Offline, TimeoutError):
-    """No leader has received the commands in time: it is safe to try again."""
+    """No leader has received the commands in time. It is safe to try again."""
 
 
 class OutcomeUnknownTimeout(OutcomeUnknown, TimeoutError):
@@ -96,7 +98,7 @@ class QueryTimeout(QueryError, TimeoutError):
 
 
 def as_timeout(error: CommandError) -> CommandError:
-    """The same error as a ``TimeoutError``. One that stopped a peer stays as it is."""
+    """Returns ``Offline`` or ``OutcomeUnknown`` as its subclass that is a ``TimeoutError``. Other errors stay."""
     kinds: dict[type, type[CommandError]] = {Offline: OfflineTimeout, OutcomeUnknown: OutcomeUnknownTimeout}
     kind = kinds.get(type(error))
     return error if kind is None else kind(str(error), error.commands)
@@ -114,49 +116,54 @@ class SafetyViolated(AssertionError):
         self.violation = violation
 
 
-# -- what they say
+# -- the errors of failed requests
 
 
 def command_error(outcome: str, why: str, commands: Sequence[Any], host: RaftHost) -> CommandError:
-    """The error for the outcome "lost", "offline" or "unknown", or for a peer whose machine or disk has failed."""
-    what = short_repr(commands[0]) if len(commands) == 1 else f"{len(commands)} commands"
+    """Returns the error for commands whose ``outcome`` is "lost", "offline" or "unknown".
+
+    If the machine or the disk of the peer has failed, the error reports that failure instead.
+    """
+    subject = short_repr(commands[0]) if len(commands) == 1 else f"{len(commands)} commands"
     if host.failed is not None:
-        return peer_failed(host, host.failed, outcome, what, commands)
+        return _peer_failed(host, host.failed, outcome, subject, commands)
     if outcome == "lost":
-        return CommandLost(f"{what} is lost: {why}. It will never be applied; trying again is safe", commands)
+        return CommandLost(f"{subject} is lost: {why}. It will never be applied; trying again is safe", commands)
     why += lost_majority(host)
     if outcome == "offline":
-        return Offline(f"{what} was never submitted: {why}. Trying again is safe", commands)
+        return Offline(f"{subject} was never submitted: {why}. Trying again is safe", commands)
     return OutcomeUnknown(
-        f"the outcome of {what} is unknown: {why}. It may yet commit, even after a query has not seen it. To try "
+        f"the outcome of {subject} is unknown: {why}. It may yet commit, even after a query has not seen it. To try "
         "again safely, put an id into the command, and let the machine apply each id only once",
         commands,
     )
 
 
 def admin_text(add: Sequence[str], remove: Sequence[str], target: str | None) -> str:
-    """What was asked for: a transfer of the leadership to ``target``, or a change of the voters."""
+    """Returns an ``AdminRequest`` in words: a transfer of the leadership to ``target``, or a change of the voters."""
     return f"transfer of the leadership to {target}" if target else f"change of the voters ({change_text(add, remove)})"
 
 
 def admin_error(outcome: str, why: str, request: AdminRequest, host: RaftHost) -> CommandError:
-    """The error for a change of the voters or of the leader that failed, or whose outcome is not known."""
-    what = admin_text(request.add, request.remove, request.target)
+    """Returns the error for a change of the voters or of the leader that failed, or whose outcome is unknown."""
+    subject = admin_text(request.add, request.remove, request.target)
     if host.failed is not None:
-        return peer_failed(host, host.failed, outcome, what, ())
+        return _peer_failed(host, host.failed, outcome, subject, ())
     if outcome == "refused":
-        return (TransferFailed if request.target else ChangeFailed)(f"{what} failed: {why}")
+        error_class = TransferFailed if request.target else ChangeFailed
+        return error_class(f"{subject} failed: {why}")
     why += lost_majority(host)
     if outcome == "offline":
-        return Offline(f"{what} has reached no leader: {why}. Trying again is safe")
-    return OutcomeUnknown(f"the outcome of {what} is unknown: {why}. See voters() and leader() before trying again")
+        return Offline(f"{subject} has reached no leader: {why}. Trying again is safe")
+    return OutcomeUnknown(f"the outcome of {subject} is unknown: {why}. See voters() and leader() before trying again")
 
 
 def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
-    """The error for a state machine that raised an exception."""
+    """Returns the error for a state machine that raised an exception."""
     applying = failed.call == "apply()"
-    where = f"when it applied index {failed.index}, {short_repr(failed.command)}"
-    if not applying:
+    if applying:
+        where = f"when it applied index {failed.index}, {short_repr(failed.command)}"
+    else:
         where = f"in {failed.call}, for the state after index {failed.index}"
     text = (
         f"{host.id} has stopped: its {type(host.replica.machine).__name__} raised {short_repr(failed.cause)} {where}"
@@ -167,13 +174,13 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
     return error
 
 
-def peer_failed(
-    host: RaftHost, failed: ApplyError | DiskError, outcome: str, what: str, commands: Sequence[Any]
+def _peer_failed(
+    host: RaftHost, failed: ApplyError | DiskError, outcome: str, subject: str, commands: Sequence[Any]
 ) -> CommandError:
-    """The error for a peer whose machine or disk raised an exception."""
+    """Returns the error for a request at a peer whose machine or disk raised an exception."""
     if isinstance(failed, ApplyError):
         return apply_failed(host, failed)
-    fate = f"{what} was never submitted" if outcome == "offline" else f"{what} may yet commit"
+    fate = f"{subject} was never submitted" if outcome == "offline" else f"{subject} may yet commit"
     disk, cause = type(host.spec.disk).__name__, short_repr(failed.cause)
     text = (
         f"{host.id} has stopped: its {disk} raised {cause} in {failed.call}(). "

@@ -1,4 +1,16 @@
-"""Conditions and invariants over the nodes of a cluster, checked after every event, for any protocol."""
+"""Users' invariants and conditions: checks their form, calls them after every event, and interprets their results.
+
+Both are functions of the nodes, for any protocol. An *invariant* must always hold. A *condition* is what
+``when().holds(...)`` waits for. ``InvariantMonitor`` calls both in a running cluster. Storms and ``explore`` use the
+functions of this module, too, so a result means the same everywhere:
+
+- An invariant is violated if it returns False or raises ``AssertionError``. None counts as True.
+- A generator, a coroutine or a list of booleans would be true by mistake, and raises a ``TypeError``.
+- A value such as 0 or "text" is no violation, and gives a warning.
+- If a function asks for a node that is down, an invariant holds, and a condition is not true yet.
+
+``check/doubts.py`` looks for this module on the stack, so users' functions must be called from here.
+"""
 
 from __future__ import annotations
 
@@ -26,27 +38,33 @@ if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait
     from groupkit.sim.world import World
 
-Invariant = tuple[Callable[..., Any], frozenset[str]]  # the function, and what it asks for besides ``nodes``
+# The function, and which of the arguments "messages" and "history" it takes besides the nodes.
+Invariant = tuple[Callable[..., Any], frozenset[str]]
+
+# -- the functions that users give
 
 
 def checked_invariants(invariants: Any) -> list[Invariant]:
-    """Each invariant, and what it asks for besides ``nodes``."""
+    """Returns each invariant with the arguments that it takes. Raises ``TypeError`` for a wrong one."""
     if callable(invariants):
         raise TypeError(
             f"invariants takes a list of functions: write invariants=[{getattr(invariants, '__name__', '')}]"
         )
-    found = []
+    checked = []
     for check in invariants:
         wanted: frozenset[str] = frozenset()
         with suppress(TypeError, ValueError):  # it cannot be called, or is written in C
             wanted = frozenset(signature(check).parameters) & {"messages", "history"}
         check_condition(check, "an invariant is a function of the nodes", *wanted)
-        found.append((check, wanted))
-    return found
+        checked.append((check, wanted))
+    return checked
 
 
 def check_condition(function: Any, what: str, *more: str) -> None:
-    """Refuse what is no plain function of the nodes (and of ``more``). ``what``: what is taken."""
+    """Raises ``TypeError`` unless ``function`` is a plain function of the nodes and of the arguments ``more``.
+
+    ``what`` begins the error's text, and says what is expected.
+    """
     if isinstance(function, type):
         raise TypeError(f"{what}, not {function!r}")
     check_function(function, what, "nodes", **dict.fromkeys(more))
@@ -56,111 +74,125 @@ def check_condition(function: Any, what: str, *more: str) -> None:
 
 
 def copied_invariants(invariants: Iterable[Callable[..., Any]]) -> list[Callable[..., Any]]:
-    """Copies for another run: an invariant may be an object that remembers. Functions stay as they are."""
-    found = []
+    """Returns copies for another run, since an invariant may be an object with state. Functions are shared."""
+    copies = []
     for check in invariants:
         with suppress(Exception):  # what cannot be copied is shared
             check = deepcopy(check)
-        found.append(check)
-    return found
+        copies.append(check)
+    return copies
 
 
-class Observer:
-    """Checks invariants, and the conditions of ``when().holds(...)``, after every event."""
+# -- after every event
+
+
+class InvariantMonitor:
+    """Checks a cluster's invariants, and the conditions of ``when().holds(...)``, after every event.
+
+    A violation is reported when it begins, and again only after the invariant has held in between."""
 
     def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
         self._run = run
         self._protocol = protocol
         self._invariants: Sequence[Invariant] = ()
-        self._broken: set[int] = set()  # invariants that do not hold at the moment
-        self._answers: dict[int, int] = {}  # of clients, when the invariant was checked last
-        self._checks: dict[int, ContinuedCheck] = {}  # for each ``Linearizable``
-        self._waits: list[tuple[weakref.ref[Wait[None]], Callable[[Any], Any]]] = []
+        self._conditions: list[tuple[weakref.ref[Wait[None]], Callable[[Any], Any]]] = []  # each with its future
+        # The next three are keyed by the position in ``_invariants``.
+        self._broken: set[int] = set()  # the invariants that do not hold now
+        self._answers: dict[int, int] = {}  # how many answers the clients had at the last check
+        self._continued: dict[int, ContinuedCheck] = {}  # for each ``Linearizable``
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
-        """Check these from now on."""
+        """Check ``invariants`` now and after every event."""
         self._invariants = invariants
         self.check()
-        self._observe()
-
-    def _observe(self) -> None:
-        self._run.world.after_event = self.check if self._invariants or self._waits else None
+        self._update_hook()
 
     def wait_for(self, wait: Wait[None], condition: Callable[[Any], Any]) -> None:
         """Resolve ``wait`` as soon as ``condition(nodes)`` is true."""
-        self._waits.append((weakref.ref(wait), condition))
+        self._conditions.append((weakref.ref(wait), condition))
         self.check()
-        self._observe()
+        self._update_hook()
+
+    def _update_hook(self) -> None:
+        """Let the world call ``check`` after every event, but only while there is something to check."""
+        self._run.world.after_event = self.check if self._invariants or self._conditions else None
 
     def check(self) -> None:
-        """Look at the nodes as they are now."""
-        if self._run.ended or not (self._invariants or self._waits):
+        """Check all invariants and conditions against the current state of the nodes."""
+        if self._run.ended or not (self._invariants or self._conditions):
             return
         nodes = self._protocol.nodes()
-        for place, (check, wanted) in enumerate(self._invariants if nodes else ()):
-            self._check_invariant(place, check, wanted, nodes)
-        if self._waits:
-            self._waits = [entry for entry in self._waits if not _settled(*entry, nodes)]
-            self._observe()
+        if nodes:  # at least one peer is up
+            for position, (check, wanted) in enumerate(self._invariants):
+                self._check_invariant(position, check, wanted, nodes)
+        if self._conditions:
+            self._conditions = [
+                (ref, condition) for ref, condition in self._conditions if not _resolve_if_true(ref, condition, nodes)
+            ]
+            self._update_hook()
 
-    def _check_invariant(self, place: int, check: Any, wanted: frozenset[str], nodes: Nodes) -> None:
-        if getattr(check, "after_answers", False):  # nothing else can change its result
-            before = self._answers.get(place)
-            self._answers[place] = self._protocol.answers()
-            if self._answers[place] == before:
+    def _check_invariant(self, position: int, check: Any, wanted: frozenset[str], nodes: Nodes) -> None:
+        if getattr(check, "after_answers", False):  # only a new answer to a client can change its result
+            before = self._answers.get(position)
+            self._answers[position] = self._protocol.answers()
+            if self._answers[position] == before:
                 return
-            check, wanted = self._continued(place, check, wanted)
+            check, wanted = self._continued_check(position, check, wanted)
         more: dict[str, Any] = {}
         if "messages" in wanted:
-            on_their_way = links.in_flight(self._run.world)
-            more["messages"] = [UnderWay(one.src, one.dst, one.kind, one.payload) for one in on_their_way]
+            in_flight = links.in_flight(self._run.world)
+            more["messages"] = [UnderWay(sent.src, sent.dst, sent.kind, sent.payload) for sent in in_flight]
         if "history" in wanted:
             more["history"] = self._protocol.history()
         world = self._run.world
-        if world.writing and place not in self._answers:
-            why = _fallen_during_writes(check, nodes, more, world)
-            if not why:
+        if world.writing and position not in self._answers:
+            why = _why_violated_during_writes(check, nodes, more, world)
+            if not why:  # without all nodes, this does not show that a violation has ended
                 return
         else:
-            why = fallen(check, nodes, more)
-        if why and place not in self._broken:
-            self._broken.add(place)
-            self._run.invariant_broken(name_of(check), why)
-        elif not why:
-            self._broken.discard(place)
+            why = why_violated(check, nodes, more)
+        if not why:
+            self._broken.discard(position)
+        elif position not in self._broken:
+            self._broken.add(position)
+            self._run.report_broken_invariant(name_of(check), why)
 
-    def _continued(self, place: int, check: Any, wanted: frozenset[str]) -> Invariant:
-        """For ``Linearizable``, the check that continues from its last call in this run. Others stay as they are."""
-        from groupkit.check.checker import ContinuedCheck, Linearizable  # a tenth of the time to import Cluster
+    def _continued_check(self, position: int, check: Any, wanted: frozenset[str]) -> Invariant:
+        """Returns, for a ``Linearizable``, a check that continues from its last call. Other invariants stay."""
+        # Imported here, since it would take a tenth of the time to import Cluster.
+        from groupkit.check.checker import ContinuedCheck, Linearizable
 
         if type(check).__call__ is not Linearizable.__call__:
             return check, wanted
-        if place not in self._checks:
-            self._checks[place] = ContinuedCheck(check, self._protocol.growing_history())
-        return self._checks[place], frozenset()
+        if position not in self._continued:
+            self._continued[position] = ContinuedCheck(check, self._protocol.growing_history())
+        return self._continued[position], frozenset()
 
 
-def _fallen_during_writes(check: Any, nodes: Nodes, more: dict[str, Any], world: World) -> str:
-    """As ``fallen``, while nodes wait for slow disks. A crash would undo their state, so an invariant that remembers
-    must not see it yet. One that fails without them may need all nodes, and gets them."""
+def _why_violated_during_writes(check: Any, nodes: Nodes, more: dict[str, Any], world: World) -> str:
+    """Returns the result of ``why_violated`` while some nodes wait for slow disks.
+
+    A crash would undo the state of those nodes, so an invariant that keeps state must not see it yet. The invariant
+    first gets only the other nodes. If it fails twice with them, it may need all nodes, and gets them.
+    """
     safe = {node.id: node for node in nodes if node.id not in world.writing}
     others = Nodes(safe.values(), world.processes.keys() - safe.keys())
     with suppress(Exception):
-        why = fallen(check, others, more) if safe else ""
-        if not why or not fallen(check, others, more):  # one that remembers may fail only once
+        why = why_violated(check, others, more) if safe else ""
+        if not why or not why_violated(check, others, more):  # an invariant with state may fail only once
             return why
-    return fallen(check, nodes, more)
+    return why_violated(check, nodes, more)
 
 
-def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], nodes: Nodes) -> bool:
-    """Check the condition once. Returns whether the wait has ended."""
+def _resolve_if_true(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], nodes: Nodes) -> bool:
+    """Call ``condition`` once, and resolve its future if it is true. Returns whether the wait has ended."""
     wait = ref()
     if wait is None or wait.done():
         return True
     try:
         result = condition(nodes)
         if type(result) is not bool and (_is_lazy(result) or _hides_false(result)):
-            _refuse(condition, result)
+            _refuse_result(condition, result)
         if result:
             wait.resolve(None)
     except NodeDown:
@@ -172,7 +204,7 @@ def _settled(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], node
 
 @dataclass(slots=True, eq=False, repr=False)
 class UnderWay:
-    """A message on its way, as an invariant sees it: ``src``, ``dst``, ``kind`` and ``fields``."""
+    """A message in flight, as an invariant sees it: ``src``, ``dst``, ``kind`` and ``fields``."""
 
     src: str
     dst: str
@@ -183,8 +215,8 @@ class UnderWay:
         return f"<{self.kind} {self.src} -> {self.dst}>"
 
 
-def fallen(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str:
-    """Why an invariant does not hold; empty if it does. One that asks for a node that is down holds."""
+def why_violated(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str:
+    """Returns the reason why an invariant does not hold, or "" if it holds. ``more`` has its other arguments."""
     name = name_of(check)
     try:
         result = check(nodes, **more)
@@ -196,27 +228,29 @@ def fallen(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str
         return f"{name} does not hold: {text}" if text else f"{name} does not hold"
 
 
-# -- What invariants and conditions return -------------------------------------------------------------------------
+fallen = why_violated  # TEMPORARY
+
+# -- the results of invariants and conditions
 
 COLLECTIONS: Final = (list, tuple, set, frozenset)
 
 
 def name_of(check: Any) -> str:
-    """The name of a function, or of the class of an object."""
+    """Returns the name of a function, or for a callable object the name of its class."""
     return getattr(check, "__name__", type(check).__name__)
 
 
 def _holds(check: Any, result: Any) -> bool:
-    """What the result of an invariant means. None is the result of one that uses ``assert``."""
+    """Whether ``result`` means that the invariant holds. An invariant that uses ``assert`` returns None."""
     if result is None:
         if sys.flags.optimize and not str(getattr(check, "__module__", "")).startswith("groupkit."):
             _warn(check, "returns None, and python -O removes every assert: return True or False, or leave out -O")
         return True
     if _is_bool(result):
         return bool(result)
-    several = getattr(result, "ndim", 0) or (isinstance(result, COLLECTIONS) and any(map(_is_bool, result)))
-    if several or _is_lazy(result):
-        _refuse(check, result)
+    is_many_booleans = getattr(result, "ndim", 0) or (isinstance(result, COLLECTIONS) and any(map(_is_bool, result)))
+    if is_many_booleans or _is_lazy(result):
+        _refuse_result(check, result)
     if is_verdict(result):
         return bool(result)
     # 0 and [] may mean "false" as well as "nothing is wrong"
@@ -225,27 +259,29 @@ def _holds(check: Any, result: Any) -> bool:
 
 
 def is_verdict(result: Any) -> bool:
-    """Whether it is True or False, or a result that says so, such as that of ``linearizable``."""
+    """Whether ``result`` is True or False, or an object that stands for one, such as that of ``linearizable``."""
     return _is_bool(result) or (
         not (getattr(result, "ndim", 0) or hasattr(result, "__float__")) and hasattr(result, "__bool__")
     )
 
 
 def _is_bool(value: Any) -> bool:
-    """Of Python or of numpy."""
+    """Whether ``value`` is a boolean of Python or of numpy."""
     return type(value) is bool or (getattr(value, "shape", None) == () and getattr(value, "dtype", None) == "bool")
 
 
 def _is_lazy(value: Any) -> bool:
-    """Whether it counts as true although it has computed nothing yet, as a generator does."""
+    """Whether ``value`` is true although it has computed nothing yet, as a generator is."""
     return isinstance(value, Iterator) or isawaitable(value) or isasyncgen(value) or isroutine(value)
 
 
 def _hides_false(value: Any) -> bool:
+    """Whether ``value`` is a collection of booleans with a False, which Python still counts as true."""
     return isinstance(value, COLLECTIONS) and all(map(_is_bool, value)) and not all(value)
 
 
-def _refuse(check: Any, result: Any) -> NoReturn:
+def _refuse_result(check: Any, result: Any) -> NoReturn:
+    """Raises the ``TypeError`` for a result that is true only by mistake."""
     way_out = "write all(...) or any(...) around it" if isinstance(result, Iterable) else "call it"
     if isawaitable(result) or isasyncgen(result):
         way_out = "it cannot await, so look only at the nodes"

@@ -1,4 +1,4 @@
-"""``Link`` and ``Dropping``."""
+"""``Link`` and ``Dropping``: the handles with which users slow down, lose or drop messages."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from groupkit.sim.links import Link as SimLink
 
 
-def _fraction(name: str, doc: str) -> Any:
-    """An attribute of a ``Link`` that can be set."""
+def _fraction_property(name: str, doc: str) -> Any:
+    """Returns a property that reads and sets the fraction ``name`` of a ``Link``."""
 
     def read(link: Link) -> Any:
         return getattr(link._link, name)
@@ -27,9 +27,10 @@ def _fraction(name: str, doc: str) -> Any:
 
 
 class Link(HelpfulHandle):
-    """The link from one peer to another, in that direction only. Setting an attribute takes effect at once.
+    """The link from one peer to another, in that direction only. ``cluster.link(a, b)`` returns it.
 
-    ``latency``: seconds, or (low, high); ``loss``, ``duplicate``, ``reorder``: fractions from 0 to 1.
+    You can set ``latency`` (seconds, or a pair of low and high), and ``loss``, ``duplicate`` and ``reorder`` (fractions
+    from 0 to 1). A new value takes effect at once.
     """
 
     __slots__ = ("_link", "_run")
@@ -41,31 +42,31 @@ class Link(HelpfulHandle):
 
     @property
     def src(self) -> PeerId:
-        """Where it begins."""
+        """The peer that sends on this link."""
         return PeerId(self._link.src)
 
     @property
     def dst(self) -> PeerId:
-        """Where it ends."""
+        """The peer that receives from this link."""
         return PeerId(self._link.dst)
 
     @property
     def is_cut(self) -> bool:
-        """Whether nothing passes."""
+        """Whether the link is cut, so that no message passes."""
         return self._link.cut is not None
 
     @property
     def latency(self) -> tuple[float, float]:
-        """(low, high) in seconds: each message takes a time drawn evenly from between them."""
+        """The latency as (low, high) in seconds. Each message takes a time drawn uniformly from this range."""
         return self._link.low, self._link.low + self._link.span
 
     @latency.setter
     def latency(self, value: float | tuple[float, float]) -> None:
         self._run.do("link", self._link.src, self._link.dst, "latency", value)
 
-    loss = _fraction("loss", "The fraction of messages that is lost.")
-    duplicate = _fraction("duplicate", "The fraction of messages that arrives twice.")
-    reorder = _fraction("reorder", "The fraction of messages that is held up and may be overtaken.")
+    loss = _fraction_property("loss", "The fraction of messages that is lost.")
+    duplicate = _fraction_property("duplicate", "The fraction of messages that arrives twice.")
+    reorder = _fraction_property("reorder", "The fraction of messages that is delayed and may be overtaken.")
 
     def _where(self, name: str) -> str:
         ends = f"{self._link.src!r}, {self._link.dst!r}"
@@ -86,7 +87,7 @@ class Link(HelpfulHandle):
 
 
 class Dropping(Handle):
-    """A rule that drops messages; ``remove()`` ends it."""
+    """A rule that drops messages. ``cluster.drop(predicate)`` returns it, and ``remove()`` ends it."""
 
     __slots__ = ("_rule", "_run")
 
@@ -96,11 +97,11 @@ class Dropping(Handle):
 
     @property
     def active(self) -> bool:
-        """Whether it still drops; a predicate that raised was switched off."""
+        """Whether the rule still drops messages. A rule whose predicate raises an exception is switched off."""
         return self._rule.active
 
     def remove(self) -> None:
-        """Drop nothing more. Twice is harmless."""
+        """End the rule, so that it drops no more messages. A second call does nothing."""
         self._run.pump.check_caller("remove()")
         self._run.journal("undrop", self._rule.name)
         faults.undrop(self._run.world, self._rule)

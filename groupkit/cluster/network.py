@@ -1,4 +1,8 @@
-"""Network: peers, links, one clock and one seed, with all fault verbs."""
+"""``Network``: peers, links, one clock and one seed, with a method for each fault.
+
+The fault methods only name a verb and pass their arguments to ``Run.do``. The checks and the effects of the faults are
+in ``sim/faults.py`` and ``raft/faults.py``.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +35,7 @@ from groupkit.sim.links import USUAL
 from groupkit.sim.places import Latencies
 from groupkit.sim.process import Process
 from groupkit.sim.world import World
+from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
@@ -39,8 +44,8 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
     from groupkit.timeline.violation import Violation
 
-# What people try in place of a call, and that call.
-OTHER_WORDS: Final = {
+# Names that users try but that do not exist, each with the call that the AttributeError suggests.
+SUGGESTED_CALLS: Final = {
     **dict.fromkeys(("crash", "fail"), "cluster.kill(peer)"),
     **dict.fromkeys(("stop", "shutdown"), "cluster.kill(peer) for one peer, or cluster.close() for all"),
     **dict.fromkeys(("revive", "start"), "cluster.restart(peer)"),
@@ -55,18 +60,29 @@ OTHER_WORDS: Final = {
 
 
 class Network(HelpfulHandle):
-    """A simulated network: peers, links between them, one virtual clock and one seed.
+    """A simulated network: peers, the links between them, one virtual clock and one seed.
 
-    - ``seed``: the same seed and the same calls give the same run. Default 0.
-    - ``pace``: virtual seconds per wall second. Default 1.0 in a notebook, ``math.inf`` elsewhere.
-    - ``latency``: of every link, in seconds: a number, or (low, high) to draw from.
-    - ``record=False`` keeps no timeline.
-    - ``strict=True`` raises a violation of a safety property as ``SafetyViolated`` in the cell that awaits something,
-      or else at the end of ``async with`` or of ``run``.
+    Its peers join groups one by one. To get peers that form a group from the start, use ``Cluster``.
 
-    Peers are given to its methods by name, ``PeerId`` or ``Peer``. Every fault takes effect at once and is recorded.
-    Doing twice what is done already is harmless; an unknown peer is ``UnknownPeer``, whose text lists those there are.
+    The methods take a peer as its name, ``PeerId`` or ``Peer``. An unknown name raises ``UnknownPeer``, whose text
+    lists the peers. Every fault takes effect at once and is recorded. To repeat a fault that still lasts does nothing.
 
+    Parameters
+    ----------
+    seed : int, default 0
+        The seed of all random numbers. The same seed and the same calls give the same run.
+    pace : float, optional
+        Virtual seconds per second of wall time. The default is 1.0 in a notebook, and ``math.inf`` elsewhere.
+    latency : float or (float, float), default (0.010, 0.015)
+        The latency of every link in seconds: a number, or a range (low, high) to draw from.
+    record : bool, default True
+        Whether to record the run. With False there is no ``timeline``.
+    strict : bool, default False
+        Whether a violation of a safety property raises ``SafetyViolated``. It is raised in the cell that awaits
+        something, or else at the end of ``async with`` or of ``run``.
+
+    Examples
+    --------
     >>> alice = Network(seed=7).peer("alice")
     >>> group = alice.groups().with_key(GroupKey.from_secret("demo")).with_state_machine(Counter()).join()
     >>> await group.when().online()
@@ -94,15 +110,16 @@ class Network(HelpfulHandle):
         protocol: RaftProtocol | NodeProtocol,
         seed: int | None,
         pace: float | None,
-        built: Latencies,
+        latencies: Latencies,
         record: bool,
         strict: bool,
     ) -> None:
+        """Create the simulation. The constructors of ``Network`` and ``Cluster`` share this part."""
         check_switch(record, "record")
         check_switch(strict, "strict")
         reopened = reopening.get()
         self._world = World(default_seed() if seed is None else seed)
-        self._world.built = self._world.latency = built
+        self._world.built = self._world.latency = latencies
         pace = checked_pace(default_pace() if pace is None else pace)
         self._run = Run(self._world, pace, record=record or reopened is not None, strict=strict)
         self._pump = self._run.pump
@@ -116,7 +133,7 @@ class Network(HelpfulHandle):
 
     @property
     def clock(self) -> Clock:
-        """The virtual clock: now, pace, pause, resume, step, advance, sleep."""
+        """The virtual clock, with ``now``, ``pace``, ``pause``, ``resume``, ``step``, ``advance`` and ``sleep``."""
         return self._run.clock
 
     @property
@@ -125,11 +142,21 @@ class Network(HelpfulHandle):
         return self._world.seeds.seed
 
     def peer(self, name: str | None = None) -> Peer:
-        """The peer of that name (1 to 40 printable characters). It is made at its first mention; without a name, a new
-        one is made. More than 100 peers are a ``ValueError``."""
+        """Returns the peer with this name, and creates it if it does not exist yet.
+
+        Parameters
+        ----------
+        name : str, optional
+            1 to 40 printable characters. Without a name, a new peer gets the next free one.
+
+        Raises
+        ------
+        ValueError
+            If the network would have more than 100 peers.
+        """
         processes = self._world.processes
         if name is None:
-            name = next(n for n in peer_names(MOST_PEERS + 1) if n not in processes)
+            name = next(free for free in peer_names(MOST_PEERS + 1) if free not in processes)
         else:
             name = str(checked_name(name))
         if name not in processes:
@@ -140,7 +167,7 @@ class Network(HelpfulHandle):
         return self._peer(name)
 
     def _peer(self, name: str) -> Peer:
-        """The handle of a known peer: the same object as long as it is referenced."""
+        """Returns the handle of an existing peer. It is the same object as long as it is referenced."""
         peer = self._peers.get(name)
         if peer is None:
             peer = self._peers[name] = Peer(self, self._run, self._protocol, PeerId(name))
@@ -149,118 +176,277 @@ class Network(HelpfulHandle):
     # -- faults
 
     def kill(self, peer: Any, *more: Any) -> None:
-        """Crash a peer, or several. Its memory is lost, its disk is kept."""
+        """Crash a peer, or several. It loses its memory and keeps its disk. ``restart`` starts it again.
+
+        Parameters
+        ----------
+        peer : str or Peer, or a list of them
+            The peer to kill.
+        *more : str or Peer
+            More peers: ``kill("a", "b")``.
+        """
         self._do_each("kill", peer, *more)
 
     def restart(self, peer: Any, wipe: Any = False, *more: Any) -> None:
-        """Start a killed peer again, or several. ``wipe=True``: with an empty disk; Raft does not promise safety
-        then."""
-        self._do_each("restart", peer, *([] if wipe is False else [wipe]), *more)
+        """Start a killed peer again, or several. It continues from the state on its disk.
+
+        Parameters
+        ----------
+        peer : str or Peer, or a list of them
+            The peer to restart.
+        wipe : bool, default False
+            Whether the peer starts with an empty disk. Raft does not promise safety then.
+        *more : str or Peer
+            More peers: ``restart("a", "b")``.
+        """
+        # In restart("a", "b"), ``wipe`` is the second peer. ``faults.for_each_peer`` finds out which it is.
+        second = [] if wipe is False else [wipe]
+        self._do_each("restart", peer, *second, *more)
 
     def freeze(self, peer: Any, *more: Any) -> None:
-        """Stop a peer, or several, without losing its memory. Messages to it wait."""
+        """Pause a peer, or several, until ``thaw``. It keeps its memory, and messages to it wait.
+
+        Parameters
+        ----------
+        peer : str or Peer, or a list of them
+            The peer to freeze.
+        *more : str or Peer
+            More peers: ``freeze("a", "b")``.
+        """
         self._do_each("freeze", peer, *more)
 
     def thaw(self, peer: Any, *more: Any) -> None:
-        """Let a frozen peer continue, or several."""
+        """Let a frozen peer continue, or several.
+
+        Parameters
+        ----------
+        peer : str or Peer, or a list of them
+            The peer to thaw.
+        *more : str or Peer
+            More peers: ``thaw("a", "b")``.
+        """
         self._do_each("thaw", peer, *more)
 
     def _do_each(self, verb: str, *arguments: Any) -> None:
+        """Cause the fault ``verb`` once for each peer among ``arguments``."""
         self._pump.check_caller(verb)
         for call in faults.for_each_peer(self._world, verb, arguments):
             self._run.do(verb, *call)
 
     def fail_disk(self, peer: Any, writes: int = 0) -> None:
-        """After so many more writes the peer's disk is full: the peer stops as it writes again, see ``DiskFailed``."""
+        """Let a peer's disk become full, until ``mend_disk``. The peer stops at its next write: see ``DiskFailed``.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The peer whose disk fails.
+        writes : int, default 0
+            How many more writes succeed before the disk is full.
+        """
         self._run.do("fail_disk", peer, writes)
 
     def slow_disk(self, peer: Any, seconds: float) -> None:
-        """Each write of the peer takes so many virtual seconds, until ``mend_disk``. Meanwhile its messages, timers and
-        clients wait; what piles up is written together. A crash loses the write, which nobody has relied on."""
+        """Make each write to a peer's disk take time, until ``mend_disk``.
+
+        During a write, the peer's messages, timers and clients wait. Changes that pile up are written together. A crash
+        loses the unfinished write, on which nothing has relied yet.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The peer whose disk is slow.
+        seconds : float
+            The duration of one write, in virtual seconds.
+        """
         self._run.do("slow_disk", peer, seconds)
 
     def unsynced_disk(self, peer: Any, seconds: float) -> None:
-        """The peer's disk acknowledges writes before it has synced them, until ``mend_disk``: a crash loses those of
-        the last ``seconds``, as a power cut does without fsync. Raft does not promise safety then."""
+        """Let a peer's disk acknowledge writes before it has synced them, until ``mend_disk``.
+
+        A crash then loses the newest writes, as a power cut does without fsync. Raft does not promise safety then.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The peer whose disk does not sync.
+        seconds : float
+            A crash loses the writes of the last so many virtual seconds.
+        """
         self._run.do("unsynced_disk", peer, seconds)
 
     def mend_disk(self, peer: Any) -> None:
-        """End all faults of the peer's disk, and sync it. If the peer has stopped, ``restart`` it."""
+        """End all faults of a peer's disk, and sync it. A peer that has stopped still needs a ``restart``."""
         self._run.do("mend_disk", peer)
 
     def cut(self, a: Any, b: Any, one_way: bool = False) -> None:
-        """Cut the link between ``a`` and ``b``; with ``one_way`` only from ``a`` to ``b``. Messages on it are lost."""
+        """Cut the link between two peers, until ``heal``. Messages that are on the link are lost.
+
+        Parameters
+        ----------
+        a, b : str or Peer
+            The two ends of the link.
+        one_way : bool, default False
+            Whether to cut only the direction from ``a`` to ``b``.
+        """
         self._run.do("cut", a, b, one_way)
 
     def partition(self, *sides: Iterable[Any]) -> None:
-        """Cut all links between the sides. Peers that are not named form one more side. It replaces an earlier
-        partition."""
+        """Split the network: cut all links between the sides, until ``heal``. It replaces an earlier partition.
+
+        Parameters
+        ----------
+        *sides : set or list of str
+            The peers of each side: ``partition({"a", "b"})``. The peers that are not named form one more side.
+        """
         self._run.do("partition", *sides)
 
     def isolate(self, peer: Any, *more: Never) -> None:
-        """Cut all links of ``peer``."""
+        """Cut all links of one peer, until ``heal``."""
         self._do_each("isolate", peer, *more)
 
     def heal(self, a: Any = None, b: Any = None) -> None:
-        """Repair all cut links, or that between ``a`` and ``b``. Other faults stay, such as the loss that ``link`` has
-        set: ``recover`` ends them all."""
+        """Repair all cut links, or the link between two peers.
+
+        Other faults stay, such as a loss that was set with ``link``. ``recover`` ends all faults.
+
+        Parameters
+        ----------
+        a, b : str or Peer, optional
+            The two ends of the link. Without them, all links are repaired.
+        """
         self._run.do("heal", a, b)
 
     def link(self, a: Any, b: Any) -> Link:
-        """The link from ``a`` to ``b``. Set its ``latency`` (seconds), ``loss``, ``duplicate`` or ``reorder``
-        (fractions)."""
+        """Returns the link from one peer to another, so that you can read or change its settings.
+
+        Parameters
+        ----------
+        a : str or Peer
+            The peer that sends.
+        b : str or Peer
+            The peer that receives.
+
+        Returns
+        -------
+        Link
+            You can set its ``latency`` in seconds, and the fractions ``loss``, ``duplicate`` and ``reorder``.
+        """
         src, dst = faults.two_peers(self._world, a, b)
         return Link(self._run, self._world.link(src, dst))
 
     def drift(self, peer: Any, rate: float) -> None:
-        """Let the peer's clock run ``rate`` times as fast as the others, from 1/1000 to 1000."""
+        """Let the clock of a peer run faster or slower than the others.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The peer whose clock drifts.
+        rate : float
+            The speed of its clock, from 1/1000 to 1000. With 1 it runs as fast as the others again.
+        """
         self._run.do("drift", peer, rate)
 
     def timeout_now(self, peer: Any) -> None:
-        """Let the peer start an election now."""
+        """Let a peer start an election now."""
         self._run.do("timeout_now", peer)
 
     def drop(self, predicate: Callable[[Parcel], object]) -> Dropping:
-        """Drop every message for which ``predicate(message)`` is true; it has src, dst, kind, term and payload."""
+        """Drop every message for which ``predicate(message)`` is true.
+
+        Parameters
+        ----------
+        predicate : function
+            It gets a message, which has ``src``, ``dst``, ``kind``, ``term`` and ``payload``.
+
+        Returns
+        -------
+        Dropping
+            The rule. Its ``remove()`` ends it.
+        """
         return Dropping(self._run, self._run.do("drop", predicate))
 
     def in_flight(self) -> list[links.InFlight]:
-        """The messages on their way, the next to arrive first. Each has ``number``, ``src``, ``dst``, ``kind``,
-        ``term``, ``sent`` and ``arrival`` (virtual seconds), ``brief`` (one line of text) and ``payload``."""
+        """Returns the messages that are on their way, in the order of their arrival.
+
+        Each has ``number``, ``src``, ``dst``, ``kind``, ``term``, ``sent`` and ``arrival`` (virtual seconds), ``brief``
+        (one line of text) and ``payload``.
+        """
         self._pump.catch_up()
         return links.in_flight(self._world)
 
     def drop_message(self, message: Any) -> None:
-        """Lose one message on its way: ``message`` is its number, or one of ``in_flight()``. ``NotInFlight`` if it is
-        not on its way any more."""
+        """Lose one message that is on its way.
+
+        Parameters
+        ----------
+        message : int or InFlight
+            A message from ``in_flight()``, or its number.
+
+        Raises
+        ------
+        NotInFlight
+            If the message is no longer on its way.
+        """
         self._run.do("drop_message", message)
 
     def delay_message(self, message: Any, seconds: float) -> None:
-        """Let one message arrive so many virtual seconds later. Later messages may overtake it."""
+        """Let one message arrive later. Other messages may overtake it.
+
+        Parameters
+        ----------
+        message : int or InFlight
+            A message from ``in_flight()``, or its number.
+        seconds : float
+            The additional delay, in virtual seconds.
+        """
         self._run.do("delay_message", message, seconds)
 
     def duplicate_message(self, message: Any, after: float = 0.0) -> None:
-        """Send a copy of one message; it arrives ``after`` virtual seconds behind the message itself."""
+        """Let one message arrive twice.
+
+        Parameters
+        ----------
+        message : int or InFlight
+            A message from ``in_flight()``, or its number.
+        after : float, default 0
+            The copy arrives so many virtual seconds after the message itself.
+        """
         self._run.do("duplicate_message", message, after)
 
     def align_timers(self) -> None:
-        """Let all election timers that are running now run out at the same time. This causes a split vote, unless a
-        heartbeat arrives before and resets a timer."""
+        """Let all running election timers run out at the same time.
+
+        This causes a split vote, unless a heartbeat arrives first and resets a timer.
+        """
         self._run.do("align_timers")
 
     def spread_timers(self) -> None:
-        """Let the election timers that are running now run out as far apart as ``election_timeout_jitter`` allows, so
-        that one peer stands alone."""
+        """Let the running election timers run out as far apart as ``election_timeout_jitter`` allows.
+
+        Then only one peer becomes a candidate.
+        """
         self._run.do("spread_timers")
 
     def set_latency(self, latency: float | tuple[float, float] | None) -> None:
-        """Set the latency of all links: seconds, or (low, high); None: as they were built. Messages that are on their
-        way keep their arrival."""
+        """Set the latency of all links. Messages that are on their way keep their time of arrival.
+
+        Parameters
+        ----------
+        latency : float, (float, float) or None
+            Seconds, or a range (low, high) to draw from. None restores the latencies with which the links were built.
+        """
         self._run.do("set_latency", latency)
 
     def random_faults(self, seed: int = 1) -> None:
-        """Kill, freeze, isolate and cut peers at random until ``end_random_faults()``. Each fault is repaired after 1
-        to 4 virtual seconds. The same ``seed`` gives the same faults."""
+        """Kill, freeze, isolate and cut peers at random, until ``end_random_faults()``.
+
+        Each fault is repaired after 1 to 4 virtual seconds.
+
+        Parameters
+        ----------
+        seed : int, default 1
+            The same seed gives the same faults.
+        """
         self._run.do("random_faults", seed)
 
     def end_random_faults(self) -> None:
@@ -268,10 +454,13 @@ class Network(HelpfulHandle):
         self._run.do("end_random_faults")
 
     def recover(self) -> None:
-        """End all faults: peers are restarted and thawed, disks and clocks work again, links are as they were built,
-        and drop rules and random faults end. Faults that ``at`` has planned still come.
+        """End all faults.
 
-        It does not wait for the protocol: ``await cluster.when().converged()`` does."""
+        Peers are restarted and thawed, disks and clocks work again, links are as they were built, and drop rules and
+        random faults end. Faults that ``at`` has planned still come.
+
+        This does not wait for the protocol to recover: ``await cluster.when().converged()`` does.
+        """
         self._pump.check_caller("recover()")
         for rule in list(self._world.rules):
             Dropping(self._run, rule).remove()
@@ -281,31 +470,45 @@ class Network(HelpfulHandle):
     # -- later, and from other threads
 
     def at(self, seconds_from_now: float, verb: str | Callable[..., object], *arguments: Any) -> None:
-        """Do ``verb`` (its name) with these arguments after so many virtual seconds. Names are checked now. ``"link"``
-        takes two peers, what is set, and its value: ``at(2, "link", "a", "b", "loss", 0.3)``.
+        """Plan a fault, or a call of a function, for a later virtual time.
 
-        A message must be on its way still by then, as things stand now; if it is dropped before, nothing happens.
+        The names of peers are checked now. A message must still be on its way at that time, as far as is known now. If
+        the message is dropped before then, nothing happens.
 
-        ``verb`` may also be a function: it is called with the cluster (or network) between two events, as a cell would
-        call it, and may use everything but ``await``. A method of groupkit gets only the arguments:
-        ``at(1, cluster.add_peer)``, ``at(2, group.execute, command)``."""
+        Parameters
+        ----------
+        seconds_from_now : float
+            The delay in virtual seconds.
+        verb : str or function
+            The name of a fault: ``at(2, "kill", "a")``. The fault "link" takes two peers, a setting and its value:
+            ``at(2, "link", "a", "b", "loss", 0.3)``.
+
+            A function is called between two events, with the cluster (or network) and then the arguments. It may do
+            everything that a cell does, except ``await``. A method of groupkit gets only the arguments:
+            ``at(1, cluster.add_peer)``, ``at(2, group.execute, command)``.
+        *arguments
+            The arguments of the fault or of the function.
+        """
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
         verb = self._verb_or_function(verb)
         if callable(verb):
             self._call_at(after, verb, arguments)
             return
-        calls = self._checked_later("at", verb, arguments, after)
+        calls = self._checked_faults("at", verb, arguments, after)
         self._pump.check_caller(f"at({after:g}, {verb!r})")
-        for plain in calls:
-            self._run.plan(verb, plain, after)
+        for checked in calls:
+            self._run.plan(verb, checked, after)
 
     def _verb_or_function(self, verb: Any) -> Any:
-        """The name of a fault for its method; a method of this network for any other name of one."""
+        """Returns the name of a fault, or else a function: ``self.kill`` gives "kill", "recover" gives the method."""
         if getattr(verb, "__self__", None) is self and verb.__name__ in VERBS:
             return verb.__name__
-        return getattr(self, verb) if verb in ("recover", "add_peer") and hasattr(self, verb) else verb
+        if verb in ("recover", "add_peer") and hasattr(self, verb):
+            return getattr(self, verb)
+        return verb
 
     def _call_at(self, after: float, function: Callable[..., object], arguments: tuple[Any, ...]) -> None:
+        """Plan a call of ``function`` in ``after`` virtual seconds, see ``at``."""
         name, owner = getattr(function, "__name__", "function"), getattr(function, "__self__", None)
         if inspect.iscoroutinefunction(function):
             raise TypeError(
@@ -313,6 +516,7 @@ class Network(HelpfulHandle):
             )
         if isinstance(owner, Handle):
             check_function(function, f"at(seconds, {name}, ...) calls {name}(...)", *arguments)
+            # Every function gets the network first. For a method of this network, that is its ``self``.
             function = getattr(type(self), name) if owner is self else partial(_without_network, function)
         else:
             check_function(function, f"at(seconds, {name}) calls {name}({self._kind}, ...)", self, *arguments)
@@ -326,15 +530,22 @@ class Network(HelpfulHandle):
                 run.pump.call(function, network, *arguments)
 
         run.planned += 1
-        run.between_cells.fault()
+        run.between_cells.note_fault()
         self._world.alarm(self._world.now + after, call)
         run.touched()
 
     def post(self, verb: str | Callable[..., object], *arguments: Any) -> None:
-        """As calling ``verb`` at once, from any thread or callback: it is done on the group's own event loop.
+        """Cause a fault or call a function on the network's own event loop. Any thread or callback may call this.
 
-        ``verb`` is the name of a fault verb, or any function, which is called on that loop with these arguments.
-        It may be async. Its exception fails a script, or appears below the cell that made the network.
+        The effect is that of calling ``verb`` at once. An exception in a function fails a script. In a notebook it
+        appears below the cell that made the network.
+
+        Parameters
+        ----------
+        verb : str or function
+            The name of a fault, such as "kill", or any function. The function may be async.
+        *arguments
+            The arguments of the fault or of the function.
         """
         loop = self._pump.loop_for_threads()
         verb = verb if callable(verb) else self._verb_or_function(verb)
@@ -342,34 +553,40 @@ class Network(HelpfulHandle):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
             loop.call_soon_threadsafe(posted_calls.call, self._pump, verb, arguments)
         else:
-            for plain in self._checked_later("post", verb, arguments):
-                loop.call_soon_threadsafe(self._posted, verb, plain)
+            for checked in self._checked_faults("post", verb, arguments):
+                loop.call_soon_threadsafe(self._do_posted, verb, checked)
 
-    def _checked_later(
+    def _checked_faults(
         self, call: str, verb: str, arguments: tuple[Any, ...], after: float = 0.0
     ) -> list[tuple[Any, ...]]:
-        """The arguments as plain data, once for each peer that the fault is for."""
+        """Checks a fault that comes later. Returns its arguments as plain data, once for each peer that it hits.
+
+        ``call`` is "at" or "post", for the errors.
+        """
         if not isinstance(verb, str):
-            called = ". A call with brackets is made at once: leave them out" if verb is None else ""
-            raise TypeError(f"{call}(...) takes the name of a verb in quotes, or a function, not {verb!r}{called}")
+            hint = ". A call with brackets is made at once: leave them out" if verb is None else ""
+            raise TypeError(f"{call}(...) takes the name of a verb in quotes, or a function, not {verb!r}{hint}")
         if verb not in VERBS:
             raise ValueError(f"{call}(...) knows no verb {verb!r}; it knows {', '.join(VERBS)}")
         world = self._world
         calls = faults.for_each_peer(world, verb, arguments)
         return [faults.check_later(world, verb, VERBS[verb], given, world.now + after) for given in calls]
 
-    def _posted(self, verb: str, plain: tuple[Any, ...]) -> None:
+    def _do_posted(self, verb: str, checked: tuple[Any, ...]) -> None:
         if self._pump.closed:
             return
         with suppress(links.NotInFlight):  # the message has arrived since
-            self._run.do(verb, *plain)
+            self._run.do(verb, *checked)
 
     # -- what was recorded
 
     @property
     def timeline(self) -> Timeline:
-        """Everything recorded of the one group of this network. ``LookupError`` if there is none, if there are several
-        (use ``group.timeline``), and with ``record=False``."""
+        """The recording of this network's group, with pandas frames and plots.
+
+        Raises ``LookupError`` with ``record=False``, and if the network has no group or several. Of several groups,
+        each has its own ``group.timeline``.
+        """
         return self._run.timeline()
 
     @property
@@ -379,40 +596,84 @@ class Network(HelpfulHandle):
 
     @property
     def violations(self) -> list[Violation]:
-        """Every violation of a safety property so far, in order of time. See ``Violation``."""
+        """All violations of safety properties so far, oldest first. See ``Violation``."""
         unread_violations.read(self._run.violations)
         return list(self._run.violations)
 
     def history(self, *, weak: bool = True) -> list[Operation]:
-        """All commands and queries with their results, for ``groupkit.check.linearizable``.
+        """Returns all commands and queries with their results, for ``groupkit.check.linearizable``.
 
-        ``weak=False`` leaves out weak queries, which need not be linearizable. The commands of groupkit's own machines
-        become the inputs of the ready-made models, see ``groupkit.cluster.client_history.operations``."""
+        Those of groupkit's own machines become the inputs of the ready-made models:
+
+        - ``Register``: ``("write", v)``, ``("cas", old, new)``, ``("read",)``.
+        - ``KeyValue``: ``("put", k, v)`` (a delete puts ``""``), ``("append", k, v)``, ``("get", k)``.
+          ``KeyValue.Items()`` has no single key, and is left out.
+        - ``Counter``: ``("inc", n)``, ``("dec", n)``, ``("reset",)``, ``("value",)``.
+
+        Other commands and queries stay as they are. Commands that were certainly not executed are left out. A peer that
+        received a snapshot instead of a command does not know the result. Such a command counts as not answered, unless
+        its ready-made model needs no result.
+
+        Parameters
+        ----------
+        weak : bool, default True
+            Whether to include weak queries, which need not be linearizable.
+        """
         check_switch(weak, "weak")
         return self._protocol.history(weak=weak)
 
     def view(self, *, wires: bool = True) -> dict[str, Any]:
-        """The current state of all peers as plain data, see ``groupkit.cluster.views``. Never waits."""
-        return views.view(self._run, self._protocol.view(), wires=wires)
+        """Returns the current state of all peers as plain data, for live widgets. Never waits.
+
+        The result is a dict with these keys:
+
+        - ``now`` (virtual seconds), ``pace``, ``paused``.
+        - ``ended``: why the simulation has ended, or "".
+        - ``random_faults``: their seed while they are on, or None.
+        - ``peers``: a dict for each name. It has ``role``, ``term``, ``leader``, ``committed`` and ``online`` (see the
+          methods of ``Group``), ``frozen``, and:
+
+          - ``log``: term and index of the last entry.
+          - ``base``: the index up to which a snapshot replaces the entries.
+          - ``timer``: when the peer stops counting its leader as alive, when it starts an election, and the longest
+            election timeout in seconds. None for leaders, observers and peers that are down.
+          - ``ballot``: for a candidate, whether it is a pre-vote, who granted and who refused. Otherwise None.
+          - ``progress``: for a leader, the next index and the match index of each follower.
+          - ``machine``: the state of its machine as pairs of name and text, such as ``("", "7")`` for a ``Counter``.
+
+        - ``wires``: the links that differ from how they were built, by (source, destination). Each is a dict of ``cut``
+          (None, "cut" or "partition"), ``latency`` (low, high), ``loss``, ``duplicate`` and ``reorder``.
+
+        Parameters
+        ----------
+        wires : bool, default True
+            Whether to include the key ``wires``.
+        """
+        return views.network_view(self._run, self._protocol.view(), wires=wires)
 
     # -- the end
 
     def close(self) -> Wait[None]:
-        """End the simulation now: everything that is pending raises ``GroupTerminated``. Twice is harmless.
+        """End the simulation now. All pending futures raise ``GroupTerminated``. A second call does nothing.
 
-        To await it raises an error that no other ``await`` has raised, such as a violation with ``strict=True``."""
+        If you await the result, it raises an error that no other ``await`` has raised yet, such as a violation with
+        ``strict=True``.
+        """
         self._pump.check_thread("close()")
         self._run.end(f"the {self._kind} was closed")
         wait: Wait[None] = Wait(self._pump, "close()")
         error = self._pump.pending_error
-        wait.resolve(None) if error is None else wait.fail(error)
+        if error is None:
+            wait.resolve(None)
+        else:
+            wait.fail(error)
         return wait
 
     async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *error: object) -> None:
-        if any(error):  # it must not be replaced by another one
+        if any(error):  # a pending error must not replace the one that ends the block
             self._pump.forget_interrupts()
         await self.close()
 
@@ -424,38 +685,39 @@ class Network(HelpfulHandle):
         for place, kind in (("cluster[peer].group", Group), ("cluster.clock", Clock), ("cluster.timeline", Timeline)):
             if hasattr(kind, name):
                 return f"{place}.{name}"
-        return OTHER_WORDS.get(name, "")
+        return SUGGESTED_CALLS.get(name, "")
 
     def __repr__(self) -> str:
-        count = len(self._world.processes)
+        peers = counted(len(self._world.processes), "peer")
         state = f"ended at {self._world.now:.3f} s: {self._run.ended}" if self._run.ended else repr(self._run.clock)
         origin = self._run.origin and f". {self._run.origin}"
-        return f"<{type(self).__name__} of {count} peer{'s'[: count != 1]}, seed {self.seed}, {state}{origin}>"
+        return f"<{type(self).__name__} of {peers}, seed {self.seed}, {state}{origin}>"
 
 
 def _without_network(method: Callable[..., object], network: Network, *arguments: Any) -> None:
+    """Call the method of another handle, which does not take the network that ``at`` passes."""
     method(*arguments)
 
 
 def run_of(network: Network) -> Run:
-    """The simulation behind a network, for groupkit's other packages."""
+    """Returns the simulation behind a network. For groupkit's other packages."""
     return network._run
 
 
 def protocol_of(network: Network) -> RaftProtocol | NodeProtocol:
-    """What runs on the peers of a network, with their hosts. For groupkit's other packages."""
+    """Returns the protocol of a network, which has the hosts of its peers. For groupkit's other packages."""
     return network._protocol
 
 
 def raft_of(cluster: Network) -> RaftCluster:
-    """The protocol of a cluster that runs groupkit's own Raft."""
+    """Returns the protocol of a cluster that runs groupkit's Raft. Raises ``TypeError`` for any other network."""
     if not isinstance(cluster._protocol, RaftCluster):
         raise TypeError(f"{cluster!r} is no cluster of groupkit's own Raft")
     return cluster._protocol
 
 
 def nodes_of(cluster: Network) -> NodeProtocol:
-    """The protocol of a cluster of users' nodes."""
+    """Returns the protocol of a cluster of users' nodes. Raises ``TypeError`` for any other network."""
     if not isinstance(cluster._protocol, NodeProtocol):
         raise TypeError(f"{cluster!r} was not made with node=")
     return cluster._protocol

@@ -1,4 +1,4 @@
-"""``Peer``, and the names of peers."""
+"""``Peer``: one simulated server. Also the default names of peers, and the checks of given names."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ MOST_PEERS: Final = 100
 
 
 class Peer(HelpfulHandle):
-    """One simulated process of a network. ``id`` is its name."""
+    """One simulated server, such as ``cluster["a"]``. ``id`` is its name.
+
+    Send commands and queries through its ``group``, or with ``request`` in a protocol of your own. Faults are methods
+    of the cluster: ``cluster.kill(peer)``.
+    """
 
     __slots__ = ("__weakref__", "_network", "_protocol", "_run", "id")
 
@@ -35,44 +39,67 @@ class Peer(HelpfulHandle):
 
     @property
     def alive(self) -> bool:
-        """Whether the process runs; a frozen one does. False after the network was closed."""
+        """Whether the peer is up. A frozen peer is alive. False after the network was closed."""
         return not self._run.ended and self._run.world.processes[self.id].alive
 
     @property
     def frozen(self) -> bool:
-        """Whether the process is frozen."""
+        """Whether the peer is frozen, see ``Network.freeze``."""
         return self._run.world.processes[self.id].frozen
 
     @property
     def node(self) -> Any:
-        """The protocol's state at this moment, as a copy that cannot be changed. Of groupkit's own Raft: ``role``,
-        ``term``, ``leader``, ``log``, ``committed`` and ``machine``."""
+        """A read-only copy of the protocol's current state on this peer.
+
+        With groupkit's Raft it has ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``. With a
+        protocol of your own it has the attributes of your node.
+        """
         text, attributes, cls = self._protocol.node(self.id)
         return ReadOnly(text, attributes, cls)
 
     @property
     def group(self) -> Group:
-        """The ``Group`` of this peer. ``UnknownPeer`` if it is in no group, or in several: then keep what ``join()``
-        returned. Only peers that run groupkit's own Raft have one."""
+        """The Raft group as this peer sees it. Only peers that run groupkit's Raft have one.
+
+        Raises ``UnknownPeer`` if the peer is in no group, or in several. For several, keep the ``Group`` that each
+        ``join()`` returned.
+        """
         group: Group = self._protocol.group(self._network, self.id)
         return group
 
     def groups(self) -> GroupBuilder:
-        """The first step to join a group: ``peer.groups().with_key(key).join()``."""
+        """Returns a builder with which this peer joins a group: ``peer.groups().with_key(key).join()``."""
         builder: GroupBuilder = self._protocol.groups(self._network, self.id)
         return builder
 
     def request(self, value: Any, timeout: float | None = None, key: Any = None) -> Wait[Any]:
-        """Ask a peer that runs a protocol of your own, as a client; the result is its answer.
+        """Send a client's request to this peer, in a protocol of your own. Await the result to get the answer.
 
-        ``timeout`` is in virtual seconds. A client that tries again gives the same ``key``: it is one operation in
-        ``cluster.history()``. Raises ``Refused``, ``Offline`` (the peer is down) or ``OutcomeUnknown`` (it went down
-        before it answered, or the timeout ran out)."""
+        Parameters
+        ----------
+        value : plain data
+            The request, which the node gets in ``on_client_request``.
+        timeout : float, optional
+            How long to wait for the answer, in virtual seconds.
+        key : plain data, optional
+            A client that tries again gives the same key. Its attempts are then one operation in ``cluster.history()``.
+
+        Raises
+        ------
+        Refused
+            If the node refuses the request.
+        Offline
+            If the peer is down.
+        OutcomeUnknown
+            If the peer goes down before it answers, or the timeout runs out.
+        """
         answer: Wait[Any] = self._protocol.request(self.id, value, timeout, key)
         return answer
 
     def _where(self, name: str) -> str:
-        return f"peer.group.{name}" if hasattr(Group, name) else f"cluster.{name}(peer)" if name in PEER_VERBS else ""
+        if hasattr(Group, name):
+            return f"peer.group.{name}"
+        return f"cluster.{name}(peer)" if name in PEER_VERBS else ""
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Peer) and self.id == other.id and self._run is other._run
@@ -81,12 +108,17 @@ class Peer(HelpfulHandle):
         return hash(self.id)
 
     def __repr__(self) -> str:
-        ended, state = self._run.ended, "alive" if self.alive else "down"
-        return f"<Peer {self.id}, {ended or ('frozen' if self.frozen else state)}>"
+        if self._run.ended:
+            state = self._run.ended
+        elif self.frozen:
+            state = "frozen"
+        else:
+            state = "alive" if self.alive else "down"
+        return f"<Peer {self.id}, {state}>"
 
 
 def checked_name(name: object) -> PeerId:
-    """A peer's name: text of 1 to 40 printable characters."""
+    """Returns ``name`` as a ``PeerId``. Raises an error unless it is text of 1 to 40 printable characters."""
     if not isinstance(name, str):
         raise TypeError(f"a peer's name is text, not {name!r} ({type(name).__name__})")
     if not name.strip() or len(name) > 40 or not name.isprintable():
@@ -95,14 +127,14 @@ def checked_name(name: object) -> PeerId:
 
 
 def peer_names(count: int) -> list[str]:
-    """ "a".."z"; from 27 on "n001", "n002", ..., so that names sort as they were made."""
+    """Returns default names that sort in their order: "a" to "z", or for more than 26 peers "n001", "n002", ..."""
     if count <= 26:
         return [chr(ord("a") + i) for i in range(count)]
     return [f"n{i + 1:03d}" for i in range(count)]
 
 
 def checked_peers(peers: Any) -> list[str]:
-    """The names of the peers of a new cluster, from a count or a list."""
+    """Returns the sorted names of a new cluster's peers, from a count or a list. Raises an error for wrong ones."""
     if is_whole(peers):
         if not 1 <= peers <= MOST_PEERS:
             raise ValueError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")

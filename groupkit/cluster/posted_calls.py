@@ -1,4 +1,7 @@
-"""Calls the function of ``network.post``. Its caller, usually a button, has returned by then and cannot get errors."""
+"""Calls the function that was given to ``network.post``, and reports its errors.
+
+The caller of ``post``, usually a button, has returned by then, so an exception cannot reach it.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ _log = logging.getLogger("groupkit")
 
 
 def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]) -> None:
-    """Call ``function`` now. An async one runs as a task."""
+    """Call ``function`` now, and report an exception in it or in the future that it returns.
+
+    An async function runs as a task.
+    """
     name = getattr(function, "__name__", "function")
     try:
         result = function(*arguments)
@@ -28,20 +34,21 @@ def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]
         _report(pump, name, error)
         return
     if inspect.iscoroutine(result):
-        asyncio.ensure_future(result).add_done_callback(partial(_ended, pump, name))
-    elif asyncio.isfuture(result) and not in_script():  # such as that of execute; no time passes for it
+        asyncio.ensure_future(result).add_done_callback(partial(_report_if_failed, pump, name))
+    elif asyncio.isfuture(result) and not in_script():
+        # Such as the future of ``execute``. ``when_done`` does not count as awaiting it, so no time passes for it.
         when_done = result.when_done if isinstance(result, Wait) else result.add_done_callback
-        when_done(partial(_ended, pump, name))
+        when_done(partial(_report_if_failed, pump, name))
 
 
-def _ended(pump: Pump, name: str, future: asyncio.Future[Any]) -> None:
+def _report_if_failed(pump: Pump, name: str, future: asyncio.Future[Any]) -> None:
     error = None if future.cancelled() else future.exception()
     if error is not None and not isinstance(error, GroupTerminated):
         _report(pump, name, error)
 
 
 def _report(pump: Pump, name: str, error: BaseException) -> None:
-    """A click belongs to no cell, so the traceback appears below the cell that made the network."""
+    """Log the error below the cell that made the network, since a click belongs to no cell. A script fails."""
     pump.context.copy().run(_log.error, "post(%s) has failed", name, exc_info=error)
     if in_script() and not pump.closed:
         pump.interrupt(error)

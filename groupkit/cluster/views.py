@@ -1,4 +1,7 @@
-"""The current state of all peers as plain data, and as small HTML tables."""
+"""``network.view()``: the current state of peers and links as plain data, for live widgets.
+
+The docstring of ``Network.view`` lists the keys. The peers of users' protocols come from ``NodeHost.view``.
+"""
 
 from __future__ import annotations
 
@@ -15,28 +18,11 @@ if TYPE_CHECKING:
     from groupkit.raft.machine import StateMachine
     from groupkit.sim.world import World
 
-FEW = 4  # attributes of a state machine that stand beside its peer
+MOST_ATTRIBUTES = 4  # of a state machine, which a picture shows beside its peer
 
 
-def view(run: Run, peers: dict[str, dict[str, Any]], *, wires: bool) -> dict[str, Any]:
-    """The current state of a network as plain data, for live widgets. Never waits.
-
-    - ``now`` (virtual seconds), ``pace``, ``paused``; ``ended``: why, or "".
-    - ``random_faults``: their seed while they are on, or None.
-    - ``peers``: by name, a dict of ``role``, ``term``, ``leader``, ``committed``, ``online`` (as the methods of
-      ``Group``), ``frozen``, and
-
-      - ``log``: term and index of the last entry; ``base``: the index up to which a snapshot replaces the entries;
-      - ``timer``: when the peer no longer counts its leader as alive, when it stands for election, and the longest
-        election timeout in seconds; None for leaders, observers and peers that are down;
-      - ``ballot``: of a candidate, whether it is a pre-vote, who granted and who refused; else None;
-      - ``progress``: of a leader, the next and the match index of each follower;
-      - ``machine``: the state of its machine as (name, text), such as ``("", "7")`` of a ``Counter``.
-
-    - ``wires``: the links that differ from how they were built, by (source, destination), each a dict of ``cut``
-      (None, "cut" or "partition"), ``latency`` (low, high), ``loss``, ``duplicate``, ``reorder``. Left out with
-      ``wires=False``.
-    """
+def network_view(run: Run, peers: dict[str, dict[str, Any]], *, wires: bool) -> dict[str, Any]:
+    """Returns the result of ``Network.view``. ``peers`` has the state of each peer, by name."""
     pump, world = run.pump, run.world
     state: dict[str, Any] = {
         "now": run.clock.now,
@@ -47,14 +33,21 @@ def view(run: Run, peers: dict[str, dict[str, Any]], *, wires: bool) -> dict[str
         "peers": peers,
     }
     if wires:
-        state["wires"] = _wires(world)
+        state["wires"] = _changed_links(world)
     return state
 
 
-def view_of(host: RaftHost) -> dict[str, Any]:
-    """The state of one Raft peer, see ``view``."""
+def peer_view(host: RaftHost) -> dict[str, Any]:
+    """Returns the state of one Raft peer, see ``Network.view``."""
     node, alive = host.node, host.process.alive
     role = node.role if alive else "down"
+    timer, ballot, progress = None, None, {}
+    if role not in ("down", LEADER, OBSERVER):
+        timer = host.lease_end, host.election_due, _longest_election_timeout(host)
+    if role == CANDIDATE:
+        ballot = node.pre, sorted(node.granted), sorted(node.refused)
+    if role == LEADER:
+        progress = {name: (follower.next, follower.match) for name, follower in node.followers.items()}
     return {
         "role": role,
         "term": node.term,
@@ -64,40 +57,46 @@ def view_of(host: RaftHost) -> dict[str, Any]:
         "base": node.log.base,
         "online": alive and host.online,
         "frozen": host.process.frozen,
-        "timer": None if role in ("down", LEADER, OBSERVER) else (host.lease_end, host.election_due, _longest(host)),
-        "ballot": (node.pre, sorted(node.granted), sorted(node.refused)) if role == CANDIDATE else None,
-        "progress": {p: (at.next, at.match) for p, at in node.followers.items()} if role == LEADER else {},
-        "machine": _machine(host.replica.machine) if alive else (),
+        "timer": timer,
+        "ballot": ballot,
+        "progress": progress,
+        "machine": _machine_texts(host.replica.machine) if alive else (),
     }
 
 
-def _machine(machine: StateMachine) -> tuple[tuple[str, str], ...]:
-    """The attributes of a state machine as text. Of a single one its value, or the keys of a small dict."""
+def _machine_texts(machine: StateMachine) -> tuple[tuple[str, str], ...]:
+    """Returns the public attributes of a state machine as pairs of name and text.
+
+    A single attribute is shown without its name. If it is a small dict, its items are shown instead.
+    """
     values = {name: value for name, value in attributes(machine).items() if not name.startswith("_")}
     if len(values) == 1:
         (value,) = values.values()
-        if type(value) is not dict or not 0 < len(value) <= FEW:
+        if type(value) is not dict or not 0 < len(value) <= MOST_ATTRIBUTES:
             return (("", value_text(value)),)
-        values = {value_text(key): one for key, one in value.items()}
-    return tuple([(name, value_text(value)) for name, value in islice(values.items(), FEW)])
+        values = {value_text(key): item for key, item in value.items()}
+    return tuple([(name, value_text(value)) for name, value in islice(values.items(), MOST_ATTRIBUTES)])
 
 
-def _longest(host: RaftHost) -> float:
+def _longest_election_timeout(host: RaftHost) -> float:
+    """Returns the longest election timeout that the peer can draw, in seconds of the world's clock."""
     config = host.spec.config
     longest = (config.election_timeout + config.election_timeout_jitter) * host.replica.machine.leadership.factor
     return longest / host.process.rate
 
 
-def _wires(world: World) -> dict[tuple[str, str], dict[str, Any]]:
-    found = {}
+def _changed_links(world: World) -> dict[tuple[str, str], dict[str, Any]]:
+    """Returns the settings of the links that differ from how they were built."""
+    changed = {}
     for ends, link in world.links.items():
-        latency, default = (link.low, link.low + link.span), world.built.between(*ends)
-        if link.faulty or abs(latency[0] - default[0]) > 1e-12 or abs(latency[1] - default[1]) > 1e-12:
-            found[ends] = {
+        low, high = link.low, link.low + link.span
+        built_low, built_high = world.built.between(*ends)
+        if link.faulty or abs(low - built_low) > 1e-12 or abs(high - built_high) > 1e-12:
+            changed[ends] = {
                 "cut": link.cut,
-                "latency": latency,
+                "latency": (low, high),
                 "loss": link.loss,
                 "duplicate": link.duplicate,
                 "reorder": link.reorder,
             }
-    return found
+    return changed

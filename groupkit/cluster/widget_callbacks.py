@@ -1,6 +1,13 @@
 """Shows the failures of a widget's callback below the cell that made the widget.
 
-A callback cannot await its writes and tasks, and JupyterLab drops the exceptions of ``on_click`` and ``observe``.
+A callback cannot await its commands and tasks, and JupyterLab drops the exceptions of ``on_click`` and ``observe``. So
+the kernel handles each message of a widget inside ``_watch_callback``, which notes three things:
+
+- the futures of groupkit that the callback makes, such as that of ``execute``;
+- the tasks that it starts;
+- an exception of the callback itself.
+
+A failed future or task is shown after ``GRACE``, unless some code has received its exception by then.
 """
 
 from __future__ import annotations
@@ -26,21 +33,27 @@ _log = logging.getLogger("groupkit")
 
 
 def prepare_kernel() -> None:
-    """Called by ``import groupkit``, and not later: a callback may make the first cluster."""
+    """Adapt the Jupyter kernel, if there is one.
+
+    ``import groupkit`` calls this. Later would be too late, since a callback may make the first cluster.
+    """
     shell = jupyter_shell()
     if shell is not None:
         cells.follow_cells(shell)
-        kernels.adapt(shell.kernel, cells.note_widget, _callback)
+        kernels.adapt(shell.kernel, cells.note_widget, _watch_callback)
 
 
 @contextmanager
-def _callback(comm: Any) -> Iterator[None]:
+def _watch_callback(comm: Any) -> Iterator[None]:
+    """Surrounds the handling of one message from the widget ``comm``, and reports what fails in it or later."""
     nesting.show_tasks()
-    tasks, earlier_error, own_task = asyncio.all_tasks(), getattr(sys, "last_value", None), asyncio.current_task()
+    tasks_before = asyncio.all_tasks()
+    error_before = getattr(sys, "last_value", None)
+    callback_task = asyncio.current_task()
     waits: list[Wait[Any]] = []
 
-    def note(wait: Wait[Any]) -> None:  # tasks inherit this function with their context
-        if running and not in_script() and asyncio_internals.running_loop() and asyncio.current_task() is own_task:
+    def note(wait: Wait[Any]) -> None:  # new tasks inherit this function with their context, but await for themselves
+        if running and not in_script() and asyncio_internals.running_loop() and asyncio.current_task() is callback_task:
             waits.append(wait)
 
     running, token = True, on_new_wait.set(note)
@@ -50,30 +63,36 @@ def _callback(comm: Any) -> Iterator[None]:
     finally:
         running = False
         on_new_wait.reset(token)
+
     for wait in waits:
-        wait.when_done(partial(_ended, cell))
+        wait.when_done(partial(_show_later_if_failed, cell))
     waits.clear()
-    started = asyncio.all_tasks() - tasks
+
+    started = asyncio.all_tasks() - tasks_before
     for future in started.union(*map(asyncio_internals.gathers_of, started)):
-        future.add_done_callback(partial(_ended, cell))
+        future.add_done_callback(partial(_show_later_if_failed, cell))
     for task in started:
         _print_below(cell, task)
+
     error = getattr(sys, "last_value", None)  # IPython sets it when it prints a traceback
-    if error not in (None, earlier_error) and _modules(error)[:1] == ["ipywidgets.widgets.widget"]:  # not an Output
+    # If the traceback begins elsewhere, an ``Output`` widget has caught the error and shows it.
+    if error not in (None, error_before) and _traceback_modules(error)[:1] == ["ipywidgets.widgets.widget"]:
         _show_traceback(cell, "the callback of a widget", error)
 
 
 def _print_below(cell: cells.Cell, task: asyncio.Task[Any]) -> None:
-    """Let a task of the notebook's code answer the request of ``cell``. The page has stopped listening for answers to
-    the click, so its output would be lost, also that in ``with output:``."""
+    """Send the output of a task that runs the notebook's code to ``cell``.
+
+    The page has stopped listening for replies to the click. So the output would be lost, even in ``with output:``.
+    """
     frame, context = getattr(task.get_coro(), "cr_frame", None), asyncio_internals.next_context(task)
     if context is not None and frame is not None and frame.f_globals.get("__name__") == "__main__":
         for variable, value in cell.context.items():
-            if "parent" in variable.name:  # ipykernel's
+            if "parent" in variable.name:  # ipykernel keeps there the request that output belongs to
                 context.run(variable.set, value)
 
 
-def _ended(cell: cells.Cell, future: asyncio.Future[Any]) -> None:
+def _show_later_if_failed(cell: cells.Cell, future: asyncio.Future[Any]) -> None:
     from groupkit.cluster.errors import GroupTerminated
 
     error = asyncio_internals.exception_of(future)
@@ -86,22 +105,26 @@ def _show_unless_taken(cell: cells.Cell, future: asyncio.Future[Any], error: Bas
         if error.__traceback__ is None:  # no await has raised it
             text = "%s, called by a widget, has failed: %s: %s"
             cell.run(_log.error, text, future.what, type(error).__name__, error)
-    elif asyncio_internals.has_unread_exception(future) and _show_traceback(
-        cell, "a task that a widget started", error
-    ):
-        future.exception()  # or asyncio would log it, too
+    elif asyncio_internals.has_unread_exception(future):
+        shown = _show_traceback(cell, "a task that a widget started", error)
+        if shown:
+            future.exception()  # or asyncio would log it, too
 
 
 def _show_traceback(cell: cells.Cell, what: str, error: Any) -> bool:
-    """Show an error that has passed the notebook's code or groupkit. False for those of other libraries' widgets."""
-    users = any(name == "__main__" or name.startswith("groupkit") for name in _modules(error))
-    if users:
+    """Show an error whose traceback has the notebook's code or groupkit. Returns whether it was shown.
+
+    The errors of other libraries' widgets are not shown.
+    """
+    is_ours = any(name == "__main__" or name.startswith("groupkit") for name in _traceback_modules(error))
+    if is_ours:
         frames = error.__traceback__
         while frames.tb_frame.f_globals.get("__name__", "").startswith(("ipywidgets", "traitlets", "contextlib")):
             frames = frames.tb_next
         cell.run(partial(_log.error, "%s has failed", what, exc_info=(type(error), error, frames)))
-    return users
+    return is_ours
 
 
-def _modules(error: Any) -> list[str]:
+def _traceback_modules(error: Any) -> list[str]:
+    """Returns the name of the module of each frame in the traceback, the outermost first."""
     return [frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_tb(error.__traceback__)]

@@ -13,7 +13,7 @@ import pandas as pd
 import groupkit
 from groupkit import Cluster, ConsensusConfig, GroupKey, IndexRange, Network, NoOp, check, exercises, schedules
 from groupkit.cluster.groups.builder import GroupBuilder
-from groupkit.cluster.network import Dropping, Link
+from groupkit.cluster.links import Dropping, Link
 from groupkit.cluster.waits.when import ClusterWhen
 from groupkit.runtime.clock import Clock
 from groupkit.schedules import Schedule

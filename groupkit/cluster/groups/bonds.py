@@ -1,4 +1,7 @@
-"""``Bonds`` and ``Bond``."""
+"""``group.bonds()``: ``Bonds`` is the view of a peer's connections, and ``Bond`` is one of them.
+
+Both only read the state of the peer's host. ``raft/bonds.py`` decides when a bond begins and ends.
+"""
 
 from __future__ import annotations
 
@@ -27,11 +30,11 @@ class Bond(Handle):
         self._serial = serial
 
     def peer_id(self) -> PeerId:
-        """The peer on the other side."""
+        """Returns the name of the peer on the other side."""
         return PeerId(self._peer)
 
     def id(self) -> int:
-        """The number of the connection. It is the same on both sides; a new connection gets a new number."""
+        """Returns the number of the connection. It is the same on both sides; a new connection gets a new number."""
         return self._serial
 
     def is_up(self) -> bool:
@@ -40,7 +43,7 @@ class Bond(Handle):
         return end is not None and end.serial == self._serial
 
     def cut(self) -> None:
-        """Cut the link between the two peers, both ways. The bond ends after some missed heartbeats."""
+        """Cut the link between the two peers in both directions. The bond ends after some missed heartbeats."""
         self._group.network.cut(self._group.peer_id(), self._peer)
 
     def heal(self) -> None:
@@ -59,10 +62,12 @@ class Bond(Handle):
 
 
 class Bonds(Handle):
-    """The present bonds of a peer, ordered by peer id; ``bonds["b"]`` is one of them.
+    """The current bonds of a peer, ordered by the names of the other peers. ``bonds["b"]`` is one of them.
 
-    An iteration does not see changes meanwhile.
+    The view stays up to date. An iteration goes over the bonds that existed when it began.
 
+    Examples
+    --------
     >>> group = Cluster(3)["a"].group
     >>> await group.when().online()
     >>> [bond.peer_id() for bond in group.bonds()]
@@ -78,7 +83,7 @@ class Bonds(Handle):
         return self.iter()
 
     def iter(self) -> Iterator[Bond]:
-        """An iterator over the present bonds."""
+        """Returns an iterator over the current bonds."""
         ends = self._group._host.bonds
         return iter([Bond(self._group, peer, ends[peer].serial) for peer in sorted(ends)])
 
@@ -90,13 +95,13 @@ class Bonds(Handle):
         return isinstance(name, str) and name in self._group._host.bonds
 
     def get(self, peer: str) -> Bond | None:
-        """The present bond with ``peer``, or None. An unknown peer is ``UnknownPeer``."""
+        """Returns the current bond with ``peer``, or None. Raises ``UnknownPeer`` if there is no such peer."""
         name = self._group._member.name(peer)
         end = self._group._host.bonds.get(name)
         return None if end is None else Bond(self._group, name, end.serial)
 
     def __getitem__(self, peer: Any) -> Bond:
-        """The present bond with ``peer``, or the one at this position. ``LookupError`` if there is none."""
+        """Returns the current bond with ``peer``, or the one at a position. Raises ``LookupError`` if there is none."""
         if is_whole(peer):
             if not -len(self) <= peer < len(self):
                 raise IndexError(f"there is no bond at position {peer} of {self!r}")
@@ -111,13 +116,14 @@ class Bonds(Handle):
         return bond
 
     def _ipython_key_completions_(self) -> list[str]:
-        """What the Tab key offers after ``bonds["``."""
+        """Returns the names that the Tab key offers after ``bonds["``."""
         return sorted(self._group._host.bonds)
 
     def changed(self, *, timeout: float | None = None) -> Wait[Bonds]:
-        """Waits for the next change: a bond comes up or goes down. The result is this view."""
-        wait: Wait[Bonds] = self._group._member.future("bonds().changed()", timeout, change=missed_changes.BONDS, of="")
-        self._group._member.changes().bonded.add(wait, lambda: self)
+        """Waits until a bond comes up or goes down. The result is this view."""
+        member = self._group._member
+        wait: Wait[Bonds] = member.future("bonds().changed()", timeout, change=missed_changes.BONDS, prefix="group.")
+        member.changes().bond_changes.add(wait, lambda: self)
         return wait
 
     def __repr__(self) -> str:
@@ -126,5 +132,5 @@ class Bonds(Handle):
 
     def _repr_html_(self) -> str:
         rows = "".join(f"<tr><td>{html.escape(bond.peer_id())}</td><td>{bond.id()}</td></tr>" for bond in self.iter())
-        me = html.escape(self._group.peer_id())
-        return f"<table><caption>bonds of {me}</caption><tr><th>peer</th><th>bond</th></tr>{rows}</table>"
+        name = html.escape(self._group.peer_id())
+        return f"<table><caption>bonds of {name}</caption><tr><th>peer</th><th>bond</th></tr>{rows}</table>"

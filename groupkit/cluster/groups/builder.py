@@ -1,4 +1,4 @@
-"""How a peer of a ``Network`` joins a group, and the identity of that group."""
+"""``GroupBuilder``: how a peer of a ``Network`` joins a group. Also computes the id of a group."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 class GroupBuilder(Handle):
-    """The settings with which a peer joins a group. Only ``with_key`` is needed; ``join()`` is the last step."""
+    """The settings with which a peer joins a group. ``peer.groups()`` returns it.
+
+    Each setting returns the builder, so calls can be chained. Only ``with_key`` is required; ``join()`` comes last.
+    """
 
     __slots__ = ("_authorize", "_config", "_key", "_machine", "_network", "_peer", "_protocol", "_rules", "_storage")
 
@@ -39,51 +42,57 @@ class GroupBuilder(Handle):
         self._rules = ALL_RULES
 
     def with_key(self, key: GroupKey) -> GroupBuilder:
-        """The secret that all members of the group share."""
+        """Set the secret that all members of the group share."""
         if not isinstance(key, GroupKey):
             raise TypeError(f"with_key takes a GroupKey, made by GroupKey.from_secret(text), not {key!r}")
         self._key = key
         return self
 
     def with_state_machine(self, machine: StateMachine) -> GroupBuilder:
-        """The state machine that the group replicates; default ``NoOp()``. Each peer needs an instance of its own."""
+        """Set the state machine to replicate. The default is ``NoOp()``. Each peer needs its own instance."""
         if isinstance(machine, type):
             raise TypeError(f"with_state_machine takes an instance: write {machine.__name__}(), with brackets")
         if not isinstance(machine, StateMachine):
             raise TypeError(f"with_state_machine takes a StateMachine, not {machine!r}")
-        copied_attributes(machine)
+        copied_attributes(machine)  # raises now if the machine cannot be copied
         self._machine = machine
         return self
 
     def with_consensus_config(self, config: ConsensusConfig) -> GroupBuilder:
-        """Timeouts and quorum. It must be the same for all members."""
+        """Set the timeouts and the quorum. They must be the same for all members."""
         if not isinstance(config, ConsensusConfig):
             raise TypeError(f"with_consensus_config takes a ConsensusConfig, not {config!r}")
         self._config = config
         return self
 
     def with_log_storage(self, storage: LogStorage) -> GroupBuilder:
-        """This peer's disk; default ``MemoryLog()``."""
+        """Set this peer's disk. The default is ``MemoryLog()``."""
         self._storage = checked_disk(storage, "with_log_storage takes a MemoryLog() or a SqliteLog(path)")
         return self
 
     def with_rules(self, rules: Rules) -> GroupBuilder:
-        """The safety rules that are switched off. They must be the same for all members."""
+        """Set which safety rules are switched off. They must be the same for all members."""
         if not isinstance(rules, Rules):
             raise TypeError(f"with_rules takes Rules(...), not {rules!r}")
         self._rules = rules
         return self
 
     def authorize(self, predicate: Callable[[PeerId], bool]) -> GroupBuilder:
-        """Accept only bonds with peers for which ``predicate(peer_id)`` is true. A bond ends when this changes."""
+        """Accept only bonds with peers for which ``predicate(peer_id)`` is true. A bond ends when it turns false."""
         check_function(predicate, "authorize takes a function of a PeerId", self._peer)
         self._authorize = predicate
         return self
 
     def join(self) -> Group:
-        """Join the group. To join it twice gives the same ``Group``. It has no contact yet: await
-        ``group.when().online()``. A ``ValueError`` if the key is missing, if the peer is down, and if the quorum is
-        "members" without voters."""
+        """Join the group, and return it. To join the same group twice gives the same ``Group``.
+
+        The peer has no contact with the others yet: await ``group.when().online()``.
+
+        Raises
+        ------
+        ValueError
+            If the key is missing, if the peer is down, or if the quorum is "members" and no voters are named.
+        """
         key, config, protocol, name = self._key, self._config, self._protocol, self._peer
         if key is None:
             raise ValueError("a group needs a key: call with_key(GroupKey.from_secret('...')) before join()")
@@ -108,7 +117,7 @@ class GroupBuilder(Handle):
 
 
 def _checked_predicate(predicate: Callable[[PeerId], bool]) -> Callable[[str], bool]:
-    """``predicate``, called with a ``PeerId``. If it raises, the answer is False, with a warning."""
+    """Returns a function of a name that calls ``predicate``. If that raises, it warns and returns False."""
 
     def authorize(name: str) -> bool:
         try:
@@ -122,7 +131,7 @@ def _checked_predicate(predicate: Callable[[PeerId], bool]) -> Callable[[str], b
 
 
 def group_id(key: GroupKey, config: ConsensusConfig, rules: Rules, machine: StateMachine) -> GroupId:
-    """The group's identity. Another key, configuration, machine signature or set of rules gives another group."""
+    """Returns the id of a group. Another key, configuration, machine signature or set of rules gives another id."""
     return key.group_id(_identity(config, rules), machine.signature)
 
 

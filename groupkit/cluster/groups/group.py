@@ -1,4 +1,10 @@
-"""``Group``: what one peer knows of its group, and its commands and queries."""
+"""``Group``: a Raft group as one peer sees it, with its commands, queries and changes of the voters.
+
+``execute`` and ``feed`` both call ``_submit``, which gives a ``Submission`` to the peer's host and returns a future.
+The host calls ``_report`` at each step: when the commands have an index, when they are committed, and when they have
+failed. ``_report`` records the step and resolves the future. These two methods run for every command, so they avoid
+calls and copies.
+"""
 
 from __future__ import annotations
 
@@ -31,8 +37,14 @@ if TYPE_CHECKING:
 
 
 class Group(Handle):
-    """One peer's view of a group that it has joined. It stays valid after a kill: the role is "down" then.
+    """A Raft group as one peer sees it, such as ``cluster["b"].group``.
 
+    ``execute`` submits a command, ``query`` reads the state machine, and ``when()`` waits for a change. They return
+    futures. Methods such as ``leader()``, ``role()`` and ``committed()`` answer at once with what this peer knows,
+    which may be out of date. The object stays valid after its peer is killed; the role is then "down".
+
+    Examples
+    --------
     >>> group = Cluster(3, machine=Counter)["b"].group
     >>> (await group.execute(Counter.Increment(5))).result
     5
@@ -51,23 +63,28 @@ class Group(Handle):
     def _down(self) -> bool:
         return not self._host.process.alive or bool(self._member.ended)
 
-    # -- look: these never wait
+    # -- the current state; these methods never wait
 
     def id(self) -> GroupId:
-        """The identity of the group. Peers with another key, configuration or machine signature have another one."""
+        """Returns the identity of the group. Another key, configuration or machine signature gives another id."""
         return self._host.group
 
     def peer_id(self) -> PeerId:
-        """This peer."""
+        """Returns the name of this peer."""
         return PeerId(self._host.id)
 
     def status(self) -> Status:
-        """Role, term, leader, online, committed, log position and bonds of this peer now, as one frozen value."""
+        """Returns the current state of this peer as one value that does not change.
+
+        It has ``role``, ``term``, ``leader``, ``online``, ``committed``, ``log_position`` and ``bonds``.
+        """
         return status.of_peer(self._host, self._down)
 
     def leader(self) -> PeerId | None:
-        """The leader that this peer follows now, or this peer itself if it leads. None while it knows no leader, is a
-        candidate, or is down."""
+        """Returns the leader that this peer follows, or this peer itself if it leads.
+
+        It is None while the peer knows no leader, is a candidate, or is down.
+        """
         leader = None if self._down else self._host.node.leader
         return None if leader is None else PeerId(leader)
 
@@ -76,87 +93,189 @@ class Group(Handle):
         return not self._down and self._host.node.role == LEADER
 
     def role(self) -> str:
-        """ "follower", "candidate", "leader", "observer" or "down"."""
+        """Returns the role of this peer: "follower", "candidate", "leader", "observer" or "down"."""
         return "down" if self._down else self._host.node.role
 
     def term(self) -> Term:
-        """The newest term this peer has seen; of a peer that is down, the one on its disk."""
+        """Returns the newest term that this peer has seen. While the peer is down, that is the term on its disk."""
         return Term(self._host.node.term)
 
     def committed(self) -> Index:
-        """The last index that this peer knows to be committed, and has applied; 0 while it is down."""
+        """Returns the last index that this peer knows to be committed, and has applied; 0 while it is down."""
         return Index(0 if self._down else self._host.replica.applied)
 
     def log_position(self) -> Cursor:
-        """Term and index of the last entry in this peer's log, committed or not."""
+        """Returns the term and the index of the last entry in this peer's log, committed or not."""
         log = self._host.node.log
         return Cursor(log.last_term, log.last)
 
     def bonds(self) -> Bonds:
-        """The peers that this peer is connected with: a live view."""
+        """Returns the connections of this peer with the other peers, as a view that stays up to date."""
         return Bonds(self)
 
     def config(self) -> ConsensusConfig:
-        """The consensus configuration."""
+        """Returns the configuration of the group, such as its election timeout."""
         return self._host.spec.config
 
     def is_online(self) -> bool:
         """Whether this peer is in contact with its group.
 
-        A leader: it heard from a quorum within an election timeout. A follower: it heard from its leader within an
-        election timeout, and its log has everything that this leader had committed then."""
+        A leader is online if it has heard from a quorum within an election timeout. A follower is online if it has
+        heard from its leader within an election timeout, and its log has everything that this leader had committed
+        then.
+        """
         return not self._down and self._host.online
 
     @property
     def timeline(self) -> Timeline:
-        """Everything recorded of this group, as pandas frames."""
+        """The recording of this group, with pandas frames and plots."""
         return timeline_of(self._host.recorder)
 
     # -- wait
 
     def when(self) -> When:
-        """Futures for what will happen to this peer: ``changed()``, ``leader_elected()``, ``leader_changed()``,
-        ``leader_is(peer)``, ``is_leader()``, ``is_follower()``, ``online()``, ``offline()`` and ``voters_changed()``.
+        """Returns the conditions of this peer that you can await: ``await group.when().leader_elected()``.
 
-        ``committed()`` and ``log()`` have ``reaches(index)``, ``advanced()``, ``reverted()`` and ``changed()``.
-        ``async for`` gives every status, ``latest()`` the newest one."""
-        from groupkit.cluster.waits.when import When  # it needs this module
+        - The leader: ``leader_elected()``, ``leader_changed()``, ``leader_is(peer)``.
+        - The role: ``is_leader()``, ``is_follower()``.
+        - Contact with the group: ``online()``, ``offline()``.
+        - The voters: ``voters_changed()``.
+        - The log: ``committed()`` and ``log()`` have ``reaches(index)``, ``advanced()``, ``reverted()`` and
+          ``changed()``.
+        - Any change of ``group.status()``: ``changed()``.
+
+        Each condition takes ``timeout=`` in virtual seconds. ``async for`` gives every status, and ``latest()`` the
+        newest one.
+        """
+        from groupkit.cluster.waits.when import When  # here, since it imports this module
 
         return When(self)
 
     # -- commands and queries
 
     def execute(self, command: Any, *, timeout: float | None = None) -> Wait[Index]:
-        """Submit a command now. Done when it is committed and applied on this peer. It gives the command's index, whose
-        ``.result`` is what the machine's ``apply`` returned: ``(await group.execute(command)).result``.
+        """Submit a command now, and return a future that is done when it is committed and applied on this peer.
 
-        A follower forwards it to the leader. ``timeout`` is in virtual seconds. This is a future, so it needs no
-        ``create_task``: to wait for several, use ``asyncio.gather(...)``.
-        Raises ``Offline``, ``CommandLost``, ``OutcomeUnknown``, ``ApplyFailed``, ``DiskFailed`` or ``GroupTerminated``.
-        A command that is not plain data, or that the machine does not take, is a ``TypeError`` at the call.
+        A follower forwards the command to the leader. The future needs no ``create_task``: to wait for several
+        commands, use ``asyncio.gather(...)``.
+
+        Parameters
+        ----------
+        command : plain data
+            A command of the state machine, such as ``Counter.Increment(3)``.
+        timeout : float, optional
+            How long to wait, in virtual seconds. Then ``Offline`` or ``OutcomeUnknown`` is raised, which is also a
+            ``TimeoutError``.
+
+        Returns
+        -------
+        future of Index
+            The index of the command in the log. Its ``result`` is what the machine's ``apply`` returned:
+            ``(await group.execute(command)).result``.
+
+        Raises
+        ------
+        TypeError
+            At the call, if the command is not plain data or the machine does not take it.
+        Offline
+            If no leader has received the command. It is safe to try again.
+        CommandLost
+            If the command was overwritten in the log. It is safe to try again.
+        OutcomeUnknown
+            If the command may still be committed.
+        ApplyFailed
+            If the state machine of this peer has raised an exception.
+        DiskFailed
+            If the disk of this peer has raised an exception.
+        GroupTerminated
+            If this peer has left the group, or the network was closed.
         """
         return self._submit("execute", (command,), feed=False, many=False, timeout=timeout)
 
     def execute_many(self, commands: Iterable[Any], *, timeout: float | None = None) -> Wait[IndexRange]:
-        """As ``execute``, for several commands. They get contiguous indexes in their order, and ``.results``."""
-        return self._submit("execute_many", _batch(commands), feed=False, many=True, timeout=timeout)
+        """Submit several commands now, and return a future that is done when all are committed and applied here.
+
+        The errors are those of ``execute``.
+
+        Parameters
+        ----------
+        commands : list of plain data
+            The commands. They get consecutive indexes in this order.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+
+        Returns
+        -------
+        future of IndexRange
+            The indexes of the commands. Its ``results`` has what the machine's ``apply`` returned for each.
+        """
+        return self._submit("execute_many", _command_list(commands), feed=False, many=True, timeout=timeout)
 
     def feed(self, command: Any, *, timeout: float | None = None) -> Wait[Index]:
-        """Submit a command now. Done when the leader has given it an index: not committed yet, it may still be lost."""
+        """Submit a command now, and return a future that is done when the leader has given it an index.
+
+        The command is not committed then, so it may still be lost. ``execute`` waits for the commit.
+
+        Parameters
+        ----------
+        command : plain data
+            A command of the state machine.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+
+        Returns
+        -------
+        future of Index
+            The index of the command in the leader's log.
+        """
         return self._submit("feed", (command,), feed=True, many=False, timeout=timeout)
 
     def feed_many(self, commands: Iterable[Any], *, timeout: float | None = None) -> Wait[IndexRange]:
-        """As ``feed``, for several commands. They get contiguous indexes in their order."""
-        return self._submit("feed_many", _batch(commands), feed=True, many=True, timeout=timeout)
+        """Submit several commands now, and return a future that is done when the leader has given them indexes.
+
+        The commands are not committed then, so they may still be lost. ``execute_many`` waits for the commit.
+
+        Parameters
+        ----------
+        commands : list of plain data
+            The commands. They get consecutive indexes in this order.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+
+        Returns
+        -------
+        future of IndexRange
+            The indexes of the commands in the leader's log.
+        """
+        return self._submit("feed_many", _command_list(commands), feed=True, many=True, timeout=timeout)
 
     def query(
         self, query: Any, consistency: Consistency | str = Consistency.STRONG, *, timeout: float | None = None
     ) -> Wait[QueryResult]:
-        """Ask the state machine.
+        """Read from the state machine, and return a future of the answer.
 
-        WEAK: this peer's own machine answers at once, in any role. STRONG: the answer is linearizable; the leader first
-        confirms with a quorum that it still leads (diss. 6.4). ``timeout`` is in virtual seconds. Raises ``QueryError``
-        or ``GroupTerminated``."""
+        Parameters
+        ----------
+        query : plain data
+            A query of the state machine, such as ``Counter.Value()``.
+        consistency : {"strong", "weak"} or Consistency, default "strong"
+            A strong query is linearizable: the leader first confirms with a quorum that it still leads (Raft
+            dissertation, section 6.4). A weak query is answered at once by this peer's own machine, in any role.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+
+        Returns
+        -------
+        future of QueryResult
+            Its ``result`` is the answer of the machine.
+
+        Raises
+        ------
+        QueryError
+            If the query cannot be answered, or the timeout runs out.
+        GroupTerminated
+            If this peer has left the group, or the network was closed.
+        """
         if app_has_ended():
             return self._member.wait("query()")
         return queries.ask(self._member, query, consistency, timeout)
@@ -164,45 +283,98 @@ class Group(Handle):
     # -- voters and leadership
 
     def voters(self) -> Names:
-        """The peers whose votes count, as this peer believes: the newest set in its log, committed or not."""
+        """Returns the peers whose votes count, as this peer sees it: the newest set in its log, committed or not."""
         if self.config().bonded:
-            raise voters.bonded("voters()")
+            raise voters.bonded_quorum_error("voters()")
         return self._host.node.voters
 
     def add_voter(self, peer: Any, *, timeout: float | None = None) -> Wait[None]:
-        """Give a peer of the group a vote. Done when the change is committed and known here.
+        """Give a peer of the group a vote. The future is done when this peer knows that the change is committed.
 
-        The leader waits until the peer has received the log. ``ChangeFailed`` if it does not answer or catch up. Can be
-        called at any peer; a second change waits for the first. Other errors are those of ``execute``."""
+        You can call this at any peer. The leader first waits until the new voter has received the log. A second change
+        waits for the first.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The new voter.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+
+        Raises
+        ------
+        ChangeFailed
+            If the new voter does not answer or does not catch up. Other errors are those of ``execute``.
+        """
         return voters.change(self._member, "add_voter", [peer], [], timeout)
 
     def remove_voter(self, peer: Any, *, timeout: float | None = None) -> Wait[None]:
-        """Take the vote of a peer, which continues as an observer. A leader that is removed steps down."""
+        """Take the vote from a peer. The future is done when this peer knows that the change is committed.
+
+        The removed peer continues as an observer. A leader that is removed steps down.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The voter to remove.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+        """
         return voters.change(self._member, "remove_voter", [], [peer], timeout)
 
     def change_voters(
         self, add: Iterable[Any] = (), remove: Iterable[Any] = (), *, timeout: float | None = None
     ) -> Wait[None]:
-        """Several changes at once. In between, a majority of the old voters and one of the new ones must agree (joint
-        consensus)."""
+        """Add and remove several voters at once. The future is done when this peer knows that this is committed.
+
+        During the change, both a majority of the old voters and a majority of the new ones must agree (joint
+        consensus).
+
+        Parameters
+        ----------
+        add : list of str or Peer, optional
+            The peers that get a vote.
+        remove : list of str or Peer, optional
+            The peers that lose their vote.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+        """
         return voters.change(self._member, "change_voters", add, remove, timeout)
 
     def transfer_leadership(self, peer: Any, *, timeout: float | None = None) -> Wait[PeerId]:
-        """Let ``peer`` take over as the leader. Done when it leads; the result is the new leader.
+        """Let another peer take over as the leader. The future is done when that peer leads.
 
-        The present leader takes no commands until then; they wait. If ``peer`` has not won after an election timeout,
-        the leader continues, and ``TransferFailed`` says why."""
+        The current leader takes no commands until then; they wait.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The next leader.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+
+        Returns
+        -------
+        future of PeerId
+            The new leader.
+
+        Raises
+        ------
+        TransferFailed
+            If ``peer`` has not won after an election timeout. The old leader continues, and the text says why.
+        """
         return voters.administer(self._member, (), (), self._member.name(peer), timeout)
 
     def leave(self) -> Wait[None]:
-        """Leave the group now. Everything that is pending at this peer raises ``GroupTerminated``."""
+        """Leave the group now. All pending futures of this peer raise ``GroupTerminated``."""
         member, host = self._member, self._host
         member.check_call("leave()")
         member.run.journal("leave", host.id)
         host.record("leave")
         host.left = True
         member.end()
-        host.requests.close(("left_group",))  # before the bonds: alone, a leader with bonded quorum would commit
+        # The requests end before the bonds do. With bonded quorum, a leader that is alone would commit them.
+        host.requests.close(("left_group",))
         host.leave(("left_group",))
         host.spec.disk.close()
         member.run.touched()
@@ -211,9 +383,13 @@ class Group(Handle):
         return wait
 
     def _submit(self, verb: str, given: Sequence[Any], *, feed: bool, many: bool, timeout: float | None) -> Wait[Any]:
+        """Check the commands that the method ``verb`` was ``given``, submit them, and return their future.
+
+        ``feed``: the future is done when they have an index. ``many``: its result is a range of indexes.
+        """
         if not given:
             raise NoCommands(f"{verb}([]) has nothing to do: hand in at least one command")
-        if len(given) == 1:
+        if len(given) == 1:  # the usual case needs no new tuple
             only = checked(given[0])
             commands = given if only is given[0] and type(given) is tuple else (only,)
         else:
@@ -227,9 +403,9 @@ class Group(Handle):
         if host.left:
             member.check_call(verb)
         pump.check_caller(verb)
-        wait: Wait[Any] = Wait(pump, _call(verb, host.id))
+        wait: Wait[Any] = Wait(pump, _call_text(verb, host.id))
         wait.obstacle = member.obstacle
-        if app_has_ended():
+        if app_has_ended():  # the calls of an app on a killed peer have no effect
             return wait
         run.journal_request("submit", host.id, verb, commands, timeout=after)
         if not host.process.alive:
@@ -254,47 +430,52 @@ class Group(Handle):
         event: str,
         why: Reason,
     ) -> None:
-        """Record what has become of commands, and resolve the future of their caller."""
+        """Record the next ``event`` of a submission, and resolve its future if it waits for that event.
+
+        ``event`` is "indexed", "committed", or the outcome of a failure, whose reason is ``why``.
+        """
         host, number = self._host, submission.number
         if event != "indexed" and event != "committed":
             host.record("command", number, event, why)
             self._member.fail(wait, self._error(submission, given, event, reason_text(why)))
             return
         first, count = submission.index, len(submission.commands)
-        place = (submission.term, first, count)
-        host.record("command", number, event, place)
+        position = (submission.term, first, count)
+        host.record("command", number, event, position)
         if event == "committed" and host.recorder is not None and len(submission.results) == count:
             host.recorder.results[number] = tuple(map(copied, submission.results))  # the client may change its own
         if event == "committed" and host.acked is not None:  # bonded quorum
-            host.acked.add(number, place, (host.requests.client, submission.serial + count - 1))
-        if feed is (event == "indexed"):
+            host.acked.add(number, position, (host.requests.client, submission.serial + count - 1))
+        if feed is (event == "indexed"):  # ``feed`` waits for "indexed", ``execute`` for "committed"
             result: Any
             if many:
                 result = IndexRange(first, submission.last, submission.results)
             else:
-                result = int.__new__(Index, first)  # an index of the log needs no check
+                result = int.__new__(Index, first)  # skips the check in Index(): this index is valid
                 if not feed:
                     result.results = submission.results
-            if feed and host.node.news & LOG:  # this peer leads, and has not written them to its disk yet
+            if feed and host.node.news & LOG:  # this peer leads, and has not written the entries to its disk yet
                 host.on_written.append(partial(wait.resolve, result))
             else:
                 wait.resolve(result)
 
     def _error(self, submission: Submission, given: Sequence[Any], outcome: str, why: str) -> CommandError:
+        """Returns the error for those commands of a submission that are not known to be committed."""
         kept = submission.kept
         if kept:
             why = f"{why}; the first {kept} of {len(given)} are committed, and not among these"
         return command_error(outcome, why, given[kept:], self._host)
 
     def _set_timeout(self, wait: Wait[Any], submission: Submission, given: Sequence[Any], after: float) -> None:
+        """Withdraw the submission and fail ``wait`` unless it is done within ``after`` virtual seconds."""
         member = self._member
 
         def give_up() -> BaseException:
             outcome = "unknown" if submission.sent else "offline"
             why = "no_answer", after
             member.withdraw(submission.number, outcome, why)
-            known = f"{reason_text(why)}; {member.describe()}"
-            return as_timeout(self._error(submission, given, outcome, known))
+            explanation = f"{reason_text(why)}; {member.describe()}"
+            return as_timeout(self._error(submission, given, outcome, explanation))
 
         set_timeout(member.run.pump, wait, after, give_up)
 
@@ -302,23 +483,20 @@ class Group(Handle):
         return f"<Group {self.id().short()} at {self._member.describe()}>"
 
     def _repr_html_(self) -> str:
-        return html_tables.of_group(self._host, self._member.ended)
+        return html_tables.group_table(self._host, self._member.ended)
 
 
 def member_of(group: Group) -> Member:
-    """What is behind a group, for ``when.py``."""
+    """Returns the internal state behind a group, for ``when.py``."""
     return group._member
 
 
-# -- helpers
-
-
-@cache
-def _call(verb: str, peer: str) -> str:
+@cache  # the same text is needed for every command
+def _call_text(verb: str, peer: str) -> str:
     return f"{verb}() on {peer}"
 
 
-def _batch(commands: Iterable[Any]) -> list[Any]:
+def _command_list(commands: Iterable[Any]) -> list[Any]:
     if isinstance(commands, str | bytes | dict) or not isinstance(commands, Iterable):
         raise TypeError(f"several commands are handed in as a list, not as {short_repr(commands)}")
     return list(commands)

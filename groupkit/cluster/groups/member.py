@@ -1,4 +1,4 @@
-"""``Member``: one peer's part in a Raft group, behind ``Group`` and ``When``."""
+"""``Member``: the internal state behind a ``Group`` and its ``When``, and the futures of one peer."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.cluster.errors import GroupTerminated
 from groupkit.cluster.waits import futures, obstacles
 from groupkit.cluster.waits.changes import PeerChanges, changes_of
-from groupkit.cluster.waits.missed_changes import Change, Search
+from groupkit.cluster.waits.missed_changes import ChangeKind, MissedChangeSearch
 from groupkit.cluster.waits.obstacles import NO_COMMIT
 from groupkit.raft.protocol import LEADER
 from groupkit.runtime.futures import Wait
@@ -23,80 +23,94 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True, eq=False)
 class Member:
-    """The simulation, and what runs on one peer in one group."""
+    """One peer in one Raft group: the simulation, and the host that runs Raft on that peer."""
 
     run: Run
     host: RaftHost
 
     @property
     def ended(self) -> str:
-        """Why nothing more happens at this peer; "" while it is in its group."""
+        """The reason why the group has ended for this peer, or "" while the peer is a member."""
         return f"{self.host.id} has left the group" if self.host.left else self.run.ended
 
     def check_call(self, what: str) -> None:
-        """Refuse the call ``what`` if the peer has left its group, or if calls are not possible here."""
+        """Raises an error if the peer has left its group, or if the call ``what`` is not allowed here."""
         if self.host.left:
             raise GroupTerminated(f"{what}: {self.ended}")
         self.run.pump.check_caller(what)
 
     def name(self, peer: Any) -> str:
-        """The name of a peer that is given by its name, ``PeerId`` or ``Peer``."""
+        """Returns the name of a peer that is given as its name, ``PeerId`` or ``Peer``."""
         return name_of(self.run.world, peer)
 
-    def group(self) -> list[RaftHost]:
-        """The hosts of all peers in this group."""
+    def group_hosts(self) -> list[RaftHost]:
+        """Returns the hosts of all peers in this group."""
         id, processes = self.host.group, self.run.world.processes
         return [process.hosts[id] for process in processes.values() if id in process.hosts]
 
     # -- futures
 
     def wait(self, what: str, outcome: str = NO_COMMIT) -> Wait[Any]:
-        """The future of the call ``what``. ``outcome``: see ``obstacles.of_group``."""
+        """Returns a new future for the request ``what``. For ``outcome``, see ``obstacles.for_group``."""
         wait: Wait[Any] = Wait(self.run.pump, what)
         wait.obstacle = partial(self.obstacle, outcome)
         return wait
 
     def future(
-        self, what: str, timeout: float | None, outcome: str = "", change: Change | None = None, of: str = "when()."
+        self,
+        what: str,
+        timeout: float | None,
+        outcome: str = "",
+        change: ChangeKind | None = None,
+        prefix: str = "group.when().",
     ) -> Wait[Any]:
-        """The future of the condition ``group.{of}{what}``, which may have a timeout. ``change``: what it can miss."""
+        """Returns a new future for the condition that users write as ``{prefix}{what}``.
+
+        ``change`` is the kind of change that the wait misses if it is called too late. For ``outcome``, see
+        ``obstacles.for_group``.
+        """
         name = f"{what} on {self.host.id}"
         self.check_call(name)
-        search = None if change is None else Search(self.run, self.host, f"group.{of}{what}", change)
+        search = None if change is None else MissedChangeSearch(self.run, self.host, f"{prefix}{what}", change)
         return futures.future(self.run, name, timeout, partial(self.obstacle, outcome), self.describe, search)
 
     def changes(self) -> PeerChanges:
-        """What resolves the futures of this peer."""
+        """Returns the listener that resolves the futures of this peer."""
         return changes_of(self.host)
 
     def end(self) -> None:
-        """Nothing more happens at this peer: its futures raise ``GroupTerminated``."""
+        """Let the futures of this peer's conditions raise ``GroupTerminated``."""
         if isinstance(self.host.listener, PeerChanges):
             self.host.listener.fail(GroupTerminated(self.ended))
 
     def fail(self, wait: Wait[Any], error: Exception) -> None:
-        """A request has failed, or (which says more) the peer is no longer in the group."""
+        """Let a request's future raise ``error``, or ``GroupTerminated`` if the group has ended for this peer."""
         wait.fail(GroupTerminated(self.ended) if self.ended else error)
 
     def obstacle(self, outcome: str = NO_COMMIT) -> str:
-        """Why what a future waits for cannot happen at this peer. See ``obstacles.of_group``."""
-        return "" if self.run.changes_later() else obstacles.of_peer(self.host, self.group(), outcome)
+        """Returns the reason why a wait at this peer cannot end, or "" if it can. See ``obstacles.for_group``."""
+        return "" if self.run.changes_later() else obstacles.for_peer(self.host, self.group_hosts(), outcome)
 
     def withdraw(self, number: int, outcome: str = "", why: Reason = ()) -> None:
-        """The client has given up commands, or a change of voters or leader. ``outcome``: what is known of commands."""
+        """Give up the request ``number`` after its timeout. For commands, ``outcome`` and ``why`` are recorded."""
         self.run.journal("withdraw", self.host.id, number, outcome, why)
         self.host.requests.withdraw_number(number)
         if outcome:
             self.host.record("command", number, outcome, why)
 
     def describe(self) -> str:
-        """The state of this peer in words."""
+        """Returns the state of this peer in words, for a timeout's error and for ``repr``."""
         host, node = self.host, self.host.node
         if self.ended:
             return f"{host.id}: {self.ended}"
         if not host.process.alive:
             return f"{host.id} is down"
-        follows = "leads" if node.role == LEADER else f"follows {node.leader}" if node.leader else "knows no leader"
+        if node.role == LEADER:
+            follows = "leads"
+        elif node.leader:
+            follows = f"follows {node.leader}"
+        else:
+            follows = "knows no leader"
         return (
             f"{host.id} is {node.role} of term {int(node.term)} and {follows}; "
             f"committed {host.committed}, log ends at {node.log.last}, bonds up: {len(host.bonds)}"

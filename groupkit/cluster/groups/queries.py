@@ -1,4 +1,8 @@
-"""Queries: asking a state machine, and the results."""
+"""``group.query()``: reads from a state machine, and returns a ``QueryResult``.
+
+The peer's own machine answers every query. A weak query is answered at once. A strong one waits in the host
+(``raft/requests.py``) until the answer is sure to be linearizable.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,10 @@ if TYPE_CHECKING:
 
 
 class QueryResult:
-    """The ``result`` of a query. ``at_position``: the last entry that was applied before. It equals its result."""
+    """The answer to a query. It compares equal to its ``result``.
+
+    ``result`` is what the state machine returned. ``at_position`` is the last entry that it had applied by then.
+    """
 
     __slots__ = ("at_position", "result")
 
@@ -38,10 +45,10 @@ class QueryResult:
 
 
 def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
-    """The answer of this peer's machine to ``query``, recorded as that to query ``number``."""
+    """Returns the answer of this peer's machine to ``query``, and records it under the query's ``number``."""
     replica = host.replica
-    world, busy = host.world, host.world.busy
-    world.busy = True
+    world, was_busy = host.world, host.world.busy
+    world.busy = True  # the machine runs as if inside an event
     try:
         step = "the machine"
         result = replica.machine.query(query)
@@ -53,7 +60,7 @@ def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
             f"{replica.missing_attribute(error)}"
         ) from error
     finally:
-        world.busy = busy
+        world.busy = was_busy
     term = host.node.log.term_at(replica.applied)
     if host.recorder is not None:
         host.record("answer", number, copied(result))
@@ -61,7 +68,7 @@ def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
 
 
 def ask(member: Member, query: Any, consistency: Consistency | str, timeout: float | None) -> Wait[QueryResult]:
-    """See ``Group.query``."""
+    """Start a query at the peer ``member``, and return its future. See ``Group.query``."""
     level = choice(Consistency, consistency)
     query = opened(checked(query, lambda: "the query"))
     after = None if timeout is None else seconds(timeout, "timeout")
@@ -82,15 +89,15 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
             wait.fail(error)
 
     def fail(why: Reason) -> None:
-        text_of_why = f"{reason_text(why)}{lost_majority(host)}. Trying again is safe"
-        member.fail(wait, QueryError(f"the strong query {text} was not answered: {text_of_why}"))
+        reason = f"{reason_text(why)}{lost_majority(host)}. Trying again is safe"
+        member.fail(wait, QueryError(f"the strong query {text} was not answered: {reason}"))
 
     if level is Consistency.WEAK:
         answer()
         return wait
     if after is not None:
-        late = f"the strong query {text} on {host.id} was not answered within {after:g} virtual seconds"
-        set_timeout(run.pump, wait, after, lambda: QueryTimeout(f"{late}; {member.describe()}"))
+        timeout_text = f"the strong query {text} on {host.id} was not answered within {after:g} virtual seconds"
+        set_timeout(run.pump, wait, after, lambda: QueryTimeout(f"{timeout_text}; {member.describe()}"))
     host.read(Reading(number, answer, fail))
     run.touched()
     return wait

@@ -1,4 +1,7 @@
-"""Changes of the voters and of the leader that users ask for."""
+"""``add_voter``, ``remove_voter``, ``change_voters`` and ``transfer_leadership`` of a ``Group``.
+
+Each of them becomes an ``AdminRequest``, which the peer's host passes to the leader.
+"""
 
 from __future__ import annotations
 
@@ -18,31 +21,30 @@ if TYPE_CHECKING:
 
 
 def change(member: Member, verb: str, add: Iterable[Any], remove: Iterable[Any], timeout: float | None) -> Wait[None]:
-    """See ``Group.change_voters``. ``verb``: the method that was called."""
+    """Check and start a change of the voters, see ``Group.change_voters``. ``verb`` is the method that was called."""
     if member.host.spec.config.bonded:
-        raise bonded(f"{verb}()")
-    new, old = (
-        tuple(dict.fromkeys([member.name(peer) for peer in _listed(peers, name)]))
-        for name, peers in (("add", add), ("remove", remove))
-    )
-    if not new and not old:
+        raise bonded_quorum_error(f"{verb}()")
+    added = _checked_names(member, add, "add")
+    removed = _checked_names(member, remove, "remove")
+    if not added and not removed:
         raise ValueError(f"{verb}() has nothing to do: name the peers to add or to remove")
-    both = sorted({*new}.intersection(old))
+    both = sorted({*added}.intersection(removed))
     if both:
         raise ValueError(f"{verb}() is to add and to remove {both[0]!r}: name it once")
     if timeout is not None:
         seconds(timeout, "timeout")
+    # If it is certain that the leader would refuse the change, the error comes now and not at the await.
     settled = _settled_voters(member)
-    why = None if settled is None else refusal(settled, new, old, member.host.node.peers)
+    why = None if settled is None else refusal(settled, added, removed, member.host.node.peers)
     if why is not None:
-        raise ChangeFailed(f"{admin_text(new, old, None)} failed: {reason_text(why)}")
-    return administer(member, new, old, None, timeout)
+        raise ChangeFailed(f"{admin_text(added, removed, None)} failed: {reason_text(why)}")
+    return administer(member, added, removed, None, timeout)
 
 
 def administer(
     member: Member, add: tuple[str, ...], remove: tuple[str, ...], target: str | None, timeout: float | None
 ) -> Wait[Any]:
-    """Ask the leader for other voters, or for ``target`` as the new leader."""
+    """Ask the leader to change the voters, or to hand its leadership to ``target``. Returns the future."""
     what = admin_text(add, remove, target)
     after = None if timeout is None else seconds(timeout, "timeout")
     host, run = member.host, member.run
@@ -53,11 +55,11 @@ def administer(
         if outcome != "done":
             member.fail(wait, admin_error(outcome, reason_text(why), request, host))
         elif target is not None and run.changes is not None:
-            run.changes.when_followed(PeerId(target), wait)
+            run.changes.when_followed(PeerId(target), wait)  # so that ``cluster.leader()`` is not None afterwards
         else:
             wait.resolve(None if target is None else PeerId(target))
 
-    request = AdminRequest(0, add, remove, target, report)
+    request = AdminRequest(0, add, remove, target, report)  # it gets a number only if the peer is up
     run.journal_request("administer", host.id, add, remove, target, timeout=after)
     if not host.process.alive:
         report("offline", ("went_down", host.id))
@@ -77,8 +79,8 @@ def administer(
     return wait
 
 
-def bonded(call: str) -> ValueError:
-    """The error for a call that needs named voters."""
+def bonded_quorum_error(call: str) -> ValueError:
+    """Returns the error for a call that needs named voters, in a group with bonded quorum."""
     return ValueError(
         f"{call} is for groups with quorum 'members'. This one has quorum 'bonded': all connected peers count, and "
         "members come and go by join() and leave()"
@@ -86,15 +88,18 @@ def bonded(call: str) -> ValueError:
 
 
 def _settled_voters(member: Member) -> Names | None:
-    """The voters, if all peers believe in the same ones and no change is asked for."""
-    hosts = member.group()
+    """Returns the voters if all peers have the same ones and no change is under way; otherwise None."""
+    hosts = member.group_hosts()
     if any(host.requests.admin or host.node.asked or host.node.before for host in hosts):
         return None
-    sets = {host.node.voters for host in hosts}
-    return sets.pop() if len(sets) == 1 else None
+    voter_sets = {host.node.voters for host in hosts}
+    return voter_sets.pop() if len(voter_sets) == 1 else None
 
 
-def _listed(peers: Any, name: str) -> list[Any]:
+def _checked_names(member: Member, peers: Any, argument: str) -> tuple[str, ...]:
+    """Returns the names of a list of peers, each only once."""
     if isinstance(peers, str) or not isinstance(peers, Iterable):
-        raise TypeError(f"{name} takes a list of peers, such as {name}=[{str(peers)!r}], not {short_repr(peers)}")
-    return list(peers)
+        raise TypeError(
+            f"{argument} takes a list of peers, such as {argument}=[{str(peers)!r}], not {short_repr(peers)}"
+        )
+    return tuple(dict.fromkeys([member.name(peer) for peer in peers]))

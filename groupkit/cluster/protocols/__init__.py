@@ -1,1 +1,10 @@
-"""protocols"""
+"""The protocols that the peers of a cluster can run: groupkit's Raft, or users' ``Node`` classes.
+
+``RaftCluster`` and ``NodeProtocol`` have the same methods, so ``Cluster``, ``Peer`` and ``when()`` work with either.
+Where a call makes no sense for a protocol, its method raises a ``TypeError``. Start with ``raft_cluster.py``.
+
+- ``raft.py``: ``RaftProtocol``, the Raft groups of a ``Network``.
+- ``raft_cluster.py``: ``RaftCluster``, its subclass for the single group of a ``Cluster``.
+- ``nodes.py``: ``NodeProtocol``, for a ``Cluster`` of users' nodes.
+- ``node_views.py``: read-only views of nodes, for ``peer.node`` and for invariants.
+"""

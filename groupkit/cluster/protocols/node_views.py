@@ -1,4 +1,4 @@
-"""Read-only views of nodes."""
+"""Read-only views of nodes: ``ReadOnly`` is a copy of one moment, ``RaftNode`` follows a running Raft peer."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ if TYPE_CHECKING:
 
 
 class ReadOnly:
-    """A copy of a node's attributes at one moment. What its class defines, such as properties, works on the copy."""
+    """A read-only copy of a node's attributes at one moment, as ``peer.node`` returns it.
+
+    The methods and properties of the node's class work on the copy.
+    """
 
     _name: str
     _class: type
@@ -27,8 +30,8 @@ class ReadOnly:
         if not name.startswith("_"):
             for owner in self._class.__mro__:
                 if name in vars(owner) and owner is not Node:
-                    found = vars(owner)[name]
-                    return found.__get__(self, type(self)) if hasattr(found, "__get__") else found
+                    member = vars(owner)[name]
+                    return member.__get__(self, type(self)) if hasattr(member, "__get__") else member
         raise AttributeError(f"{self._name} has no {name}: this is a copy of its attributes")
 
     def __setattr__(self, name: str, value: object) -> NoReturn:
@@ -39,7 +42,8 @@ class ReadOnly:
         return f"<{self._name}: {shown}>"
 
 
-OF_RAFT: Final[Mapping[str, Callable[[RaftHost], Any]]] = {
+# The attributes that users see of a Raft peer, each with the function that reads it from the host.
+RAFT_ATTRIBUTES: Final[Mapping[str, Callable[[RaftHost], Any]]] = {
     "id": lambda host: host.id,
     "role": lambda host: host.node.role,
     "term": lambda host: int(host.node.term),
@@ -51,9 +55,10 @@ OF_RAFT: Final[Mapping[str, Callable[[RaftHost], Any]]] = {
 
 
 class RaftNode:
-    """A peer of groupkit's own Raft, as conditions and invariants see it, with the attributes of ``OF_RAFT``.
+    """A peer of groupkit's Raft, as conditions and invariants see it. It has the ``RAFT_ATTRIBUTES``.
 
-    ``log`` has (term, command) of each entry that is not in a snapshot. Only read the ``machine``."""
+    ``log`` has (term, command) of each entry that is not in a snapshot. ``machine`` is no copy, so do not change it.
+    """
 
     __slots__ = ("_host",)
 
@@ -61,9 +66,9 @@ class RaftNode:
         self._host = host
 
     def __getattr__(self, name: str) -> Any:
-        if name not in OF_RAFT:
-            raise AttributeError(f"a peer of groupkit's own Raft has no {name!r}, but {', '.join(OF_RAFT)}")
-        return OF_RAFT[name](self._host)
+        if name not in RAFT_ATTRIBUTES:
+            raise AttributeError(f"a peer of groupkit's own Raft has no {name!r}, but {', '.join(RAFT_ATTRIBUTES)}")
+        return RAFT_ATTRIBUTES[name](self._host)
 
     def __repr__(self) -> str:
         return f"<{self.id}: {self.role} of term {self.term}>"

@@ -1,4 +1,4 @@
-"""groupkit's own Raft as the protocol of a network: its groups and their hosts."""
+"""``RaftProtocol``: the Raft groups of a network. It makes their hosts, and finds the ``Group`` of a peer."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from groupkit.cluster.client_history import RaftHistory, operations
 from groupkit.cluster.groups.builder import GroupBuilder
 from groupkit.cluster.groups.group import Group
 from groupkit.cluster.groups.member import Member
-from groupkit.cluster.protocols.node_views import OF_RAFT
+from groupkit.cluster.protocols.node_views import RAFT_ATTRIBUTES
 from groupkit.cluster.waits.changes import PeerChanges
 from groupkit.plain.objects import copy_to_read
 from groupkit.raft.config import ConsensusConfig, Rules
@@ -33,26 +33,28 @@ if TYPE_CHECKING:
 
 
 class RaftProtocol:
-    """The Raft groups of one network, and their ``hosts`` by the names of peer and group.
+    """The Raft groups of one network. A peer can be in several groups, and has a host for each.
 
-    In a ``Cluster`` there is one group, see ``RaftCluster``."""
+    A ``Cluster`` has only one group, and uses the subclass ``RaftCluster``.
+    """
 
-    __slots__ = ("_answers", "_handles", "_read", "_watchdogs", "hosts", "run")
+    __slots__ = ("_answers", "_handles", "_rows_read", "_watchdogs", "hosts", "run")
 
     def __init__(self) -> None:
-        self.hosts: dict[tuple[str, str], RaftHost] = {}
+        self.hosts: dict[tuple[str, str], RaftHost] = {}  # by peer and group
         self._handles: WeakValueDictionary[RaftHost, Group] = WeakValueDictionary()
-        self._watchdogs: dict[str, Watchdog] = {}
-        self._answers = self._read = 0  # answers in the recorded rows, and how many rows were read
+        self._watchdogs: dict[str, Watchdog] = {}  # by group
+        self._rows_read = 0  # by ``answers``
+        self._answers = 0  # in those rows
 
     def start(self, run: Run) -> None:
-        """``run`` has begun. No peer has joined a group yet."""
+        """Attach the protocol to a new simulation. No peer has joined a group yet."""
         self.run = run
         run.at_end.append(self._end)
 
-    def _end(self, error: GroupTerminated, last: ExitStack) -> None:
+    def _end(self, error: GroupTerminated, cleanups: ExitStack) -> None:
         for host in self.members():
-            last.callback(host.spec.disk.close)
+            cleanups.callback(host.spec.disk.close)
             if isinstance(host.listener, PeerChanges):
                 host.listener.fail(error)
             host.requests.close(("closed",))
@@ -61,7 +63,7 @@ class RaftProtocol:
             watchdog.close()
 
     def members(self) -> list[RaftHost]:
-        """The hosts of all peers that are in a group."""
+        """Returns the hosts that have not left their group."""
         return [host for host in self.hosts.values() if not host.left]
 
     # -- groups
@@ -79,15 +81,16 @@ class RaftProtocol:
         authorize: Callable[[str], bool] | None = None,
         make: Callable[[], StateMachine] | None = None,
     ) -> RaftHost:
-        """Make the host of a new member, without starting it. The caller boots it and connects it with the others.
+        """Returns the new host of a peer that joins a group. The caller boots it and connects it with the others.
 
-        ``make`` is what has made the machine, see ``Replica``."""
+        ``make`` is the function that has made the machine, see ``Replica``.
+        """
         run = self.run
         self._check_unshared(machine, storage)
         disk = MemoryLog() if storage is None else storage
         spec = Spec(id, key, config, rules, Replica(machine, make), disk, authorize)
         disk.claim(f"{name} in group {id.short()}")
-        recorder = run.record(spec.group, lambda: _described(run, spec), unpack=opened)
+        recorder = run.recorder_for(spec.group, lambda: _recorder_meta(run, spec), unpack=opened)
         process = run.world.processes[name]
         host = RaftHost(run.world, process, spec, recorder, self.watchdog_of(spec))
         run.pump.stop_button = run.pump.stop_button or stop_button_for(machine, run.clock.pause)
@@ -98,13 +101,14 @@ class RaftProtocol:
         return host
 
     def watchdog_of(self, spec: Spec) -> Watchdog | None:
+        """Returns the checker of the group's safety properties, or None for a group with bonded quorum."""
         watchdog = self._watchdogs.get(spec.group)
         if watchdog is None and not spec.config.bonded:  # bonded groups may lose entries, see reverted()
-            watchdog = self._watchdogs[spec.group] = Watchdog(partial(self.run.violated, spec.group))
+            watchdog = self._watchdogs[spec.group] = Watchdog(partial(self.run.report_violation, spec.group))
         return watchdog
 
     def _check_unshared(self, machine: StateMachine, storage: LogStorage | None) -> None:
-        """Refuse a machine or a disk that another peer has."""
+        """Raises ``ValueError`` if another peer has the same machine or the same disk."""
         for host in self.members():
             if host.replica.machine is machine:
                 raise ValueError(f"this {type(machine).__name__} belongs to {host.id} already: give each its own")
@@ -112,11 +116,11 @@ class RaftProtocol:
                 raise ValueError(f"{storage!r} is the disk of {host.id} already: give each peer its own")
 
     def group(self, network: Any, peer: str) -> Group:
-        """The ``Group`` of a peer that is in one group."""
+        """Returns the ``Group`` of a peer that is in exactly one group."""
         return self.handle(network, self.host(peer))
 
     def handle(self, network: Any, host: RaftHost) -> Group:
-        """What users hold of a member: the same object as long as it is referenced."""
+        """Returns the ``Group`` for a host. It is the same object as long as it is referenced."""
         group = self._handles.get(host)
         if group is None:
             group = self._handles[host] = Group(network, Member(self.run, host))
@@ -125,27 +129,26 @@ class RaftProtocol:
     # -- one peer
 
     def groups(self, network: Any, peer: str) -> GroupBuilder:
-        """The first step to join a group."""
+        """Returns the builder with which a peer joins a group."""
         return GroupBuilder(network, self, peer)
 
     def host(self, peer: str) -> RaftHost:
-        """The host of a peer that is in one group."""
+        """Returns the host of a peer. Raises ``UnknownPeer`` unless the peer is in exactly one group."""
         hosts = [host for host in self.members() if host.id == peer]
-        if len(hosts) != 1:
-            raise UnknownPeer(
-                f"{peer!r} is in {len(hosts)} groups: keep the Group that join() returned"
-                if hosts
-                else f"{peer!r} is in no group: peer.groups().with_key(key).join() makes it join one"
-            )
+        if not hosts:
+            raise UnknownPeer(f"{peer!r} is in no group: peer.groups().with_key(key).join() makes it join one")
+        if len(hosts) > 1:
+            raise UnknownPeer(f"{peer!r} is in {len(hosts)} groups: keep the Group that join() returned")
         return hosts[0]
 
     def node(self, peer: str) -> tuple[str, dict[str, Any], type]:
-        """The name, the attributes and the class of what ``cluster[peer].node`` shows."""
+        """Returns the name, the attributes and the class for the copy that ``cluster[peer].node`` shows."""
         host = self.host(peer)
-        return f"the node of {peer}", {name: copy_to_read(read(host)) for name, read in OF_RAFT.items()}, object
+        attributes = {name: copy_to_read(read(host)) for name, read in RAFT_ATTRIBUTES.items()}
+        return f"the node of {peer}", attributes, object
 
     def request(self, peer: str, value: Any, timeout: float | None, key: Any) -> NoReturn:
-        """Only for protocols of users' own."""
+        """Raises ``TypeError``: ``Peer.request`` needs a cluster of ``Node`` classes."""
         raise TypeError(
             f"{peer} runs groupkit's own Raft: use cluster[{str(peer)!r}].group.execute(command) or .query(query)"
         )
@@ -153,35 +156,38 @@ class RaftProtocol:
     # -- all peers
 
     def view(self) -> dict[str, dict[str, Any]]:
-        """The state of each peer as plain data, see ``Network.view``."""
+        """Returns the state of each peer as plain data, see ``Network.view``."""
         hosts = sorted(self.members(), key=lambda host: (host.id, host.group))
-        return {host.id: views.view_of(host) for host in hosts}
+        return {host.id: views.peer_view(host) for host in hosts}
 
     def history(self, *, weak: bool = True) -> list[Operation]:
-        """All commands and queries with their results."""
+        """Returns all commands and queries with their results, see ``Network.history``."""
         recorder = self.run.timeline().recorder
         return operations(recorder.rows, recorder.results, weak=weak)
 
     def growing_history(self) -> RaftHistory:
-        """The history for a check that continues from its last call."""
+        """Returns the history in the form that a check needs to continue from its last call."""
         return RaftHistory(self.run.timeline().recorder)
 
     def answers(self) -> int:
-        """How many commands and queries had their results so far."""
-        self._read, rows = self.run.timeline().recorder.since(self._read)
-        self._answers += sum(row[1] == "answer" or (row[1] == "command" and row[4] == "committed") for row in rows)
+        """Returns how many commands and queries were answered so far."""
+        self._rows_read, rows = self.run.timeline().recorder.since(self._rows_read)
+        for row in rows:
+            match row:
+                case (_, "answer", _, _, _) | (_, "command", _, _, "committed", _):
+                    self._answers += 1
         return self._answers
 
 
-def _described(run: Run, spec: Spec) -> dict[str, Any]:
-    """The ``meta`` of a recorder: how the group was made, as JSON data."""
+def _recorder_meta(run: Run, spec: Spec) -> dict[str, Any]:
+    """Returns the ``meta`` of a recorder: how the group was made, as JSON data."""
     return {
         "seed": run.world.seeds.seed,
         "peers": [],
         "config": spec.config.as_dict(),
         "rules": dict.fromkeys(spec.rules.off(), False),
         "quorum": "bonded" if spec.config.bonded else "members",
-        "voters": [str(v) for v in spec.config.voters or ()],
+        "voters": [str(voter) for voter in spec.config.voters or ()],
         "machine": type(spec.replica.machine).__name__,
         "group": str(spec.group),
         **run.world.built.as_meta(),

@@ -1,4 +1,7 @@
-"""The Raft group of a ``Cluster``: its arguments, its peers, and how ``replay`` makes it again."""
+"""``RaftCluster``: the Raft group of a ``Cluster``. It checks the arguments, builds the peers and adds new ones.
+
+``arguments_of`` gives those arguments back from a recording, for ``replay``.
+"""
 
 from __future__ import annotations
 
@@ -34,46 +37,47 @@ if TYPE_CHECKING:
 
 MachineFactory = Callable[[], StateMachine]
 StorageFactory = Callable[[str], LogStorage]
-STORAGE = "storage takes a function of a peer's name that gives its disk, such as lambda name: MemoryLog()"
+STORAGE_USAGE = "storage takes a function of a peer's name that gives its disk, such as lambda name: MemoryLog()"
 
 
 class RaftCluster(RaftProtocol):
-    """The one Raft group of a ``Cluster``, made with its arguments.
+    """The single Raft group of a ``Cluster``. The constructor checks the arguments; ``build`` makes the peers.
 
-    ``names``: its first peers; ``machine`` and ``storage`` make the machine and the disk of each peer."""
+    ``names`` has the first peers. ``machine`` makes the state machine of each peer.
+    """
 
     __slots__ = (
-        "_config", "_hosts", "_ids", "_keep_voters", "_key", "_machines", "_rules", "_storage", "machine", "names"
+        "_config", "_hosts", "_ids", "_voters_from_disks", "_key", "_machines", "_rules", "_storage", "machine", "names"
     )  # fmt: skip
 
     def __init__(
         self, peers: Any, machine: Any, config: Any, quorum: Quorum | str, rules: Any, storage: StorageFactory | None
     ) -> None:
         super().__init__()
-        self._hosts: dict[str, RaftHost] = {}
+        self._hosts: dict[str, RaftHost] = {}  # by peer
         self._ids: dict[str, GroupId] = {}  # by the signature of the machines; usually there is one
         self.names = checked_peers(peers)
         self.machine = _checked_machine(machine)
-        self._machines = {name: self._made() for name in self.names}
+        self._machines = {name: self._new_machine() for name in self.names}
         voters = [name for name in self.names if not self._machines[name].leadership.observer]
-        self._config = _complete_config(config, choice(Quorum, quorum), self.names, voters)
-        self._keep_voters = config is None or config.voters is None
+        self._config = _checked_config(config, choice(Quorum, quorum), self.names, voters)
+        self._voters_from_disks = config is None or config.voters is None  # unless the user has named them
         if rules is not None and not isinstance(rules, Rules):
             raise TypeError(f"rules takes Rules(...), not {rules!r}")
         self._rules = rules or ALL_RULES
         if storage is not None:
-            check_function(storage, STORAGE, "a")
+            check_function(storage, STORAGE_USAGE, "a")
         self._storage = storage
 
     def build(self) -> None:
-        """Let all peers join, connected with each other."""
+        """Let all peers join the group, connect them with each other, and boot them."""
         self._key = GroupKey.from_secret(f"cluster of seed {self.run.world.seeds.seed}")
         disks: dict[str, LogStorage] = {}
         try:
             if self._storage is not None:
                 for name in self.names:
-                    disks[name] = self._disk(name)
-                if self._keep_voters:
+                    disks[name] = self._new_disk(name)
+                if self._voters_from_disks:
                     self._config = _with_voters_of(list(disks.values()), self._config)
             hosts = [self._join(name, self._machines[name], disks.get(name)) for name in self.names]
         except BaseException:
@@ -94,7 +98,7 @@ class RaftCluster(RaftProtocol):
         self._hosts[name] = host
         return host
 
-    def _made(self) -> StateMachine:
+    def _new_machine(self) -> StateMachine:
         machine = self.machine()
         if not isinstance(machine, StateMachine):
             raise TypeError(
@@ -102,23 +106,23 @@ class RaftCluster(RaftProtocol):
             )
         return machine
 
-    def _disk(self, name: str) -> LogStorage:
+    def _new_disk(self, name: str) -> LogStorage:
         assert self._storage is not None
-        return checked_disk(self._storage(name), f"for {name!r} {STORAGE}")
+        return checked_disk(self._storage(name), f"for {name!r} {STORAGE_USAGE}")
 
-    def check_newcomer(self, name: Any) -> None:
-        """No peer has this name. A peer could be added, so the error says how."""
+    def refuse_unknown_peer(self, name: Any) -> None:
+        """Raises ``UnknownPeer`` for a name that no peer has. The text points to ``add_peer``."""
         if name is not None:
             checked_name(name)
-        known = ", ".join(self.run.world.processes)
-        raise UnknownPeer(f"{name!r} is no member of this cluster, whose peers are {known}: add_peer() adds one")
+        peers = ", ".join(self.run.world.processes)
+        raise UnknownPeer(f"{name!r} is no member of this cluster, whose peers are {peers}: add_peer() adds one")
 
     def add_peer(self, name: str | None, place: str | None) -> str:
         """Start one more process, which joins the group. Returns its name."""
         run = self.run
         world, processes = run.world, run.world.processes
         if name is None:
-            name = next(n for n in (*peer_names(26), *peer_names(MOST_PEERS + 1)) if n not in processes)
+            name = next(free for free in (*peer_names(26), *peer_names(MOST_PEERS + 1)) if free not in processes)
         else:
             name = str(checked_name(name))
         run.pump.check_caller(f"add_peer({name!r})")
@@ -127,8 +131,9 @@ class RaftCluster(RaftProtocol):
         if len(processes) >= MOST_PEERS:
             raise ValueError(f"a cluster has at most {MOST_PEERS} peers; {name!r} would be one more")
         world.built.check_newcomer(name, place)
-        machine = self._made()
-        disk = None if self._storage is None else self._disk(name)
+
+        machine = self._new_machine()
+        disk = None if self._storage is None else self._new_disk(name)
         processes[name] = Process(name)
         try:
             host = self._join(name, machine, disk)
@@ -137,6 +142,7 @@ class RaftCluster(RaftProtocol):
             if disk is not None:
                 disk.close()
             raise
+
         run.journal("add_peer", name, *([] if place is None else [str(place)]))
         if place is not None:
             world.built.places[name] = str(place)
@@ -144,98 +150,99 @@ class RaftCluster(RaftProtocol):
                 recorder.meta.update(world.built.as_meta())
         connect(world, name)
         if run.changes is not None:
-            run.changes.joined(host)
+            run.changes.add_host(host)
         host.boot()
         bonds.meet(host)
         run.touched()
         return name
 
-    # -- what conditions, futures and tables ask
+    # -- for conditions, futures and tables
 
     @property
     def quorum(self) -> Quorum:
-        """Which peers must agree."""
+        """The quorum rule of the group."""
         return Quorum.BONDED if self._config.bonded else Quorum.MEMBERS
 
-    def led(self) -> list[RaftHost]:
-        """The hosts of the peers that follow leaders: here all."""
+    def election_hosts(self) -> list[RaftHost]:
+        """Returns the hosts whose nodes have a role, a term and a leader. In Raft, these are all members."""
         return [host for host in self._hosts.values() if not host.left]
 
-    def need(self, what: str, *names: str) -> None:
-        """Raft has all attributes that any call needs."""
+    led = election_hosts  # TEMPORARY
+
+    def require_attributes(self, what: str, *names: str) -> None:
+        """Does nothing: a Raft node has every attribute that a call can require."""
 
     def voters_of(self, leader: Any) -> Names:
-        """The peers that vote with the node ``leader``; empty: all."""
+        """Returns the voters that the node ``leader`` knows. An empty result means that all peers vote."""
         return leader.voters  # type: ignore[no-any-return]
 
     def nodes(self) -> Nodes:
-        """What conditions and invariants look at."""
-        hosts = self.led()
-        return Nodes([RaftNode(h) for h in hosts if h.process.alive], [h.id for h in hosts if not h.process.alive])
+        """Returns the nodes as conditions and invariants get them."""
+        hosts = self.election_hosts()
+        live = [RaftNode(host) for host in hosts if host.process.alive]
+        return Nodes(live, [host.id for host in hosts if not host.process.alive])
 
     def machines_equal(self, peers: Sequence[str]) -> bool:
-        """Whether the state machines of these peers hold the same."""
+        """Whether the state machines of these peers have the same state."""
         return not peers or machines_equal(*[self.host(peer).replica for peer in peers])
 
     def with_open_requests(self) -> list[str]:
-        """The peers with a command, a query or a change of the voters that is under way."""
-        requests = {host.id: host.requests for host in self.members()}
-        return [peer for peer, own in requests.items() if own.admin or own.pending or own.waiting or own.reads]
+        """Returns the peers at which a command, a query or a change of the voters is under way."""
+        return [
+            host.id
+            for host in self.members()
+            if host.requests.admin or host.requests.pending or host.requests.waiting or host.requests.reads
+        ]
 
     def obstacle(self, outcome: str) -> str:
-        """Why what a future waits for cannot happen. See ``obstacles.of_group``."""
-        return obstacles.of_group(self.led(), outcome)
+        """Returns the reason why a wait cannot end, or "" if it can. See ``obstacles.for_group``."""
+        return obstacles.for_group(self.election_hosts(), outcome)
 
     def table(self, leader: str | None) -> tuple[str, Sequence[str], list[str]]:
-        """What is said above a table of the peers, its columns and its rows."""
-        hosts = sorted(self.led(), key=lambda host: host.id)
+        """Returns the caption, the columns and the rows of the cluster's HTML table."""
+        hosts = sorted(self.election_hosts(), key=lambda host: host.id)
         changes = self.run.changes  # None after the end
-        state = f"led by <b>{escape(leader)}</b>" if leader else escape(changes.no_leader() if changes else "")
+        if leader:
+            state = f"led by <b>{escape(leader)}</b>"
+        else:
+            state = escape(changes.no_leader_text()) if changes else ""
         caption = f"{state} · {self.quorum.value} quorum{html_tables.rules_off(self._rules)}"
-        return caption, html_tables.COLUMNS, [html_tables.row_of(host, bold=host.id == leader) for host in hosts]
+        rows = [html_tables.raft_row(host, bold=host.id == leader) for host in hosts]
+        return caption, html_tables.RAFT_COLUMNS, rows
 
 
 # -- the arguments of Cluster
 
 
 def _checked_machine(machine: Any) -> MachineFactory:
+    """Returns the argument ``machine``. Raises ``TypeError`` if it cannot make a state machine."""
     if isinstance(machine, StateMachine):
         raise TypeError(
             f"machine takes the class {type(machine).__name__}, without brackets: each peer gets an instance of its own"
         )
     if not isinstance(machine, type) or not issubclass(machine, StateMachine):
-        what = "machine takes a StateMachine class, or a function without arguments that makes a machine"
+        usage = "machine takes a StateMachine class, or a function without arguments that makes a machine"
         if isinstance(machine, type):
-            raise TypeError(f"{what}, not {machine!r}")
-        check_function(machine, what)
+            raise TypeError(f"{usage}, not {machine!r}")
+        check_function(machine, usage)
     return machine  # type: ignore[no-any-return]
 
 
-def _complete_config(config: Any, quorum: Quorum, names: list[str], voters: list[str]) -> ConsensusConfig:
+def _checked_config(config: Any, quorum: Quorum, names: list[str], voters: list[str]) -> ConsensusConfig:
+    """Returns the argument ``config`` with the defaults of a cluster filled in."""
     if config is not None and not isinstance(config, ConsensusConfig):
         raise TypeError(f"config takes a ConsensusConfig, not {config!r}")
-    named = config is not None and config.quorum_named  # of equal ones, one may have named it
-    return _completed(config or ConsensusConfig(), named, quorum, tuple(names), tuple(voters))
-
-
-def _with_voters_of(disks: list[LogStorage], config: ConsensusConfig) -> ConsensusConfig:
-    """``config`` with the first voters of the group that wrote ``disks``, if its voters have changed since."""
-    for disk in disks if config.voters is not None else ():
-        with suppress(Exception):  # a disk that cannot be read stops its peer as it starts
-            *_, entries, snapshot = disk.read()
-            changes = [command for _, command, _ in entries if type(command) is Voters]
-            if snapshot is not None and snapshot.voters is not None:
-                changes.append(snapshot.voters[1])
-            if changes:
-                return replace(config, voters=changes[0].first)
-    return config
+    # Equal configurations can differ in this, so the cache needs it as an argument of its own.
+    quorum_named = config is not None and config.quorum_named
+    return _with_defaults(config or ConsensusConfig(), quorum_named, quorum, tuple(names), tuple(voters))
 
 
 @lru_cache(maxsize=16)  # many clusters of one kind are made one after another
-def _completed(
-    config: ConsensusConfig, named: bool, quorum: Quorum, names: tuple[str, ...], voters: tuple[str, ...]
+def _with_defaults(
+    config: ConsensusConfig, quorum_named: bool, quorum: Quorum, names: tuple[str, ...], voters: tuple[str, ...]
 ) -> ConsensusConfig:
-    if named and config.bonded:
+    """Returns ``config`` with its quorum, its voters, and no bootstrap delay unless one was set."""
+    if quorum_named and config.bonded:
         quorum = Quorum.BONDED
     delay = 0.0 if config.bootstrap_delay == ConsensusConfig.bootstrap_delay else config.bootstrap_delay
     if quorum is Quorum.BONDED:
@@ -253,11 +260,29 @@ def _completed(
     return replace(config, quorum=quorum, voters=chosen, bootstrap_delay=delay)
 
 
+def _with_voters_of(disks: list[LogStorage], config: ConsensusConfig) -> ConsensusConfig:
+    """Returns ``config`` with the first voters of the group that wrote ``disks``, if its voters have changed since.
+
+    The first voters are part of the group's id, so the new cluster needs them to be the same group."""
+    if config.voters is None:
+        return config
+    for disk in disks:
+        with suppress(Exception):  # a disk that cannot be read stops its peer as it starts
+            *_, entries, snapshot = disk.read()
+            changes = [command for _, command, _ in entries if type(command) is Voters]
+            if snapshot is not None and snapshot.voters is not None:
+                _, newest_change = snapshot.voters
+                changes.append(newest_change)
+            if changes:
+                return replace(config, voters=changes[0].first)
+    return config
+
+
 # -- replay
 
 
 def arguments_of(timeline: Timeline, peers: list[str], machine: Any, node: Any) -> dict[str, Any]:
-    """The arguments with which ``Cluster`` makes the recorded cluster again."""
+    """Returns the arguments with which ``Cluster`` builds a recorded Raft cluster again."""
     meta = timeline.meta
     if node is not None:
         raise TypeError(f"this run is one of groupkit's own Raft: leave out node={short_repr(node)}")

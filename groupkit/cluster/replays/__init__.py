@@ -1,1 +1,7 @@
-"""replays"""
+"""Runs a recorded cluster again, unchanged or with changes. Start with ``replay.py``.
+
+- ``replay.py``: ``replay`` builds the cluster again, and compares its run with the recording.
+- ``fork.py``: ``fork`` does the same with other calls, random numbers or rules.
+- ``playback.py``: makes the recorded calls between the events, for both.
+- ``omissions.py``: finds the calls that ``fork(without=...)`` leaves out.
+"""

@@ -1,4 +1,11 @@
-"""What ``fork(without=...)`` leaves out: from rows of ``timeline.faults()`` to the calls that caused them."""
+"""Finds what ``fork(without=...)`` leaves out: from rows of ``timeline.faults()`` to the calls that caused them.
+
+A recording does not link a fault with its call, so they are matched by verb, time and peers. A fault is one of three:
+
+- A call has caused it. That call is left out.
+- ``random_faults`` has caused it. The random faults skip that moment.
+- It followed from something else, such as a kill after a failed handler. It cannot be left out.
+"""
 
 from __future__ import annotations
 
@@ -18,49 +25,43 @@ if TYPE_CHECKING:
     from groupkit.cluster.replays.playback import Call
     from groupkit.timeline.timeline import Timeline
 
-RANDOM: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal"})  # what random faults do
-COLUMNS: Final = ("time", "verb", "peer", "args")
-SHOWN: Final = 3  # faults in a sentence
+RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal"})  # of random faults
+COLUMNS: Final = ("time", "verb", "peer", "args")  # those that identify a row of ``timeline.faults()``
+MOST_LISTED: Final = 3  # the most faults that a sentence names
 
 
 @dataclass(slots=True)
 class Omissions:
-    """What a fork leaves out.
+    """The calls and random faults that a fork leaves out."""
 
-    - ``places``: the places of calls in the list of recorded calls.
-    - ``random``: the times at which random faults do nothing. ``all_random``: they end, and repair nothing.
-    - ``first``: the time of the first fault that is left out.
-    - ``text`` names the faults. ``effects`` names given rows that no call has caused, so that they may come again.
-    """
-
-    places: set[int] = field(default_factory=set)
-    random: list[float] = field(default_factory=list)
-    all_random: bool = False
-    first: float = math.inf
-    text: str = ""
-    effects: str = ""
+    places: set[int] = field(default_factory=set)  # positions in the list of recorded calls
+    random_times: list[float] = field(default_factory=list)  # the times at which random faults do nothing
+    all_random: bool = False  # whether random faults end, without repairing anything
+    first: float = math.inf  # the time of the first fault that is left out
+    text: str = ""  # names the faults that are left out
+    effects: str = ""  # names the given faults that no call has caused, and that may come again
 
 
 def all_faults(calls: Sequence[Call], since: float) -> Omissions:
-    """Leaves out every fault and every repair from the time ``since`` on."""
-    of_faults = {*VERBS, "stop_random_faults", "skip_random_faults"}
-    places = {place for place, call in enumerate(calls) if call.action[0] in of_faults and call.due >= since - SAME}
+    """Returns the omissions for every fault and every repair from the time ``since`` on."""
+    fault_verbs = {*VERBS, "stop_random_faults", "skip_random_faults"}
+    places = {place for place, call in enumerate(calls) if call.action.verb in fault_verbs and call.due >= since - SAME}
     return Omissions(places, all_random=True, first=since, text="the later faults")
 
 
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
-    """Leaves out ``rows`` of ``timeline.faults()``: one row, a frame, or a list of rows."""
+    """Returns the omissions for ``rows`` of ``timeline.faults()``: one row, a frame, or a list of rows."""
     recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end)
     given = [fault for fault in _faults_in(timeline, recorded, rows) if fault.verb != "stall"]
     by_verb = defaultdict(list)
     for place, call in enumerate(calls):
-        by_verb[call.action[0]].append(place)
+        by_verb[call.action.verb].append(place)
     omissions, left_out, effects = Omissions(), [], []
     for fault in given:
         if places := _causes(fault, recorded, calls, by_verb[fault.verb]):
             omissions.places.update(places)
         elif _is_random(fault, recorded):
-            omissions.random.append(fault.start)
+            omissions.random_times.append(fault.start)
         else:
             effects.append(fault)
             continue
@@ -76,7 +77,7 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
 
 
 def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fault]:
-    """The recorded faults that ``rows`` name, in the order of the run."""
+    """Returns the recorded faults that ``rows`` stand for, in the order of the run."""
     if hasattr(rows, "iterrows"):
         rows = [row for _, row in rows.iterrows()]
     elif not isinstance(rows, list):
@@ -96,7 +97,7 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
             raise ValueError(
                 f"this run has no {row.verb} like that at {row.time:.6g} s: take the row from the whole run's faults()"
             )
-        label = getattr(row, "name", getattr(row, "Index", None))  # tells equal rows of one moment apart
+        label = getattr(row, "name", getattr(row, "Index", None))  # distinguishes equal rows of one moment
         chosen.update([label] if label in equal else equal)
     return [recorded[place] for place in sorted(chosen)]
 
@@ -106,7 +107,11 @@ def _key(row: Any) -> tuple[Any, ...]:
 
 
 def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidates: list[int]) -> list[int]:
-    """The place of the call that caused ``fault``, with those of equal calls that had no effect at that moment."""
+    """Returns the place of the call that caused ``fault``, among the ``candidates`` with its verb.
+
+    If several calls of one moment fit and each has caused a fault, they are paired in order. Otherwise some had no
+    effect, and all are returned: without the first, the next would cause the fault.
+    """
     places = [place for place in candidates if _fits(calls[place], fault)]
     if len(places) < 2:
         return places
@@ -117,7 +122,7 @@ def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidat
 
 
 def _fits(call: Call, fault: Fault) -> bool:
-    """Whether a call with the verb of ``fault`` has its time, and is about the same peers or the same message."""
+    """Whether a call with the verb of ``fault`` has its time, and concerns the same peers or the same message."""
     if abs(call.due - fault.start) > SAME:
         return False
     verb, arguments = call.action
@@ -135,14 +140,18 @@ def _fits(call: Call, fault: Fault) -> bool:
 
 
 def _is_random(fault: Fault, recorded: list[Fault]) -> bool:
-    if fault.verb not in RANDOM or (fault.verb == "kill" and fault.args):  # such a kill has a reason
+    """Whether ``random_faults`` could have caused ``fault``: it has such a verb, and came while they were on."""
+    if fault.verb not in RANDOM_VERBS or (fault.verb == "kill" and fault.args):  # a kill with a reason is not random
         return False
-    stretches = [other for other in recorded if other.verb == "random_faults"]
-    return any(stretch.start < fault.start and (stretch.open or fault.start < stretch.end) for stretch in stretches)
+    periods = [other for other in recorded if other.verb == "random_faults"]
+    return any(period.start < fault.start and (period.open or fault.start < period.end) for period in periods)
 
 
 def _listed(named: list[Fault]) -> str:
-    """``the kill of d at 6 s, the heal at 8 s and 2 more``"""
-    texts = [f"the {fault.verb}{f' of {fault.peer}' if fault.peer else ''} at {fault.start:.4g} s" for fault in named]
-    more = f" and {len(texts) - SHOWN} more" if len(texts) > SHOWN else ""
-    return ", ".join(texts[:SHOWN]) + more
+    """Returns the faults in words, such as "the kill of d at 6 s, the heal at 8 s and 2 more"."""
+    texts = []
+    for fault in named[:MOST_LISTED]:
+        peer = f" of {fault.peer}" if fault.peer else ""
+        texts.append(f"the {fault.verb}{peer} at {fault.start:.4g} s")
+    more = f" and {len(named) - MOST_LISTED} more" if len(named) > MOST_LISTED else ""
+    return ", ".join(texts) + more

@@ -1,4 +1,8 @@
-"""``replay``: plays a recorded run again, to any moment. ``fork.py`` builds on it."""
+"""``replay``: runs a recorded cluster again, up to any moment.
+
+It builds a new cluster with the recorded arguments and seed, makes the recorded calls in it (``playback.py``), and
+compares the new rows with the recorded ones. ``fork.py`` uses the same functions.
+"""
 
 from __future__ import annotations
 
@@ -53,22 +57,28 @@ def replay(
     replayed, since its predicate is code.
 
     Resume or advance the clock before you await anything else. The faults and commands that were called after ``until``
-    do not come; with ``fork`` they do.
+    are left out; ``fork`` keeps them.
 
     Parameters
     ----------
     timeline : Timeline
         The recorded run, of a ``Cluster``.
     until : float, optional
-        The virtual time at which the replay stands. The default is the end of the recording.
+        The virtual time at which the replay pauses. The default is the end of the recording.
     machine : class, optional
         The state machine, if the recording comes from a file and the machine is your own.
     node : class, optional
-        Likewise your protocol: its class, or the function or dict that ``Cluster`` was given.
+        Your protocol, if the recording comes from a file: the class, function or dict that ``Cluster`` was given.
     invariants : list of functions, optional
-        As for ``Cluster``. The default is those of the recording; a file has none.
+        Functions of the nodes that must always hold, see ``Cluster``. The default is those of the recording; a file has
+        none.
     pace : float, optional
-        The pace of the new clock.
+        Virtual seconds per second of wall time, once the clock is resumed. The default is as for ``Cluster``.
+
+    Returns
+    -------
+    Cluster
+        A new cluster in the recorded state, with a paused clock.
 
     Examples
     --------
@@ -80,18 +90,19 @@ def replay(
     """
     check_timeline(timeline, "replay")
     recording = timeline.recorder
-    stop = timeline.end if until is None else moment_in(timeline, until, "until")
+    stop = timeline.end if until is None else checked_time(timeline, until, "until")
     calls = [call for call in calls_of(recording.inputs) if call.time <= stop]
     check_repeatable(calls)
-    cluster = rebuilt(timeline, machine, node, invariants, pace)
+    cluster = rebuild_cluster(timeline, machine, node, invariants, pace)
     events = recording.events() if until is None else -1  # -1: not known, as in a run that was cut short
     Playback(cluster, recording, calls).play_all(stop, events if events >= 0 else None)
     forget_known_errors(cluster)
-    compare(recording, cluster, stop)
+    check_same_run(recording, cluster, stop)
     if left_out := len(recording.inputs) - len(calls):
-        later = (
-            "1 later call of the recording is" if left_out == 1 else f"{left_out:,} later calls of the recording are"
-        )
+        if left_out == 1:
+            later = "1 later call of the recording is"
+        else:
+            later = f"{left_out:,} later calls of the recording are"
         add_origin(cluster.recorder, f"A replay until {stop:.4g} s: {later} left out; fork() keeps them.")
         if timeline.meta.get("apps"):
             add_origin(cluster.recorder, f"{apps_sentence(timeline)}.")
@@ -99,7 +110,10 @@ def replay(
 
 
 def check_timeline(timeline: Timeline, call: str) -> None:
-    """Refuse what is not the recording of a cluster."""
+    """Raises an error unless ``timeline`` is a whole run of a ``Cluster`` that can be repeated.
+
+    ``call`` is "replay" or "fork", for the text.
+    """
     if not isinstance(timeline, Timeline):
         raise TypeError(f"{call} takes a Timeline, such as cluster.timeline or Timeline.load(path), not {timeline!r}")
     if EXCERPT in timeline.meta:
@@ -114,8 +128,8 @@ def check_timeline(timeline: Timeline, call: str) -> None:
         )
 
 
-def moment_in(timeline: Timeline, time: float, argument: str) -> float:
-    """``time``, checked to be a virtual time within the recording."""
+def checked_time(timeline: Timeline, time: float, argument: str) -> float:
+    """Returns ``time``. Raises an error, which names ``argument``, unless it lies within the recording."""
     time = seconds(time, argument, zero=True)
     if time > timeline.end + SAME:
         raise ValueError(
@@ -124,37 +138,39 @@ def moment_in(timeline: Timeline, time: float, argument: str) -> float:
     return min(time, timeline.end)
 
 
-def rebuilt(timeline: Timeline, machine: Any, node: Any, invariants: Any, pace: float | None, **other: Any) -> Cluster:
-    """The recorded cluster at its beginning, with a paused clock. ``other``: arguments of ``Cluster`` that differ."""
+def rebuild_cluster(
+    timeline: Timeline, machine: Any, node: Any, invariants: Any, pace: float | None, **other: Any
+) -> Cluster:
+    """Returns the recorded cluster at time 0, with a paused clock. ``other`` replaces arguments of ``Cluster``."""
     recording, meta = timeline.recorder, timeline.meta
-    checked = checked_pace(default_pace() if pace is None else pace)
+    pace = checked_pace(default_pace() if pace is None else pace)
     checks = copied_invariants(recording.invariants if invariants is None else invariants)
     protocol = nodes if "protocol" in meta else raft_cluster
-    added = {call[3] for call in recording.inputs if call[2] == "add_peer"}
+    added = {arguments[0] for _, _, verb, *arguments in recording.inputs if verb == "add_peer"}  # they join later
     peers = [peer for peer in meta["peers"] if peer not in added]
     arguments = {**protocol.arguments_of(timeline, peers, machine, node), **other}
     links = Latencies.of_run(meta).as_arguments(peers)
-    # at any other pace, time would flow before the clock stands still
+    # At any other pace, time would pass before the clock is paused.
     cluster = Cluster(**arguments, **links, seed=meta["seed"], pace=math.inf, invariants=checks)
     cluster.clock.pause()
-    run_of(cluster).pump.set_pace(checked)
+    run_of(cluster).pump.set_pace(pace)
     cluster.recorder.meta.update({key: meta[key] for key in ("apps", "origin") if key in meta})
     return cluster
 
 
 def forget_known_errors(cluster: Cluster) -> None:
-    """Who recorded the run knows of its violations, and of the exceptions in its handlers."""
+    """Discard the violations and failed handlers so far. The recorded run has reported them already."""
     run = run_of(cluster)
     run.pump.forget_interrupts()
     unread_violations.read(run.violations)
 
 
-def compare(recording: Recorder, cluster: Cluster, until: float) -> None:
-    """Raise ``ReplayDiverged`` unless the cluster has done the same as the recording up to ``until``."""
+def check_same_run(recording: Recorder, cluster: Cluster, until: float) -> None:
+    """Raises ``ReplayDiverged`` unless ``cluster`` has done the same as the recording up to the time ``until``."""
     if first := difference(recording, cluster.recorder, until=until):
         raise ReplayDiverged(first)
 
 
 def apps_sentence(timeline: Timeline) -> str:
-    """The beginning of a sentence that names the apps of a run."""
+    """Returns the beginning of a sentence that says that the apps of a run do not run again."""
     return f"Apps do not run again ({', '.join(timeline.meta['apps'])})"

@@ -1,1 +1,9 @@
-"""waits"""
+"""``when()``: futures for changes of a peer or of a cluster. Start with ``when.py``, then read ``changes.py``.
+
+- ``when.py``: the public classes, with a method for each condition.
+- ``futures.py``: makes the future of a condition, with its timeout.
+- ``changes.py``: resolves futures when a host reports a change, and decides who leads the cluster.
+- ``obstacles.py``: explains why a wait cannot end, such as a lost majority.
+- ``missed_changes.py``: explains a wait that was called after its change.
+- ``between_cells.py``: keeps a leader that was elected while no notebook cell ran.
+"""

@@ -1,11 +1,19 @@
-"""Resolves the futures of ``when()`` at the moment when something changes."""
+"""Resolves the futures of ``when()`` at the moment when something changes, and decides who leads a cluster.
+
+A host reports each change of its peer to its ``listener``. A listener keeps the waiting futures in topics, one for each
+kind of change. To keep a run fast, a host has a listener only if it needs one:
+
+- ``PeerChanges`` becomes the listener at the first wait on that peer, and stays.
+- ``ClusterChanges`` listens to all hosts, but only while a future waits for the cluster. Where a host has a
+  ``PeerChanges``, that passes the reports on.
+"""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.invariants import Observer
-from groupkit.cluster.waits.obstacles import NO_LEADER, NOT_YET_FOLLOWED, split
+from groupkit.cluster.invariants import InvariantMonitor
+from groupkit.cluster.waits.obstacles import NO_LEADER, NOT_YET_FOLLOWED, network_split
 from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.protocol import LEADER
@@ -19,18 +27,15 @@ if TYPE_CHECKING:
 
 
 class PeerChanges(Listener):
-    """Resolves the futures of one peer when its state changes. Its host calls the methods.
+    """Resolves the futures of one peer. The peer's host calls its methods when the state changes."""
 
-    ``cluster``: the same for the whole cluster, while a future waits for that.
-    """
-
-    __slots__ = ("bonded", "cluster", "commits", "logs", "onlines", "states", "voter_sets")
+    __slots__ = ("bond_changes", "cluster", "commits", "logs", "online_changes", "states", "voter_sets")
 
     def __init__(self, cluster: Listener | None) -> None:
-        self.cluster = cluster
+        self.cluster = cluster  # the ``ClusterChanges``, while a future waits for the cluster
         self.states = Topic()
-        self.onlines = Topic()
-        self.bonded = Topic()
+        self.online_changes = Topic()
+        self.bond_changes = Topic()
         self.voter_sets = Topic()
         self.commits = PositionTopic()
         self.logs = PositionTopic()
@@ -49,63 +54,63 @@ class PeerChanges(Listener):
             self.cluster.committed(old, new)
 
     def log(self, cut: bool, term: int, index: int) -> None:
-        """The last log entry is that of ``term`` and ``index`` now; ``cut``: entries were removed."""
+        """The last log entry now has this ``term`` and ``index``. ``cut`` says whether entries were removed."""
         if self.logs:
             self.logs.moved(Cursor(term, index), index, cut)
 
     def online(self, online: bool) -> None:
         """The peer came online or went offline."""
-        self.onlines.notify(online)
+        self.online_changes.notify(online)
 
     def bonds(self) -> None:
         """A bond came up or went down."""
-        self.bonded.notify()
+        self.bond_changes.notify()
 
     def voters(self, voters: Names) -> None:
-        """Another set of voters counts."""
+        """The set of voters has changed."""
         self.voter_sets.notify(voters)
         if self.cluster is not None:
             self.cluster.voters(voters)
 
     def fail(self, error: BaseException) -> None:
-        """The group has ended: all futures raise ``error``."""
-        for topic in (self.states, self.onlines, self.bonded, self.voter_sets, self.commits, self.logs):
+        """Let all futures of this peer raise ``error``, since the group has ended."""
+        for topic in (self.states, self.online_changes, self.bond_changes, self.voter_sets, self.commits, self.logs):
             topic.fail(error)
 
 
 def changes_of(host: RaftHost) -> PeerChanges:
-    """What resolves the futures of this peer; made at the first wait."""
+    """Returns the listener that resolves the futures of a peer. The first call installs it."""
     if not isinstance(host.listener, PeerChanges):
         host.listener = PeerChanges(cluster=host.listener)
     return host.listener
 
 
 class ClusterChanges(Listener):
-    """Resolves the futures of a whole cluster. While there are any, the hosts of all peers call its methods."""
+    """Resolves the futures of a whole cluster, and finds the leader that a majority follows."""
 
     def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
         self.run = run
         self.protocol = protocol
-        self.observer = Observer(run, protocol)
+        self.monitor = InvariantMonitor(run, protocol)
         self.listening = False
-        self.leaders = Topic()  # a leader that a majority follows
-        self.any = Topic()
+        self.leaders = Topic()  # notified with the leader that a majority follows; after a fault, that may be None
+        self.any_change = Topic()
 
     def subscribe(self, topic: Topic, wait: Wait[Any], check: Check) -> None:
-        """Resolve ``wait`` by a change of ``topic``."""
+        """Add ``wait`` to ``topic``, and listen to the hosts until no future waits any more."""
         topic.add(wait, check)
         if not self.listening:
             self._listen(True)
 
-    def joined(self, host: RaftHost) -> None:
-        """A new peer: it is listened to as the others are."""
+    def add_host(self, host: RaftHost) -> None:
+        """Listen to the host of a new peer, too, if a future waits."""
         if self.listening:
             host.listener = self
 
     def _listen(self, listening: bool) -> None:
         self.listening = listening
         listener = self if listening else None
-        for host in self.protocol.led():
+        for host in self.protocol.election_hosts():
             if isinstance(host.listener, PeerChanges):
                 host.listener.cluster = listener
             else:
@@ -124,16 +129,16 @@ class ClusterChanges(Listener):
         self._changed()
 
     def voters(self, voters: Names) -> None:
-        """Another set of voters counts: another majority may follow a leader now."""
+        """The voters of a peer have changed, so another majority may follow a leader now."""
         self.recheck()
 
     def _changed(self) -> None:
-        self.any.notify()
-        if not self.any.waits and not self.leaders.waits:
+        self.any_change.notify()
+        if not self.any_change.waits and not self.leaders.waits:
             self._listen(False)
 
     def recheck(self) -> None:
-        """After a fault: other peers may count as live or linked now."""
+        """Check all futures again. After a fault, other peers may count as live or linked."""
         if self.leaders.waits:
             self.leaders.notify(self.leader())
         self._changed()
@@ -143,61 +148,66 @@ class ClusterChanges(Listener):
         if self.leader() is not None:
             wait.resolve(leader)
         else:
-            self.subscribe(self.leaders, wait, lambda found: NOT_YET if found is None else leader)
+            self.subscribe(self.leaders, wait, lambda followed: NOT_YET if followed is None else leader)
 
     def fail(self, error: BaseException) -> None:
-        """The cluster was closed: all futures raise ``error``."""
+        """Let all futures of the cluster raise ``error``, since it was closed."""
         self.leaders.fail(error)
-        self.any.fail(error)
+        self.any_change.fail(error)
 
-    # -- the present state
+    # -- the current state
 
     def obstacle(self, outcome: str) -> str:
-        """Why what a future waits for cannot happen. See ``obstacles.of_group``."""
+        """Returns the reason why a wait for the cluster cannot end, or "" if it can. See ``obstacles.for_group``."""
         return "" if self.run.changes_later() else str(self.protocol.obstacle(outcome))
 
     def obstacle_to_converge(self) -> str:
-        """The same for ``converged()``, which also needs the sides of a partition to meet."""
-        hosts = [host for host in self.protocol.led() if isinstance(host, RaftHost)]
-        return self.obstacle(NO_LEADER) or ("" if self.run.changes_later() else split(hosts))
+        """Returns the reason why ``converged()`` cannot end, or "". It needs a leader, and no partition."""
+        hosts = [host for host in self.protocol.election_hosts() if isinstance(host, RaftHost)]
+        return self.obstacle(NO_LEADER) or ("" if self.run.changes_later() else network_split(hosts))
 
     def live(self) -> list[Any]:
-        """The hosts of the peers that are not down."""
-        return [host for host in self.protocol.led() if host.process.alive]
+        """Returns the hosts of the peers that take part in elections and are not down."""
+        return [host for host in self.protocol.election_hosts() if host.process.alive]
 
     def leader(self) -> PeerId | None:
-        """The leader of the highest term that a majority of its live voters follows."""
+        """Returns the leader that a majority of its live voters follows, or None. Of several, the highest term wins."""
         leaders = [host.node for host in self.live() if host.node.role == LEADER]
         followed = [node for node in leaders if self._is_followed(node.id, node.term)]
         return PeerId(max(followed, key=lambda node: node.term).id) if followed else None
 
     def elected(self) -> PeerId | None:
-        """The winner of the newest term, while ``leader()`` is None only because its first messages are under way."""
+        """Returns the winner of the newest term if ``leader()`` is None only because messages are in flight."""
         if self.leader() is not None:
             return None
-        hosts, joined = self.live(), self.run.world.joined
+        hosts, world = self.live(), self.run.world
         running = [host for host in hosts if not host.process.frozen]
         for winner in running:
             if winner.node.role == LEADER and all(host.node.term <= winner.node.term for host in hosts):
                 voters = self.protocol.voters_of(winner.node) or [host.id for host in hosts]
-                reached = [host for host in running if host is winner or joined(winner.id, host.id)]
-                if 2 * sum(host.id in voters for host in reached) > sum(host.id in voters for host in hosts):
+                reached = [host for host in running if host is winner or world.joined(winner.id, host.id)]
+                live_voters = sum(host.id in voters for host in hosts)
+                reached_voters = sum(host.id in voters for host in reached)
+                if 2 * reached_voters > live_voters:
                     return PeerId(winner.id)
         return None
 
-    def no_leader(self) -> str:
-        """Why ``leader()`` is None, in a few words."""
+    def no_leader_text(self) -> str:
+        """Returns in a few words why ``leader()`` is None."""
         if (elected := self.elected()) is not None:
             return f"{elected} is {NOT_YET_FOLLOWED}"
         claimed = any(host.node.role == LEADER for host in self.live())
         return "no leader that a majority follows" if claimed else "no leader"
 
     def why_no_leader(self) -> str:
-        """For the error of ``kill(cluster.leader())``; "" if there is a leader, or if this protocol has none."""
-        if self.leader() is not None or not self.protocol.led():
+        """Returns advice for the error of a call such as ``kill(cluster.leader())`` that was given None.
+
+        It is "" if there is a leader, or if this protocol elects none.
+        """
+        if self.leader() is not None or not self.protocol.election_hosts():
             return ""
         way_out = self.protocol.obstacle(NO_LEADER) or "Use await cluster.when().leader_elected()"
-        return f"cluster.leader() is None now: {self.no_leader()}. {way_out}"
+        return f"cluster.leader() is None now: {self.no_leader_text()}. {way_out}"
 
     def _is_followed(self, leader: str, term: int) -> bool:
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""
@@ -205,12 +215,12 @@ class ClusterChanges(Listener):
         for host in hosts:
             if host.id == leader and host.node.role == LEADER and host.node.term == term:
                 voters = self.protocol.voters_of(host.node)
-                agree = [h.node.leader == leader and h.node.term == term for h in hosts if not voters or h.id in voters]
-                return 2 * sum(agree) > len(agree)
+                nodes = [other.node for other in hosts if not voters or other.id in voters]
+                return 2 * sum(node.leader == leader and node.term == term for node in nodes) > len(nodes)
         return False
 
     def describe(self) -> str:
-        """The state of all live peers, for the text of a timeout."""
+        """Returns the state of all live peers in words, for the text of a timeout."""
         peers = [
             f"{host.id} {host.node.role} of term {host.node.term}, leader {host.node.leader}, "
             f"committed {host.committed}"

@@ -1,4 +1,4 @@
-"""Makes the futures of ``when()``, with their timeouts and the reasons why they do not end."""
+"""Makes the future of a condition of ``when()``, with its timeout and the explanation of why it does not end."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.arguments import seconds
 from groupkit.cluster.waits.between_cells import LeaderWait
-from groupkit.cluster.waits.missed_changes import LEADER_OF_CLUSTER, LEADER_OF_PEER, ChangeWait, Search
+from groupkit.cluster.waits.missed_changes import LEADER_OF_CLUSTER, LEADER_OF_PEER, ChangeWait, MissedChangeSearch
 from groupkit.runtime.futures import Wait, current_app, set_timeout
 
 if TYPE_CHECKING:
@@ -21,19 +21,22 @@ def future(
     timeout: float | None,
     obstacle: Callable[[], str],
     describe: Callable[[], str],
-    search: Search | None,
+    search: MissedChangeSearch | None,
 ) -> Wait[Any]:
-    """The future of the condition ``what``.
+    """Returns a new future for the condition ``what``. The caller arranges that it is resolved.
 
-    ``describe`` gives the state of the peers for its ``TimeoutError``. ``search`` finds a change that it has missed;
-    an app gets no such advice, since nobody types between its calls."""
+    ``obstacle`` returns the reason why the wait cannot end. ``describe`` returns the state of the peers, for the
+    ``TimeoutError``. ``search`` finds a change that the wait has missed. Apps do not get that advice, since no person
+    delays their calls.
+    """
     after = None if timeout is None else seconds(timeout, "timeout")
     wait: Wait[Any]
     if search is None or current_app.get() is not None:
         wait = Wait(run.pump, what)
     else:
-        kind = LeaderWait if search.change in (LEADER_OF_PEER, LEADER_OF_CLUSTER) else ChangeWait
-        wait, describe = kind(what, search), partial(search.after, describe)
+        wait_class = LeaderWait if search.change in (LEADER_OF_PEER, LEADER_OF_CLUSTER) else ChangeWait
+        wait = wait_class(what, search)
+        describe = partial(search.timeout_text, describe)
     wait.obstacle = obstacle
     if after is not None:
         text = f"{what}: nothing within {after:g} virtual seconds"

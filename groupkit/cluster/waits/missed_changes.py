@@ -1,8 +1,12 @@
 """Explains a wait that was called too late: what changed, how long before the call, and how to miss nothing.
 
-Nothing is watched for this. When a hint or a ``TimeoutError`` needs its text, the recorded rows are read backwards, up
-to the last change of that kind which no such wait has returned. A fault or a command after that change may still end
-the wait. So the search stops there, unless the group has settled.
+Nothing is watched for this. The recorded rows are read only when a hint or a ``TimeoutError`` needs its text:
+
+- A ``ChangeKind`` recognises the rows of the change that a wait is for.
+- ``MissedChangeSearch`` reads the rows backwards, until it finds such a change before the call. It skips changes that
+  an earlier wait of the same kind has returned.
+- A fault or a command that came later than the change may still end the wait. So the search stops at such a row, unless
+  the group has settled.
 """
 
 from __future__ import annotations
@@ -23,50 +27,54 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
 
 T = TypeVar("T")
-MOST_ROWS: Final = 20_000  # that one search reads
-Earlier = Callable[[str], Iterator["Row"]]  # the rows of one kind before a row, the newest first
+MOST_ROWS: Final = 20_000  # the most rows that one search reads
+# Gives the rows of one kind that came before the current row, the newest first. For a peer's wait, only that peer's.
+Earlier = Callable[[str], Iterator["Row"]]
 
-# -- what waits wait for, as it is recorded
+# -- the kinds of changes
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Change:
-    """A kind of change. ``words(row, earlier)`` describes a row of one of the ``kinds`` if it is such a change, and
-    otherwise returns "". ``by_commands``: a command can cause it, not only a fault."""
+class ChangeKind:
+    """A kind of change that a wait can miss, and how to recognise it in the recorded rows."""
 
-    kinds: tuple[str, ...]
-    words: Callable[[Row, Earlier], str]
-    by_commands: bool = False
+    row_kinds: tuple[str, ...]  # the kinds of rows that can show it
+    describe: Callable[[Row, Earlier], str]  # returns the change in words, or "" if the row is no such change
+    by_commands: bool = False  # whether a command can cause it, and not only a fault
 
 
-def _as_recorded(row: Row, earlier: Earlier) -> str:
+def _describe_row(row: Row, earlier: Earlier) -> str:
     return sentence(row)
 
 
-def _other_leader(row: Row, earlier: Earlier) -> str:
+def _describe_peer_leader(row: Row, earlier: Earlier) -> str:
+    """Describes a row "state" in which a peer has another leader than the last one that it knew."""
     *_, leader = row
-    before = next((known for *_, known in earlier("state") if known is not None), leader)
+    before = next((old_leader for *_, old_leader in earlier("state") if old_leader is not None), leader)
     return f"{leader} became the leader" if leader not in (None, before) else ""
 
 
-def _other_winner(row: Row, earlier: Earlier) -> str:
+def _describe_cluster_leader(row: Row, earlier: Earlier) -> str:
+    """Describes a row "state" in which another peer leads than the last one that led."""
     _, _, peer, role, *_ = row
-    winners = (winner for _, _, winner, its_role, *_ in earlier("state") if its_role == "leader")
-    return f"{peer} became the leader" if role == "leader" and next(winners, peer) != peer else ""
+    old_leaders = (old_peer for _, _, old_peer, old_role, *_ in earlier("state") if old_role == "leader")
+    return f"{peer} became the leader" if role == "leader" and next(old_leaders, peer) != peer else ""
 
 
-def _committed(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
+def _describe_commit(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
+    """Describes a row "committed" in which the index moves in one of the wanted directions."""
     _, _, peer, index = row
-    before = next((known for *_, known in earlier("committed")), 0)
+    before = next((old_index for *_, old_index in earlier("committed")), 0)
     if index < before and next((role for _, _, _, role, *_ in earlier("state")), "") == "down":
         return ""  # a peer that restarts begins at 0
     moved = (forwards and index > before) or (backwards and index < before)
     return f"the committed index of {peer} went from {before} to {index}" if moved else ""
 
 
-def _log(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
+def _describe_log(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
+    """Describes a row "log" in which the last entry moves in one of the wanted directions."""
     _, _, peer, first, _, term, index = row
-    old_term, old_index = next(((its_term, last) for *_, its_term, last in earlier("log")), (0, 0))
+    old_term, old_index = next(((last_term, last_index) for *_, last_term, last_index in earlier("log")), (0, 0))
     if (term, index) == (old_term, old_index):  # a peer that restarts records its whole log again
         return ""
     if backwards and first <= old_index:
@@ -74,38 +82,40 @@ def _log(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
     return f"the log of {peer} went on to index {index}" if forwards and (term, index) > (old_term, old_index) else ""
 
 
-def of_position(name: str, forwards: bool, backwards: bool) -> Change:
-    """A step of the position ``name``, "committed" or "log"."""
-    words = _committed if name == "committed" else _log
-    return Change((name,), partial(words, forwards=forwards, backwards=backwards), by_commands=forwards)
+def position_moved(name: str, forwards: bool, backwards: bool) -> ChangeKind:
+    """Returns the kind of change in which the position ``name``, "committed" or "log", moves."""
+    describe = _describe_commit if name == "committed" else _describe_log
+    return ChangeKind((name,), partial(describe, forwards=forwards, backwards=backwards), by_commands=forwards)
 
 
-def of_state(holds: Callable[[str, str | None], bool]) -> Change:
-    """The beginning of a time in which ``holds(role, leader)`` was true for a peer."""
+def state_reached(holds: Callable[[str, str | None], bool]) -> ChangeKind:
+    """Returns the kind of change in which ``holds(role, leader)`` becomes true for a peer."""
 
-    def words(row: Row, earlier: Earlier) -> str:
+    def describe(row: Row, earlier: Earlier) -> str:
         _, _, _, role, _, leader = row
         held = next((holds(old_role, old_leader) for *_, old_role, _, old_leader in earlier("state")), False)
         return sentence(row) if holds(role, leader) and not held else ""
 
-    return Change(("state",), words)
+    return ChangeKind(("state",), describe)
 
 
-def of_contact(online: bool) -> Change:
-    """A peer came online, or went offline."""
+def online_changed(online: bool) -> ChangeKind:
+    """Returns the kind of change in which a peer comes online, or with ``online=False`` goes offline."""
 
-    def words(row: Row, earlier: Earlier) -> str:
+    def describe(row: Row, earlier: Earlier) -> str:
         _, _, peer, now_online = row
-        return f"{peer} was {'online' if online else 'offline'} for a while" if now_online is online else ""
+        if now_online is not online:
+            return ""
+        return f"{peer} was {'online' if online else 'offline'} for a while"
 
-    return Change(("online",), words)
+    return ChangeKind(("online",), describe)
 
 
-STATUS: Final = Change(("state", "online", "committed", "log", "bond", "values"), _as_recorded, by_commands=True)
-BONDS: Final = Change(("bond",), _as_recorded)
-VOTERS: Final = Change(("voters",), _as_recorded)
-LEADER_OF_PEER: Final = Change(("state",), _other_leader)
-LEADER_OF_CLUSTER: Final = Change(("state",), _other_winner)
+STATUS: Final = ChangeKind(("state", "online", "committed", "log", "bond", "values"), _describe_row, by_commands=True)
+BONDS: Final = ChangeKind(("bond",), _describe_row)
+VOTERS: Final = ChangeKind(("voters",), _describe_row)
+LEADER_OF_PEER: Final = ChangeKind(("state",), _describe_peer_leader)
+LEADER_OF_CLUSTER: Final = ChangeKind(("state",), _describe_cluster_leader)
 
 
 # -- the search
@@ -114,62 +124,71 @@ LEADER_OF_CLUSTER: Final = Change(("state",), _other_winner)
 _returned: Final[WeakKeyDictionary[Recorder, dict[tuple[str | None, str], int]]] = WeakKeyDictionary()
 
 
-class Search:
-    """Looks for the change that one wait has missed. It is made at the call.
+class MissedChangeSearch:
+    """Looks for the change that one wait has missed. It is made when the wait is called.
 
-    ``host``: the peer that waits, or None for the cluster. ``call``: the wait as users write it."""
+    ``host`` is the peer that waits, or None for the cluster. ``call`` is the wait as users write it.
+    """
 
     __slots__ = ("_call", "_peer", "_recorder", "_rows_at_call", "called_at", "change", "host", "run")
 
-    def __init__(self, run: Run, host: RaftHost | None, call: str, change: Change) -> None:
+    def __init__(self, run: Run, host: RaftHost | None, call: str, change: ChangeKind) -> None:
         self.run, self.host, self._call, self.change = run, host, call, change
         self.called_at = run.world.now
         self._peer = None if host is None else host.id
         self._recorder = next(iter(run.recorders.values()), None) if host is None else host.recorder
         self._rows_at_call = 0 if self._recorder is None else self._recorder.count
 
-    def returned(self) -> None:
-        """The wait has ended: no later one has missed the changes so far."""
+    def note_returned(self) -> None:
+        """Note that the wait has ended, so that no later wait counts the changes so far as missed."""
         if self._recorder is not None:
             _returned.setdefault(self._recorder, {})[self._peer, self._call] = self._recorder.count
 
     def explain(self, obstacle: str = "") -> str:
-        """``obstacle``, and what the wait has missed. That the group has settled says less, and is left out then."""
-        group = self._group()
+        """Returns ``obstacle`` and the missed change as one text, or "" if there is neither.
+
+        An obstacle that only says that the group has settled is left out if a change was missed.
+        """
+        group = self._group_hosts()
         settled = "" if obstacles.no_majority(group, obstacles.NO_LEADER) else obstacles.settled(group)
         missed = self._find(beyond_causes=bool(settled))
         if missed and obstacle and obstacle != settled:
             return f"{obstacle}. Also, {missed}"
         return missed or obstacle
 
-    def after(self, describe: Callable[[], str]) -> str:
-        """For a ``TimeoutError``: the state that ``describe`` returns, and then what the wait has missed."""
+    def timeout_text(self, describe: Callable[[], str]) -> str:
+        """Returns the text for a ``TimeoutError``: the state from ``describe``, and then the missed change."""
         missed = self.explain()
         if missed:
             return f"{describe()}. But {missed}"
-        self.returned()  # or a loop of timeouts would read the same rows again and again
+        self.note_returned()  # or a loop of timeouts would read the same rows again and again
         return describe()
 
-    def _group(self) -> list[RaftHost]:
+    def _group_hosts(self) -> list[RaftHost]:
         hosts = [host for process in self.run.world.processes.values() for host in process.hosts.values()]
         group = None if self.host is None else self.host.group
         return [host for host in hosts if isinstance(host, RaftHost) and group in (None, host.group)]
 
     def _find(self, *, beyond_causes: bool) -> str:
+        """Returns the advice about the newest missed change, or "" if there is none.
+
+        Without ``beyond_causes``, the search stops at a fault or a command that may still end the wait."""
         recorder = self._recorder
         if recorder is None or not recorder.inputs:
             return ""
-        rows, (_, first_call, *_) = recorder.rows, recorder.inputs[0]  # what came before it belongs to the start
+        rows = recorder.rows
+        _, first_call_time, *_ = recorder.inputs[0]  # earlier changes belong to the start of the cluster
         returned = _returned.get(recorder, {}).get((self._peer, self._call), 0) - recorder.dropped_rows
         oldest = max(0, len(rows) - MOST_ROWS)
         for place in reversed(range(max(oldest, returned), len(rows))):
             row = rows[place]
             time, kind, peer = row[:3]
-            if time < first_call or (not beyond_causes and self._is_cause(row)):
+            if time < first_call_time or (not beyond_causes and self._is_cause(row)):
                 break
             before_call = place + recorder.dropped_rows < self._rows_at_call
-            concerns = before_call and kind in self.change.kinds and self._peer in (None, peer)
-            if concerns and (words := self.change.words(row, partial(self._earlier, rows, range(oldest, place)))):
+            if not (before_call and kind in self.change.row_kinds and self._peer in (None, peer)):
+                continue
+            if words := self.change.describe(row, partial(self._earlier, rows, range(oldest, place))):
                 return (
                     f"it has missed a change, {self.called_at - time:.3f} virtual seconds before the call: {words}. To "
                     f"miss none, write change = {self._call} first, then cause the change, then await change"
@@ -177,6 +196,7 @@ class Search:
         return ""
 
     def _is_cause(self, row: Row) -> bool:
+        """Whether ``row`` is a fault or a request that could cause this kind of change."""
         match row:
             case (_, "fault" | "transfer" | "change", *_):
                 return True
@@ -192,20 +212,20 @@ class Search:
 
 
 class ChangeWait(Wait[T]):
-    """The future of a wait that can come too late for its change."""
+    """The future of a wait that can be called too late for its change."""
 
     __slots__ = ("search",)
 
-    def __init__(self, what: str, search: Search) -> None:
+    def __init__(self, what: str, search: MissedChangeSearch) -> None:
         self.search = search
         super().__init__(search.run.pump, what)
 
     def resolve(self, value: T) -> None:
         """Set the result, unless it is done already."""
         if not self.done():
-            self.search.returned()
+            self.search.note_returned()
         super().resolve(value)
 
     def why(self) -> str:
-        """Why this has not ended: an obstacle, a change that came before the call, or both."""
+        """Returns the reason why the wait has not ended: an obstacle, a change before the call, or both."""
         return "" if self.search.run.changes_later() else self.search.explain(self.stuck())

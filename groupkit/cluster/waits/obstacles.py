@@ -1,6 +1,9 @@
-"""Why nothing happens while the group is as it is, such as "3 of 5 peers are down: ...". For waits, and for displays.
+"""Explains why a group makes no progress, such as "3 of 5 peers are down: no leader can be elected until ...".
 
-Each function returns the reason as text, or "" if there is none. What is not certain is no reason.
+Waits that cannot end, failed commands and displays show these texts. Each function returns its reason, or "" if it
+finds none. It gives only reasons that are certain, since a script fails on them.
+
+The argument ``outcome`` is the part of the text that says what cannot happen, such as ``NO_LEADER``.
 """
 
 from __future__ import annotations
@@ -26,10 +29,11 @@ NOT_YET_FOLLOWED = "elected, but not yet followed by a majority"
 
 
 def why_no_progress(network: Network) -> str:
-    """Why a Raft group can elect no leader, or why a leader can commit nothing, and how many writes wait for that.
+    """Returns the reason why a Raft group can elect no leader or commit nothing, and how many writes wait.
 
-    It is "" while there is no such obstacle, after the end of the simulation, and for protocols of users' own."""
-    from groupkit.cluster.network import run_of  # it needs this module
+    It is "" if there is no such obstacle, after the end of the simulation, and for users' protocols.
+    """
+    from groupkit.cluster.network import run_of  # here, since it imports this module
 
     groups: dict[str, list[RaftHost]] = {}
     for process in run_of(network).world.processes.values():
@@ -40,8 +44,8 @@ def why_no_progress(network: Network) -> str:
 
 
 def not_yet_followed(network: Network) -> str:
-    """``"d is elected, but not yet followed by a majority"`` while ``cluster.leader()`` is None for that reason."""
-    from groupkit.cluster.network import run_of  # it needs this module
+    """Returns "d is elected, but not yet followed by a majority" if that is why ``cluster.leader()`` is None."""
+    from groupkit.cluster.network import run_of  # here, since it imports this module
 
     changes = run_of(network).changes
     elected = None if changes is None else changes.elected()
@@ -49,21 +53,22 @@ def not_yet_followed(network: Network) -> str:
 
 
 def _no_progress(hosts: Sequence[RaftHost]) -> str:
-    leaders = [host for host in hosts if host.awake and host.node.role == LEADER and not _can_lead(host, hosts)]
-    if not leaders:
+    """Returns the text of ``why_no_progress`` for one group."""
+    lone_leaders = [host for host in hosts if host.awake and host.node.role == LEADER and not _can_lead(host, hosts)]
+    if not lone_leaders:
         why = no_majority(hosts, NO_LEADER)
         return why and why + _waiting_writes(hosts)
-    leader = max(leaders, key=lambda host: host.node.term)
+    leader = max(lone_leaders, key=lambda host: host.node.term)
     if why := no_majority(hosts, NO_COMMIT):
         return f"{leader.id} leads without a majority; {why}{_waiting_writes(hosts)}"
     outcome = "it can commit no command"  # the others can elect a leader, or have one
-    why = _missing_voters(leader, hosts, outcome) or _cut(hosts, outcome)
+    why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
     followers = [host for host in hosts if host.node.leader == leader.id]
     return f"{leader.id} leads without a majority; {why}{_waiting_writes(followers)}"
 
 
 def _waiting_writes(hosts: Sequence[RaftHost]) -> str:
-    """How many commands of the clients of these peers have no outcome yet, after a semicolon; "" if none."""
+    """Returns "; 2 writes wait" for the commands at these peers that have no outcome yet, or ""."""
     queues = [queue for host in hosts for queue in (host.requests.pending, host.requests.waiting, host.requests.astray)]
     count = sum(len(submission.commands) for queue in queues for submission in queue)
     if not count:
@@ -74,25 +79,26 @@ def _waiting_writes(hosts: Sequence[RaftHost]) -> str:
 # -- for waits
 
 
-def of_group(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Why nothing that futures wait for will happen in a Raft group.
+def for_group(hosts: Sequence[RaftHost], outcome: str) -> str:
+    """Returns the reason why a wait for a Raft group cannot end: it has no majority, or it has settled.
 
-    ``outcome``: what is not possible without a majority, such as ``NO_LEADER``; "" if no majority is needed."""
+    ``outcome`` says what is impossible without a majority. It is "" for a wait that needs no majority.
+    """
     return (no_majority(hosts, outcome) if outcome else "") or settled(hosts)
 
 
-def of_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
-    """The same for what one peer of the group waits for."""
+def for_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
+    """Returns the reason why a wait at one peer cannot end. ``hosts`` is its group; see ``for_group``."""
     if not host.awake:
-        return stopped(host.process)
-    able = [other for other in hosts if _can_lead(other, hosts)] if outcome else []
-    if able and host not in able and all(host.world.link(other.id, host.id).cut for other in able):
+        return peer_stopped(host.process)
+    electable = [other for other in hosts if _can_lead(other, hosts)] if outcome else []
+    if electable and host not in electable and all(host.world.link(other.id, host.id).cut for other in electable):
         return f"{host.id} is cut off from the majority: it can follow no leader until the links are healed"
-    return of_group(hosts, outcome)
+    return for_group(hosts, outcome)
 
 
-def stopped(process: Process) -> str:
-    """Why nothing happens on this peer."""
+def peer_stopped(process: Process) -> str:
+    """Returns the reason why nothing happens on a peer that is down or frozen, or "" if it runs."""
     name = process.id
     if not process.alive:
         return f"{name} is down: nothing happens on it until cluster.restart({name!r})"
@@ -100,22 +106,22 @@ def stopped(process: Process) -> str:
 
 
 def all_stopped(processes: Iterable[Process]) -> str:
-    """Why nothing happens in a cluster, whatever its protocol is."""
-    return _missing(list(processes), 1, "peers", "nothing can happen")
+    """Returns the reason why nothing happens if no peer runs, or "". This holds for any protocol."""
+    return _too_few_running(list(processes), 1, "peers", "nothing can happen")
 
 
 def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Why no peer of a Raft group can get a majority."""
+    """Returns the reason why no peer of a Raft group can get a majority, or "" if one can."""
     if not hosts or any(_can_lead(host, hosts) for host in hosts):
         return ""
     witness = next((host for host in hosts if host.awake), hosts[0])
     if witness.node.config.bonded:
-        return _missing([host.process for host in hosts], 1, "peers", outcome)
-    return _missing_voters(witness, hosts, outcome) or f"no peer reaches a majority, since {_cut(hosts, outcome)}"
+        return _too_few_running([host.process for host in hosts], 1, "peers", outcome)
+    return _missing_voters(witness, hosts, outcome) or f"no peer reaches a majority, since {_links_cut(hosts, outcome)}"
 
 
-def _cut(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Cut links prevent a majority. Peers that do not run may be a part of the reason."""
+def _links_cut(hosts: Sequence[RaftHost], outcome: str) -> str:
+    """Returns the reason for a lost majority where links are cut. It also counts the peers that do not run."""
     stopped = sum(not host.awake for host in hosts)
     if not stopped:
         return f"links are cut: {outcome} until some of them are healed"
@@ -123,12 +129,16 @@ def _cut(hosts: Sequence[RaftHost], outcome: str) -> str:
     return f"links are cut and {who}: {outcome} until links are healed or peers return"
 
 
-def split(hosts: Sequence[RaftHost]) -> str:
-    """Why the peers cannot converge: there are several sides of two or more, and no message passes between them."""
+def network_split(hosts: Sequence[RaftHost]) -> str:
+    """Returns the reason why the peers cannot converge: no message passes between sides of two or more peers."""
     sides: list[list[RaftHost]] = []
-    for host in [host for host in hosts if host.awake]:
-        near = [side for side in sides if any(_passes(host, other) or _passes(other, host) for other in side)]
-        sides = [*(side for side in sides if side not in near), [host, *(other for side in near for other in side)]]
+    for host in hosts:
+        if not host.awake:
+            continue
+        # This peer merges all sides that it has a link with.
+        linked = [side for side in sides if any(_passes(host, other) or _passes(other, host) for other in side)]
+        sides = [side for side in sides if side not in linked]
+        sides.append([host, *(other for side in linked for other in side)])
     names = sorted(" ".join(sorted(host.id for host in side)) for side in sides if len(side) > 1)
     if len(names) < 2:
         return ""
@@ -140,21 +150,25 @@ def _passes(source: RaftHost, destination: RaftHost) -> bool:
 
 
 def _missing_voters(witness: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Which of the voters that ``witness`` knows do not run, if the others are no majority."""
+    """Returns the reason why too few of the voters that ``witness`` knows are running, or "".
+
+    During a joint change, both the new and the old voters need a majority.
+    """
     for voters in filter(None, (witness.node.voters, witness.node.before)):
         members = [host.process for host in hosts if host.id in voters]
         needed = len(voters) // 2 + 1
         if len(members) < needed:
             absent = ", ".join(sorted(set(voters).difference(host.id for host in hosts)))
             return f"the group lacks {len(voters) - len(members)} of its {len(voters)} voters ({absent}): {outcome}"
-        if text := _missing(members, needed, "peers" if len(voters) == len(hosts) else "voters", outcome):
+        if text := _too_few_running(members, needed, "peers" if len(voters) == len(hosts) else "voters", outcome):
             return text
     return ""
 
 
 def lost_majority(host: RaftHost) -> str:
-    """For the error of a call at a running peer: why its group has no majority, after a semicolon; or ""."""
-    hosts: list[Any] = [one.hosts[host.group] for one in host.world.processes.values() if host.group in one.hosts]
+    """Returns the end of the error of a request at a running peer, if its group has no majority; otherwise ""."""
+    processes = host.world.processes.values()
+    hosts: list[Any] = [process.hosts[host.group] for process in processes if host.group in process.hosts]
     why = no_majority(hosts, NO_COMMIT) if host.awake else ""
     voters = " and ".join([" ".join(names) for names in (host.node.before, host.node.voters) if names])
     return f"; the majority of the voters {voters} is lost ({why})" if why and voters else ""
@@ -174,28 +188,34 @@ def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     return all(2 * len(reached.intersection(voters)) > len(voters) for voters in (node.voters, node.before) if voters)
 
 
-def _missing(processes: Sequence[Process], needed: int, who: str, outcome: str) -> str:
-    """Which of these processes do not run, if fewer than ``needed`` do."""
-    down = [process for process in processes if not process.alive]
-    frozen = [process for process in processes if process.frozen]
-    missing = needed - (len(processes) - len(down) - len(frozen))
+def _too_few_running(processes: Sequence[Process], needed: int, noun: str, outcome: str) -> str:
+    """Returns how many ``processes`` are down or frozen if fewer than ``needed`` run, or else ""."""
+    count = len(processes)
+    down = sum(not process.alive for process in processes)
+    frozen = sum(process.frozen for process in processes)
+    missing = needed - (count - down - frozen)
     if missing <= 0:
         return ""
-    count = len(processes)
-    both = [(len(down), "down"), (len(frozen), "frozen")]
-    state = " and ".join([f"{number} {'is' if number == 1 else 'are'} {what}" for number, what in both if number])
-    state = state.replace(" ", f" of {count} {who} ", 1)
-    back = "restart" if not frozen else "thaw" if not down else "return"
+    if not frozen:
+        repair = "restart"
+    elif not down:
+        repair = "thaw"
+    else:
+        repair = "return"
     if count == 1:
-        return f"{processes[0].id} is {'frozen' if frozen else 'down'}: {outcome} until it {back}s"
-    return f"{state}: {outcome} until {f'one of them {back}s' if missing == 1 else f'{missing} of them {back}'}"
+        return f"{processes[0].id} is {'frozen' if frozen else 'down'}: {outcome} until it {repair}s"
+    numbers = [(down, "down"), (frozen, "frozen")]
+    states = " and ".join([f"{number} {'is' if number == 1 else 'are'} {state}" for number, state in numbers if number])
+    states = states.replace(" ", f" of {count} {noun} ", 1)  # "2 of 5 peers are down and 1 is frozen"
+    until = f"one of them {repair}s" if missing == 1 else f"{missing} of them {repair}"
+    return f"{states}: {outcome} until {until}"
 
 
 def settled(hosts: Sequence[RaftHost]) -> str:
-    """Why a healthy Raft group does not change: its leader is followed, and there is nothing left to commit."""
+    """Returns the reason why a healthy Raft group does not change: all follow its leader, and all is committed."""
     running = [host for host in hosts if host.awake]
     leader = next((host for host in running if host.node.role == LEADER), None)
-    if leader is None or leader.world.rules or not all(_follows(host, leader) for host in running):
+    if leader is None or leader.world.rules or not all(_keeps_following(host, leader) for host in running):
         return ""
     if leader.world.alarms:  # a task that sleeps may write later
         return ""
@@ -205,23 +225,18 @@ def settled(hosts: Sequence[RaftHost]) -> str:
     )
 
 
-def _follows(host: RaftHost, leader: RaftHost) -> bool:
-    """Whether ``host`` will follow ``leader`` for ever, with the same log."""
+def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
+    """Whether ``host`` has the log of ``leader``, and will follow it until the next command or fault."""
     requests, node, log = host.requests, host.node, leader.node.log
-    if (
-        requests.pending
-        or requests.waiting
-        or requests.astray
-        or requests.reads
-        or requests.admin
-        or host.replica.applied != log.last
-    ):
+    has_requests = requests.pending or requests.waiting or requests.astray or requests.reads or requests.admin
+    if has_requests or host.replica.applied != log.last:
         return False
     if not host.running:  # it waits for its disk
         return False
     if host is leader:
         return not (node.asked or node.before or node.transfer)
     links: list[Any] = [host.world.link(*ends) for ends in ((host.id, leader.id), (leader.id, host.id))]
+    # The longest time from one heartbeat until the answer to the next one.
     slowest = max(leader.heartbeat_range) / leader.process.rate + sum(link.low + link.span for link in links)
     return (
         (node.leader, node.term, node.log.last) == (leader.id, leader.node.term, log.last)

@@ -1,4 +1,9 @@
-"""``when()``: futures for what will happen to a peer or to the whole cluster."""
+"""``when()``: futures for what will happen to a peer (``When``) or to the whole cluster (``ClusterWhen``).
+
+Each condition works in the same way. It makes a future (``futures.py``), and resolves it at once if the condition holds
+already. Otherwise it adds the future to a topic (``changes.py``), together with a check. At each change the topic calls
+the check, which returns the result of the future, or ``NOT_YET``.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +17,7 @@ from groupkit.cluster.errors import GroupTerminated
 from groupkit.cluster.groups.group import Group, member_of
 from groupkit.cluster.invariants import check_condition
 from groupkit.cluster.waits import futures, missed_changes
+from groupkit.cluster.waits.missed_changes import ChangeKind, MissedChangeSearch
 from groupkit.cluster.waits.obstacles import NO_COMMIT, NO_LEADER
 from groupkit.plain import Names, PeerId
 from groupkit.raft.protocol import FOLLOWER, LEADER
@@ -26,18 +32,24 @@ if TYPE_CHECKING:
     from groupkit.cluster.waits.changes import ClusterChanges
 
 ValueT = TypeVar("ValueT", Index, Cursor)
-LED: Final = ("role", "term", "leader")  # attributes of peers that elect a leader
+ELECTION_ATTRIBUTES: Final = ("role", "term", "leader")  # what nodes need so that a cluster can find their leader
+LED: Final = ELECTION_ATTRIBUTES  # TEMPORARY
 
 
 class When(Conditions):
-    """Futures for what will happen to one peer. They are subscribed at the call: nothing before the ``await`` is lost.
+    """The conditions of one peer that you can await. ``group.when()`` returns it.
 
-    Those with "changed" in their name wait for the next change. The others are done at once if their condition holds
-    already. All take ``timeout=`` in virtual seconds; the ``TimeoutError`` names the call and the state of the peer. A
-    kill ends no future; when the group ends, all pending ones raise ``GroupTerminated``.
+    Each method returns a future, which starts to watch at the call. So a change between the call and the ``await`` is
+    not lost. Methods with "changed" in their name wait for the next change. The others are done at once if their
+    condition holds already.
 
-    ``async for status in group.when()`` gives every ``Status`` after the present one, in order.
+    All take ``timeout=`` in virtual seconds. The ``TimeoutError`` names the call and the state of the peer. To kill the
+    peer ends no future. When the group ends, all pending futures raise ``GroupTerminated``.
 
+    ``async for status in group.when()`` gives every ``Status`` after the current one, in order.
+
+    Examples
+    --------
     >>> group = Cluster(3, machine=Counter)["a"].group
     >>> committed = group.when().committed().reaches(2, timeout=10)
     >>> await group.execute_many([Counter.Increment(1)] * 2)
@@ -60,68 +72,83 @@ class When(Conditions):
         return self._source().every_change()
 
     def latest(self) -> Latest[Status]:
-        """Follows the status for a display, see ``Latest``."""
+        """Returns a ``Latest`` that follows this peer's status, for a display that needs only the newest value."""
         return Latest(self._source())
 
     def _source(self) -> Source[Status]:
-        return _source_of(self._member, "status()", self._group.status)
+        return _peer_source(self._member, "status()", self._group.status)
 
     def leader_elected(self, *, timeout: float | None = None) -> Wait[PeerId]:
         """Waits until this peer follows a leader or leads. The result is that leader."""
-        return self._state("leader_elected()", timeout, lambda role, leader: _known(leader))
+        return self._wait_for_state("leader_elected()", timeout, lambda role, leader: _leader_or_not_yet(leader))
 
     def leader_changed(self, *, timeout: float | None = None) -> Wait[PeerId]:
-        """Waits for the next change. The result is the new leader; None never counts as a leader.
+        """Waits until this peer has another leader than at the call. The result is the new leader, never None.
 
-        In a notebook it counts from the end of the cell with the last fault: a leader that has come since then, while
-        no cell ran, is returned at once, and only once."""
+        In a notebook, it waits from the end of the cell with the last fault. A leader that was elected since then,
+        while no cell ran, is returned at once, and only once.
+        """
         before = self._group.leader()
         wait = self._member.future("leader_changed()", timeout, NO_LEADER, missed_changes.LEADER_OF_PEER)
-        self._member.changes().states.add(wait, lambda role, leader: _known(leader) if leader != before else NOT_YET)
+        self._member.changes().states.add(
+            wait, lambda role, leader: NOT_YET if leader in (None, before) else PeerId(leader)
+        )
         return wait
 
     def leader_is(self, peer: str, *, timeout: float | None = None) -> Wait[None]:
-        """Waits until this peer follows ``peer``, or is that leader. An unknown peer is ``UnknownPeer``."""
+        """Waits until this peer knows ``peer`` as its leader. That may be this peer itself.
+
+        Parameters
+        ----------
+        peer : str or Peer
+            The expected leader. An unknown name raises ``UnknownPeer``.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+        """
         name = self._member.name(peer)
-        return self._state(f"leader_is({name!r})", timeout, lambda role, leader: None if leader == name else NOT_YET)
+        return self._wait_for_state(
+            f"leader_is({name!r})", timeout, lambda role, leader: None if leader == name else NOT_YET
+        )
 
     def is_leader(self, *, timeout: float | None = None) -> Wait[None]:
         """Waits until this peer leads."""
-        return self._state("is_leader()", timeout, lambda role, leader: None if role == LEADER else NOT_YET)
+        return self._wait_for_state("is_leader()", timeout, lambda role, leader: None if role == LEADER else NOT_YET)
 
     def is_follower(self, *, timeout: float | None = None) -> Wait[None]:
-        """Waits until this peer is a follower: no candidate, no observer, and not down."""
-        return self._state("is_follower()", timeout, lambda role, leader: None if role == FOLLOWER else NOT_YET, "")
+        """Waits until this peer is a follower. A candidate, an observer and a peer that is down do not count."""
+        return self._wait_for_state(
+            "is_follower()", timeout, lambda role, leader: None if role == FOLLOWER else NOT_YET, outcome=""
+        )
 
     def online(self, *, timeout: float | None = None) -> Wait[None]:
         """Waits until this peer is in contact with its group, see ``Group.is_online``."""
-        return self._online(True, "online()", timeout)
+        return self._wait_for_online(True, "online()", timeout)
 
     def offline(self, *, timeout: float | None = None) -> Wait[None]:
         """Waits until this peer is not in contact with its group."""
-        return self._online(False, "offline()", timeout)
+        return self._wait_for_online(False, "offline()", timeout)
 
     def voters_changed(self, *, timeout: float | None = None) -> Wait[Names]:
-        """Waits for the next change. The result is the new set of voters, see ``Group.voters``."""
+        """Waits for the next change of ``group.voters()``. The result is the new set of voters."""
         before = self._group.voters()
         wait = self._member.future("voters_changed()", timeout, change=missed_changes.VOTERS)
         self._member.changes().voter_sets.add(wait, lambda voters: voters if voters != before else NOT_YET)
         return wait
 
     def committed(self) -> CursorWatcher[Index]:
-        """A watcher of this peer's committed index."""
+        """Returns the conditions of this peer's committed index: ``await group.when().committed().reaches(5)``."""
         return CursorWatcher(self._group, "committed")
 
     def log(self) -> CursorWatcher[Cursor]:
-        """A watcher of this peer's last log entry, committed or not."""
+        """Returns the conditions of this peer's last log entry, committed or not: ``log().advanced()``."""
         return CursorWatcher(self._group, "log")
 
     def __repr__(self) -> str:
         return f"<when() of {self._group.peer_id()}>"
 
-    def _state(self, what: str, timeout: float | None, check: Check, outcome: str = NO_LEADER) -> Wait[Any]:
-        """A future for a condition on role and leader, which may hold already."""
-        change = missed_changes.of_state(lambda role, leader: check(role, leader) is not NOT_YET)
+    def _wait_for_state(self, what: str, timeout: float | None, check: Check, outcome: str = NO_LEADER) -> Wait[Any]:
+        """Returns a future for ``check(role, leader)``, which may hold already."""
+        change = missed_changes.state_reached(lambda role, leader: check(role, leader) is not NOT_YET)
         wait = self._member.future(what, timeout, outcome, change)
         result = check(self._group.role(), self._group.leader())
         if result is NOT_YET:
@@ -130,17 +157,18 @@ class When(Conditions):
             wait.resolve(result)
         return wait
 
-    def _online(self, wanted: bool, what: str, timeout: float | None) -> Wait[None]:
-        wait = self._member.future(what, timeout, NO_LEADER if wanted else "", missed_changes.of_contact(wanted))
+    def _wait_for_online(self, wanted: bool, what: str, timeout: float | None) -> Wait[None]:
+        outcome = NO_LEADER if wanted else ""  # a peer needs no majority to go offline
+        wait = self._member.future(what, timeout, outcome, missed_changes.online_changed(wanted))
         if self._group.is_online() is wanted:
             wait.resolve(None)
         else:
-            self._member.changes().onlines.add(wait, lambda online: None if online is wanted else NOT_YET)
+            self._member.changes().online_changes.add(wait, lambda online: None if online is wanted else NOT_YET)
         return wait
 
 
-def _source_of(member: Member, name: str, read: Callable[[], Any]) -> Source[Any]:
-    """The status of a peer, or a part of it."""
+def _peer_source(member: Member, name: str, read: Callable[[], Any]) -> Source[Any]:
+    """Returns a ``Source`` that follows the status of a peer, or the part of it that ``read`` returns."""
     host = member.host
     what = f"{name} on {host.id}"
     member.check_call(what)
@@ -148,14 +176,15 @@ def _source_of(member: Member, name: str, read: Callable[[], Any]) -> Source[Any
     return Source(member.run.pump, what, read, mark, lambda: GroupTerminated(member.ended) if host.left else None)
 
 
-def _known(leader: str | None) -> Any:
+def _leader_or_not_yet(leader: str | None) -> Any:
     return NOT_YET if leader is None else PeerId(leader)
 
 
 class CursorWatcher(Conditions, Generic[ValueT]):
-    """Futures for one position in the log: the committed one (``Index``), or that of the last entry (``Cursor``).
+    """The conditions of one position in a peer's log that you can await.
 
-    ``async for value in watcher`` gives every change from that moment on, in order.
+    ``group.when().committed()`` watches the committed index, an ``Index``. ``group.when().log()`` watches the last
+    entry, a ``Cursor``. ``async for value in watcher`` gives every change from that moment on, in order.
     """
 
     __slots__ = ("_group", "_member", "_name")
@@ -166,8 +195,15 @@ class CursorWatcher(Conditions, Generic[ValueT]):
         self._name = name  # "committed" or "log"
 
     def reaches(self, index: int | IndexRange, *, timeout: float | None = None) -> Wait[ValueT]:
-        """Waits until the position is at least ``index`` (of a range: its end). The result is the position at that
-        moment, which may be greater."""
+        """Waits until the position is at least ``index``. The result is the position then, which may be greater.
+
+        Parameters
+        ----------
+        index : int or IndexRange
+            The index to reach. Of a range, its end counts.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+        """
         wanted = int(index.end) if isinstance(index, IndexRange) else whole(index, f"{self._name}().reaches(index)")
         wait = self._future(f"reaches({wanted})", timeout)
         value = self._value()
@@ -178,27 +214,30 @@ class CursorWatcher(Conditions, Generic[ValueT]):
         return wait
 
     def advanced(self, *, timeout: float | None = None) -> Wait[ValueT]:
-        """Waits for the next change. The result is the first position greater than the one at the call."""
+        """Waits until the position is greater than at the call. The result is the new position."""
         wait, before = self._future("advanced()", timeout, forwards=True), self._value()
-        self._topic().add(wait, lambda value, back: value if value > before else NOT_YET)
+        self._topic().add(wait, lambda value, went_back: value if value > before else NOT_YET)
         return wait
 
     def changed(self, *, timeout: float | None = None) -> Wait[ValueT]:
-        """Waits for the next change. The result is the next position that differs from the one at the call."""
+        """Waits until the position differs from that at the call. The result is the new position."""
         wait, before = self._future("changed()", timeout, forwards=True, backwards=True), self._value()
-        self._topic().add(wait, lambda value, back: value if value != before else NOT_YET)
+        self._topic().add(wait, lambda value, went_back: value if value != before else NOT_YET)
         return wait
 
     def reverted(self, *, timeout: float | None = None) -> Wait[ValueT]:
-        """Waits for the next step backwards; the result is the new position. The committed index takes none under
-        members quorum. For the log: entries were removed, whatever replaced them."""
+        """Waits until the position moves backwards. The result is the new position.
+
+        For the log, this means that entries were removed, whatever replaced them. With quorum "members", the committed
+        index never moves backwards.
+        """
         wait = self._future("reverted()", timeout, backwards=True)
-        self._topic().add(wait, lambda value, back: value if back else NOT_YET)
+        self._topic().add(wait, lambda value, went_back: value if went_back else NOT_YET)
         return wait
 
     def latest(self) -> Latest[ValueT]:
-        """Follows the position for a display, see ``Latest``."""
-        return Latest(_source_of(self._member, f"{self._name}()", self._value))
+        """Returns a ``Latest`` that follows the position, for a display that needs only the newest value."""
+        return Latest(_peer_source(self._member, f"{self._name}()", self._value))
 
     def __aiter__(self) -> AsyncIterator[ValueT]:
         name = self._member.host.id
@@ -211,9 +250,9 @@ class CursorWatcher(Conditions, Generic[ValueT]):
     def _future(
         self, what: str, timeout: float | None, *, forwards: bool = False, backwards: bool = False
     ) -> Wait[ValueT]:
-        """``forwards``, ``backwards``: the steps that it can miss."""
-        steps = missed_changes.of_position(self._name, forwards, backwards) if forwards or backwards else None
-        return self._member.future(f"{self._name}().{what}", timeout, NO_COMMIT, steps)
+        """Returns a new future. ``forwards`` and ``backwards`` say which moves it misses if it is called too late."""
+        change = missed_changes.position_moved(self._name, forwards, backwards) if forwards or backwards else None
+        return self._member.future(f"{self._name}().{what}", timeout, NO_COMMIT, change)
 
     def _value(self) -> Any:
         return self._group.committed() if self._name == "committed" else self._group.log_position()
@@ -230,7 +269,13 @@ class CursorWatcher(Conditions, Generic[ValueT]):
 
 
 class ClusterWhen(Conditions):
-    """Futures for what will happen to the whole cluster. They work as those of ``When``, and so does ``async for``."""
+    """The conditions of the whole cluster that you can await. ``cluster.when()`` returns it.
+
+    Each method returns a future, which starts to watch at the call. Methods with "changed" in their name wait for the
+    next change. The others are done at once if their condition holds already. All take ``timeout=`` in virtual seconds.
+
+    ``async for status in cluster.when()`` gives every ``ClusterStatus`` after the current one, in order.
+    """
 
     __slots__ = ("_changes",)
 
@@ -245,7 +290,7 @@ class ClusterWhen(Conditions):
         return self._source().every_change()
 
     def latest(self) -> Latest[ClusterStatus]:
-        """Follows the status for a display, see ``Latest``."""
+        """Returns a ``Latest`` that follows the cluster's status, for a display that needs only the newest value."""
         return Latest(self._source())
 
     def _source(self) -> Source[ClusterStatus]:
@@ -257,21 +302,24 @@ class ClusterWhen(Conditions):
     def leader_elected(self, *, timeout: float | None = None) -> Wait[PeerId]:
         """Waits until a majority of the live peers follows one leader. The result is that leader.
 
-        Nodes of a protocol of your own need the attributes ``role``, ``term`` and ``leader``."""
-        self._changes.protocol.need("leader_elected()", *LED)
+        The nodes of a protocol of your own need the attributes ``role``, ``term`` and ``leader``.
+        """
+        self._changes.protocol.require_attributes("leader_elected()", *ELECTION_ATTRIBUTES)
         wait = self._future("leader_elected()", timeout)
-        now = self._changes.leader()
-        if now is not None:
-            wait.resolve(now)
+        leader = self._changes.leader()
+        if leader is not None:
+            wait.resolve(leader)
         else:
-            self._changes.subscribe(self._changes.leaders, wait, _known)
+            self._changes.subscribe(self._changes.leaders, wait, _leader_or_not_yet)
         return wait
 
     def leader_changed(self, *, timeout: float | None = None) -> Wait[PeerId]:
-        """Waits for the next change. The result is the new leader of the cluster.
+        """Waits until a majority follows another leader than at the call. The result is the new leader.
 
-        In a notebook it counts from the end of the cell with the last fault, see ``When.leader_changed``."""
-        self._changes.protocol.need("leader_changed()", *LED)
+        In a notebook, it waits from the end of the cell with the last fault. A leader that was elected since then,
+        while no cell ran, is returned at once, and only once.
+        """
+        self._changes.protocol.require_attributes("leader_changed()", *ELECTION_ATTRIBUTES)
         wait = self._future("leader_changed()", timeout, change=missed_changes.LEADER_OF_CLUSTER)
         before = self._changes.leader()
         self._changes.subscribe(
@@ -281,48 +329,59 @@ class ClusterWhen(Conditions):
 
     def converged(self, *, timeout: float | None = None) -> Wait[None]:
         """Waits until all live, linked peers follow one leader and have the same committed index."""
-        self._changes.protocol.need("converged()", *LED, "committed")
+        self._changes.protocol.require_attributes("converged()", *ELECTION_ATTRIBUTES, "committed")
         wait = self._future("converged()", timeout)
         changes = self._changes
         wait.obstacle = changes.obstacle_to_converge
         if _converged(changes):
             wait.resolve(None)
         else:
-            changes.subscribe(changes.any, wait, lambda: None if _converged(changes) else NOT_YET)
+            changes.subscribe(changes.any_change, wait, lambda: None if _converged(changes) else NOT_YET)
         return wait
 
     def holds(self, condition: Callable[[Any], Any], *, timeout: float | None = None) -> Wait[None]:
-        """Waits until ``condition(nodes)`` is true. ``nodes`` has the live nodes, by position and by name.
+        """Waits until ``condition(nodes)`` is true.
 
-        It is called now and after every event, and only reads. While a node that it asks for by name is down, it is
-        not yet true. The nodes of groupkit's own Raft have ``id``, ``role``, ``term``, ``leader``, ``log``,
-        ``committed`` and ``machine``."""
+        Parameters
+        ----------
+        condition : function
+            It is called now and after every event, and must not change anything. ``nodes`` has the live nodes, by
+            position and by name. If it asks by name for a node that is down, it counts as not true yet. The nodes of
+            groupkit's Raft have ``id``, ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``.
+        timeout : float, optional
+            How long to wait, in virtual seconds.
+        """
         check_condition(condition, "holds takes a function of the nodes, such as lambda nodes: ...")
         wait = self._future(f"holds({getattr(condition, '__name__', 'condition')})", timeout, "")
-        self._changes.observer.wait_for(wait, condition)
+        self._changes.monitor.wait_for(wait, condition)
         return wait
 
     def __repr__(self) -> str:
         return "<when() of the cluster>"
 
     def _future(
-        self, what: str, timeout: float | None, outcome: str = NO_LEADER, change: missed_changes.Change | None = None
+        self, what: str, timeout: float | None, outcome: str = NO_LEADER, change: ChangeKind | None = None
     ) -> Wait[Any]:
         changes, run = self._changes, self._changes.run
         run.pump.check_caller(what)
         obstacle = partial(changes.obstacle, outcome)
-        search = None if change is None else missed_changes.Search(run, None, f"cluster.when().{what}", change)
+        search = None if change is None else MissedChangeSearch(run, None, f"cluster.when().{what}", change)
         return futures.future(run, f"{what} of the cluster", timeout, obstacle, changes.describe, search)
 
 
 def _converged(changes: ClusterChanges) -> bool:
     """Whether all live, linked peers follow one of them and have the same committed index."""
-    live = [host for host in changes.live() if not host.process.frozen]
-    joined = changes.run.world.joined
-    linked = [a for a in live if len(live) == 1 or any(a is not b and joined(a.id, b.id) for b in live)]
+    world = changes.run.world
+    running = [host for host in changes.live() if not host.process.frozen]
+    linked = [
+        host
+        for host in running
+        if len(running) == 1 or any(other is not host and world.joined(host.id, other.id) for other in running)
+    ]
     if not linked or any(host.node.leader is None for host in linked):
         return False
     if len({(host.node.leader, host.node.term, host.committed) for host in linked}) > 1:
         return False
-    away = changes.run.world.processes.keys() - {host.id for host in linked}  # they have not yet missed such a leader
-    return linked[0].node.leader not in away
+    # Until their timers run out, the peers still follow a leader that is down or cut off.
+    absent = world.processes.keys() - {host.id for host in linked}
+    return linked[0].node.leader not in absent
