@@ -47,7 +47,7 @@ class RaftCluster(RaftProtocol):
     """
 
     __slots__ = (
-        "_config", "_hosts", "_ids", "_voters_from_disks", "_key", "_machines", "_rules", "_storage", "machine", "names"
+        "_config", "_hosts", "_ids", "_key", "_machines", "_rules", "_storage", "_voters_from_disks", "machine", "names"
     )  # fmt: skip
 
     def __init__(

@@ -4,9 +4,9 @@ A fork is a replay with another list of calls:
 
 1. ``omissions.py`` finds the recorded calls that ``without`` leaves out.
 2. A new cluster plays the other calls up to the start of the fork. The later ones stay in its ``Playback``, and are
-made when time passes.
+   made when time passes.
 3. ``_check_past`` makes sure that today's code repeats the recording before the start. Otherwise a difference could
-come from changed code, and not from the change that the user has asked for.
+   come from changed code, and not from the change that the user has asked for.
 4. Other random numbers, and skipped random faults, are recorded as calls. So a fork can be replayed and forked again.
 """
 

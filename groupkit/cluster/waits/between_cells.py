@@ -4,10 +4,10 @@ With Run All, no time passes between the cell that kills a leader and the cell t
 runs the cells by hand is slower than the election. Both must get the same answer:
 
 1. When a cell that has caused a fault ends, ``BetweenCells`` starts to wait for the next leader of each peer and of the
-cluster.
+   cluster.
 2. If that leader comes while no cell runs, it is kept.
 3. A cell that awaits ``leader_changed()`` gets the kept leader (``LeaderWait``), and only once. The next fault discards
-it.
+   it.
 """
 
 from __future__ import annotations

@@ -43,8 +43,8 @@ class When(Conditions):
     not lost. Methods with "changed" in their name wait for the next change. The others are done at once if their
     condition holds already.
 
-    All take ``timeout=`` in virtual seconds. The ``TimeoutError`` names the call and the state of the peer. To kill the
-    peer ends no future. When the group ends, all pending futures raise ``GroupTerminated``.
+    All take ``timeout=`` in virtual seconds. The ``TimeoutError`` names the call and the state of the peer. A future
+    keeps waiting when its peer is killed. When the group ends, all pending futures raise ``GroupTerminated``.
 
     ``async for status in group.when()`` gives every ``Status`` after the current one, in order.
 
