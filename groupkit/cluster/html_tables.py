@@ -1,0 +1,95 @@
+"""The HTML tables that a notebook shows for a cluster, a group or a status.
+
+Users choose the names of peers, so every name is escaped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from html import escape
+from typing import TYPE_CHECKING, Final
+
+from groupkit.cluster.views import peer_view
+from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.sentences import counted
+
+if TYPE_CHECKING:
+    from groupkit.cluster.run import Run
+    from groupkit.raft.config import Rules
+    from groupkit.raft.host import RaftHost
+
+RAFT_COLUMNS: Final = ("peer", "role", "term", "follows", "committed", "log", "bonds", "online")
+ROLE_SIGNS: Final = {"leader": "♛", "candidate": "?", "observer": "□", "down": "×", "follower": "·"}
+
+
+def cluster_table(run: Run, caption: str, columns: Iterable[str], rows: list[str], obstacle: str) -> str:
+    """Returns the table of a cluster. ``caption`` and ``rows`` are HTML; ``obstacle`` says why nothing happens."""
+    clock = run.clock
+    heading = f"{counted(len(run.world.processes), 'peer')} at {clock.now:.3f} s"
+    if run.ended:
+        return _end_notice(f"{heading}, closed", run.ended)
+    pace = "paused" if clock.paused else f"pace {clock.pace:g}"
+    heading += f", {escape(run.pump.failure) or pace}"
+    if caption:
+        heading += f" · {caption}"
+    if run.violations:
+        heading += f' · <b style="color:#d62728">{counted(len(run.violations), "safety violation")}</b>'
+    if obstacle:
+        heading += f'<div style="white-space:normal"><b>{escape(obstacle)}</b></div>'
+    return table(heading, rows, columns)
+
+
+def group_table(host: RaftHost, ended: str) -> str:
+    """Returns the table of a group as one peer sees it. ``ended`` says why the group has ended there, or is ""."""
+    caption = f"group {escape(host.group.short())} as {escape(host.id)} sees it{rules_off(host.spec.rules)}"
+    if ended:
+        return _end_notice(f"{caption}, ended", ended)
+    return table(caption, [raft_row(host)], RAFT_COLUMNS)
+
+
+def raft_row(host: RaftHost, *, bold: bool = False) -> str:
+    """Returns the row of a Raft peer, for a table with ``RAFT_COLUMNS``."""
+    state = peer_view(host)
+    role, name = state["role"], escape(host.id)
+    _, last_index = state["log"]
+    return row(
+        [
+            f"<b>{name}</b>" if bold else name,
+            f"{ROLE_SIGNS.get(role, '')} {role}",
+            _term_badge(state["term"]),
+            escape(state["leader"] or "–"),
+            str(state["committed"]),
+            str(last_index),
+            str(len(host.bonds)),
+            "yes" if state["online"] else "no",
+        ]
+    )
+
+
+def rules_off(rules: Rules) -> str:
+    """Returns the part of a caption that names the safety rules that are switched off; "" if all are on."""
+    off = rules.off()
+    return f' · <b style="color:#d62728">rules off: {escape(", ".join(off))}</b>' if off else ""
+
+
+def table(caption: str, rows: list[str], columns: Iterable[str]) -> str:
+    """Returns a table. ``caption`` and ``rows`` are HTML; ``columns`` are plain text."""
+    head = "".join(f'<th style="text-align:left">{escape(name)}</th>' for name in columns)
+    style = "caption-side:top;text-align:left;white-space:nowrap"
+    return f'<table><caption style="{style}">{caption}</caption><tr>{head}</tr>{"".join(rows)}</table>'
+
+
+def row(cells: Iterable[str]) -> str:
+    """Returns one row of a table. The ``cells`` are HTML."""
+    return "<tr>" + "".join(f'<td style="text-align:left">{cell}</td>' for cell in cells) + "</tr>"
+
+
+def _term_badge(term: int) -> str:
+    colour = term_colour(term) if term else "transparent"
+    return f'<span style="background:{colour};color:#222;border-radius:3px;padding:0 .4em">{term}</span>'
+
+
+def _end_notice(heading: str, reason: str) -> str:
+    """Returns the notice that replaces the table after the end."""
+    kept = "What was recorded of it stays: see its <code>timeline</code>."
+    return f"<div>{heading} · <b>{escape(reason)}</b></div><div>{kept}</div>"
