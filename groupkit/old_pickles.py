@@ -143,7 +143,7 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit_widgets.actions": "groupkit_widgets.dashboard.actions",
     "groupkit_widgets.answers": "groupkit_widgets.dashboard.answers",
     "groupkit_widgets.binding": "groupkit_widgets.bindings.bind",
-    "groupkit_widgets.follower": "groupkit_widgets.bindings.follower",
+    "groupkit_widgets.follower": "groupkit_widgets.bindings.updater",
     "groupkit_widgets.following": "groupkit_widgets.dashboard.saved_moment",
     "groupkit_widgets.forks": "groupkit_widgets.dashboard.forks",
     "groupkit_widgets.holds": "groupkit_widgets.dashboard.menu_pauses",

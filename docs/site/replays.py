@@ -6,7 +6,8 @@ from IPython.display import HTML, display
 from tqdm.notebook import TqdmHBox
 
 from groupkit_widgets import Replay
-from groupkit_widgets.dashboard.widgets import Live, still
+from groupkit_widgets.dashboard import still
+from groupkit_widgets.dashboard.widgets import Live
 
 
 class NoComm(BaseComm):

@@ -12,7 +12,7 @@ from groupkit import Cluster, Counter, run, textbook
 from groupkit.cluster import status
 from groupkit_widgets import LivePlot, bind
 from groupkit_widgets.bindings import live_plot
-from groupkit_widgets.bindings.follower import Follower
+from groupkit_widgets.bindings.updater import Follower
 from tests.fake_time import in_wall_time
 from tests.helpers import led, virtual
 

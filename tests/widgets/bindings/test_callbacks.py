@@ -16,7 +16,7 @@ import asyncio, time
 from ipywidgets import Button, IntSlider, Label, Output, VBox, Widget, interact, interactive_output
 from groupkit import Cluster, Counter, run_sync
 from groupkit_widgets import LivePlot, bind
-from groupkit_widgets.bindings.follower import Follower
+from groupkit_widgets.bindings.updater import Follower
 ONE = Counter.Increment(1)
 """
 SETUP = """

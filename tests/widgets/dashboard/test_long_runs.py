@@ -9,7 +9,7 @@ from groupkit import Cluster, Counter
 from groupkit.timeline.analysis.periods import history_of
 from groupkit.timeline.pictures.still import still
 from groupkit_widgets import Controls, Dashboard
-from groupkit_widgets.dashboard import widgets
+from groupkit_widgets.dashboard import live_widget
 
 
 class CountedRows(list):
@@ -49,7 +49,7 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
 
 
 def test_one_slow_message_does_not_freeze_the_picture(monkeypatch):
-    monkeypatch.setattr(widgets, "cpu_time", count(0, 10).__next__)
+    monkeypatch.setattr(live_widget, "cpu_time", count(0, 10).__next__)
 
     async def main():
         async with Cluster(3) as cluster:

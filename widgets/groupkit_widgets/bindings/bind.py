@@ -10,7 +10,8 @@ import ipywidgets
 import traitlets
 
 from groupkit import Cursor
-from groupkit_widgets.bindings.follower import Follower, check_plain_function, checked_source
+from groupkit_widgets.bindings.arguments import check_plain_function, checked_source
+from groupkit_widgets.bindings.updater import Follower
 
 WidgetT = TypeVar("WidgetT", bound=ipywidgets.Widget)
 SHARE = 1 / 30  # of the wall time, for all bindings

@@ -12,7 +12,8 @@ import traitlets
 from groupkit.arguments import require
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit_widgets import old_kernels
-from groupkit_widgets.bindings.follower import Follower, check_plain_function, checked_source
+from groupkit_widgets.bindings.arguments import check_plain_function, checked_source
+from groupkit_widgets.bindings.updater import Follower
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import PICTURE, SavedWidget
 

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import logging
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from groupkit import Cluster, Group
-from groupkit.arguments import check_function
 from groupkit.runtime.futures import outside_apps
 from groupkit.runtime.notebook.cells import cell_of, current_cell
 from groupkit.runtime.notebook.interrupts import jupyter_shell
-from groupkit.runtime.watchers import Source, source_of
+from groupkit.runtime.watchers import Source
 from groupkit_widgets.bindings import cleared_outputs
 
 PAUSE = 0.05  # seconds of wall time between two updates, at least
@@ -154,21 +151,3 @@ class Follower:
         if self._shell is not None:
             self._shell.events.unregister("pre_run_cell", self._cell_begins)
             self._shell.events.unregister("post_run_cell", self._cell_ended)
-
-
-def checked_source(given: Any, call: str) -> Source[Any]:
-    """The value behind a watcher, or behind the ``when()`` of a cluster or a group."""
-    watcher = given.when() if isinstance(given, Cluster | Group) else given
-    if not hasattr(type(watcher), "latest"):
-        raise TypeError(
-            f"{call} follows cluster.when(), group.when(), group.when().committed() or group.when().log(), "
-            f"not {given!r}"
-        )
-    return source_of(watcher.latest())
-
-
-def check_plain_function(function: Any, what: str) -> None:
-    """Refuse what cannot be called with one value, or would have to be awaited."""
-    check_function(function, what, None)
-    if inspect.iscoroutinefunction(function):
-        raise TypeError(f"{what}; write it without async")
