@@ -1,8 +1,9 @@
-"""How clicks reach the kernel while a cell awaits.
+"""Lets clicks reach the kernel while a cell awaits, in JupyterLite and before ipykernel 7.4.
 
-ipykernel from 7.4 on delivers them at once. Older kernels and JupyterLite keep all messages until the cell has ended.
-In JupyterLite pages use a ``BroadcastChannel``, and on ipykernel 6 the messages of widgets bypass the kernel's queue
-(``groupkit.runtime.notebook.kernels``). For ipykernel 7.0 to 7.3 no way is known.
+- ipykernel from 7.4 on delivers the messages of widgets at once. The others keep them until the cell has ended.
+- In JupyterLite, pages send through a ``BroadcastChannel`` instead.
+- On ipykernel 6, the messages of widgets bypass the kernel's queue (``groupkit.runtime.notebook.kernels``).
+- For ipykernel 7.0 to 7.3 no way is known, so the dashboard shows a note.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from anywidget import AnyWidget
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.notebook.kernels import is_adapted
 
-Receive = Callable[[Any, dict[str, Any], Any], None]
+Receive = Callable[[Any, dict[str, Any], Any], None]  # takes the widget, the content of a message, and its buffers
 
 
 def needs_channel() -> bool:
@@ -26,7 +27,7 @@ def needs_channel() -> bool:
 
 
 def connect(widget: AnyWidget, uid: str, receive: Receive) -> None:
-    """Where it is possible, let ``receive(widget, content, None)`` be called for a click also while a cell awaits."""
+    """Calls ``receive(widget, content, None)`` for each message on the channel named ``uid``, if pages need one."""
     if needs_channel():
         _open_channel(widget, uid, receive)
 
@@ -37,18 +38,19 @@ def holds_messages() -> bool:
 
 
 def kernel_note() -> str:
-    """In one line what to do where a click waits for the end of the cell; "" if it does not."""
+    """Returns one line of advice if this kernel delays clicks until the end of the cell, or "" if it does not."""
     version = _version()
     if not (7,) <= version < (7, 4):
         return ""
+    major, minor = version
     return (
-        f"ipykernel {version[0]}.{version[1]}: a click waits until the cell has ended. Install ipykernel>=7.4, or plan "
+        f"ipykernel {major}.{minor}: a click waits until the cell has ended. Install ipykernel>=7.4, or plan "
         'faults in the cell: cluster.at(2.0, "kill", "a")'
     )
 
 
 def _version() -> tuple[int, ...]:
-    """The version of ipykernel; that of the newest where there is none."""
+    """Returns the major and minor version of ipykernel. Without ipykernel it is 7.4, which needs no help."""
     return getattr(sys.modules.get("ipykernel"), "version_info", (7, 4))[:2]
 
 
@@ -56,12 +58,12 @@ def _open_channel(widget: AnyWidget, uid: str, receive: Receive) -> None:
     from js import BroadcastChannel
     from pyodide.ffi import create_proxy
 
-    ref, channel = weakref.ref(widget), BroadcastChannel.new(uid)
+    widget_ref, channel = weakref.ref(widget), BroadcastChannel.new(uid)
 
-    def message(event: Any) -> None:
-        there = ref()
-        if there is not None:
-            receive(there, event.data.to_py(), None)
+    def on_message(event: Any) -> None:
+        live_widget = widget_ref()
+        if live_widget is not None:
+            receive(live_widget, event.data.to_py(), None)
 
-    channel.onmessage = create_proxy(message)
+    channel.onmessage = create_proxy(on_message)
     weakref.finalize(widget, channel.close)

@@ -1,8 +1,11 @@
-"""The still picture of a widget, which a saved notebook shows when it is opened without its kernel.
+"""``SavedWidget``: keeps a still picture of a widget, which a saved notebook shows when it has no kernel.
 
-JupyterLab shows the widget view of an output whatever else the output has, and without a kernel that is an error text.
-So the picture is an output of its own, below the widget. CSS hides the error, and the page hides the picture while the
-widget is alive (``hideStill`` in ``saved.js``).
+If an output has a widget view, JupyterLab shows that view whatever else the output has. Without a kernel, the view is
+an error text. So a cell that shows a widget gets two outputs: the widget, and below it the still picture.
+
+- While the widget is alive, the page hides the picture (``hideStill`` in ``saved.js``).
+- Without a kernel, the CSS in ``PICTURE`` hides the error text.
+- The kernel replaces the picture after each cell, because the notebook may be saved at any time.
 """
 
 from __future__ import annotations
@@ -41,56 +44,60 @@ If you have just installed groupkit, reload this page first.</p>
 
 
 class SavedWidget(anywidget.AnyWidget):
-    """A widget whose last picture stays in a saved notebook."""
+    """Base class of widgets whose last picture stays in a saved notebook. A subclass implements ``_still``."""
 
-    _uid = traitlets.Unicode().tag(sync=True)
+    _uid = traitlets.Unicode().tag(sync=True)  # identifies the widget and its picture on a page
     _shown = traitlets.Float().tag(sync=True)  # when a cell showed it last, in seconds of wall time
 
-    _drawn: dict[str, str] | None = None  # the picture that the notebook has
+    _drawn: dict[str, str] | None = None  # the picture in the notebook, by MIME type; None if there is no output for it
 
     def __init__(self, **options: Any) -> None:
         super().__init__(_uid=uuid4().hex, **options)
 
     def _still(self) -> tuple[str, str] | None:
-        """The picture now, as text and as SVG; None if there is nothing to draw any more."""
+        """Returns the current picture as text and as SVG, or None if there is nothing to draw any more."""
         raise NotImplementedError
 
     def _repr_mimebundle_(self, **kwargs: Any) -> Any:
-        bundle, drawn = super()._repr_mimebundle_(**kwargs), self._still()
-        if bundle is None or drawn is None:
+        """Returns the widget and its picture as one output, for front ends in which two outputs do not work."""
+        bundle, still = super()._repr_mimebundle_(**kwargs), self._still()
+        if bundle is None or still is None:
             return bundle
         data, metadata = bundle if isinstance(bundle, tuple) else (bundle, {})
-        return {**data, "text/plain": drawn[0], "image/svg+xml": drawn[1]}, metadata
+        text, svg = still
+        return {**data, "text/plain": text, "image/svg+xml": svg}, metadata
 
     def _ipython_display_(self) -> None:
-        """Show the widget, and below it the picture for the saved notebook, which follows the widget."""
+        """Shows the widget, and below it the picture for the saved notebook."""
         shell = jupyter_shell()
-        if shell is None or not _hides_pictures(shell):
+        if shell is None or not _can_hide_pictures(shell):
             raise NotImplementedError  # IPython takes ``_repr_mimebundle_`` then
         self._shown = time.time()
         bundle: Any = super()._repr_mimebundle_()
         data, metadata = bundle if isinstance(bundle, tuple) else (bundle, {})
         shell.display_pub.publish({**data, "text/plain": ""}, metadata)
-        self._follow_cells()
+        self._update_after_cells()
         self._drawn = self._as_output()
         shell.display_pub.publish(self._drawn, transient=self._transient)
 
-    def _follow_cells(self) -> None:
-        """Update the picture after each cell from now on."""
+    def _update_after_cells(self) -> None:
+        """Updates the picture after each cell from now on."""
         shell = jupyter_shell()
         if shell is not None and self._drawn is None:
             self._drawn = {}
-            shell.events.register("post_run_cell", _follow(weakref.ref(self), shell.events))
+            shell.events.register("post_run_cell", _after_cell_callback(weakref.ref(self), shell.events))
 
     @property
     def _transient(self) -> dict[str, str]:
+        """The display id with which IPython finds the output of the picture again."""
         return {"display_id": f"groupkit-{self._uid}"}
 
     def _as_output(self) -> dict[str, str]:
-        drawn = self._still()
-        if drawn is None:
+        """Returns the current picture by MIME type, or the last one if there is nothing to draw any more."""
+        still = self._still()
+        if still is None:
             return self._drawn or {"text/plain": ""}
-        text, svg = drawn
+        text, svg = still
         picture = base64.b64encode(svg.encode()).decode()
         page = PICTURE.format(uid=self._uid, alt=html.escape(text.split("\n")[0]), svg=picture)
         return {"text/plain": text, "text/html": page}
@@ -99,27 +106,29 @@ class SavedWidget(anywidget.AnyWidget):
         self._update_still()
 
     def _update_still(self) -> None:
-        """Replace the picture in the notebook by that of now."""
+        """Replaces the picture in the notebook with the current one."""
         if self._drawn is not None:
             self._replace_still(self._as_output())
 
-    def _replace_still(self, drawn: dict[str, str]) -> None:
+    def _replace_still(self, output: dict[str, str]) -> None:
         shell = jupyter_shell()
-        if shell is not None and drawn != self._drawn:
-            self._drawn = drawn
-            shell.display_pub.publish(drawn, transient=self._transient, update=True)
+        if shell is not None and output != self._drawn:
+            self._drawn = output
+            shell.display_pub.publish(output, transient=self._transient, update=True)
 
     def close(self) -> None:
-        """Remove the widget from all pages, and its picture from the notebook."""
+        """Removes the widget from all pages, and its picture from the notebook."""
         if self._drawn is not None:
             self._replace_still({"text/plain": ""})
         self._drawn = None
         super().close()
 
 
-def _follow(ref: weakref.ref[SavedWidget], events: Any) -> Any:
+def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> Any:
+    """Returns a callback for ``post_run_cell``. It does not keep the widget alive, and unregisters itself after it."""
+
     def update(*_: Any) -> None:
-        widget = ref()
+        widget = widget_ref()
         if widget is None or widget.comm is None:
             events.unregister("post_run_cell", update)
         else:
@@ -128,8 +137,10 @@ def _follow(ref: weakref.ref[SavedWidget], events: Any) -> Any:
     return update
 
 
-def _hides_pictures(shell: Any) -> bool:
-    """Whether the CSS of one output reaches the others. In Colab each cell is a page of its own; of VS Code it is not
-    known."""
-    in_code = "__vsc_ipynb_file__" in shell.user_ns or "VSCODE_PID" in os.environ
-    return "google.colab" not in sys.modules and not in_code
+def _can_hide_pictures(shell: Any) -> bool:
+    """Whether the CSS of one output reaches the other outputs.
+
+    In Colab it does not, since each cell is a page of its own. For VS Code it is not known.
+    """
+    in_vs_code = "__vsc_ipynb_file__" in shell.user_ns or "VSCODE_PID" in os.environ
+    return "google.colab" not in sys.modules and not in_vs_code

@@ -12,7 +12,7 @@ from groupkit import Cluster, Counter, run, textbook
 from groupkit.cluster import status
 from groupkit_widgets import LivePlot, bind
 from groupkit_widgets.bindings import live_plot
-from groupkit_widgets.bindings.updater import Follower
+from groupkit_widgets.bindings.updater import WidgetUpdater
 from tests.fake_time import in_wall_time
 from tests.helpers import led, virtual
 
@@ -34,7 +34,7 @@ def test_a_binding_shows_the_first_and_the_last_value_of_a_burst_and_ends_with_i
         await group.execute(ONE)
         await cluster.close()
         await asyncio.sleep(0)
-        assert label.value == "51" and (label, "value") not in Follower.active
+        assert label.value == "51" and (label, "value") not in WidgetUpdater.active
 
     in_wall_time(main)
 

@@ -16,7 +16,7 @@ import asyncio, time
 from ipywidgets import Button, IntSlider, Label, Output, VBox, Widget, interact, interactive_output
 from groupkit import Cluster, Counter, run_sync
 from groupkit_widgets import LivePlot, bind
-from groupkit_widgets.bindings.updater import Follower
+from groupkit_widgets.bindings.updater import WidgetUpdater
 ONE = Counter.Increment(1)
 """
 SETUP = """
@@ -135,7 +135,7 @@ def test_displays_end_when_their_output_or_their_cell_replaces_them(front, way):
     front.run("log, outside = Output(), bind(Label(), cluster)")
     front.run("def act(value): display(outside, VBox([bind(Label(), cluster, lambda _: value)])); log.clear_output()")
     front.run(f"slider = IntSlider(); {CONNECT[way]}", cellId=way)
-    slider, active = front.id_of("slider"), "[label is outside or label.value for label, _ in Follower.active]"
+    slider, active = front.id_of("slider"), "[label is outside or label.value for label, _ in WidgetUpdater.active]"
     for value in (1, 2, 3):
         front.move(slider, value)
     assert front.run(active) == "[True, '3']"
@@ -144,7 +144,7 @@ def test_displays_end_when_their_output_or_their_cell_replaces_them(front, way):
 
 
 def test_a_binding_that_an_output_does_not_show_stays_when_that_is_cleared(front):
-    code = "log = Output()\nwith log: bind(Label(), cluster)\nlog.clear_output()\nlen(Follower.active)"
+    code = "log = Output()\nwith log: bind(Label(), cluster)\nlog.clear_output()\nlen(WidgetUpdater.active)"
     assert front.run(code) == "1"
 
 
@@ -152,7 +152,7 @@ def test_a_binding_that_an_output_does_not_show_stays_when_that_is_cleared(front
 def test_an_edited_cell_ends_its_former_cluster_and_bindings(front, name):
     front.run("former = Cluster(1); bind(Label(), cluster)", **name)
     front.run("first, second = Cluster(1), Cluster(1)", **name)
-    ended = "[one.view()['ended'] for one in (former, first, second)], len(Follower.active)"
+    ended = "[one.view()['ended'] for one in (former, first, second)], len(WidgetUpdater.active)"
     assert front.run(ended) == "(['the cell that made it was run again', '', ''], 0)"
 
 

@@ -29,7 +29,7 @@ class Wire:
         self.news.set()
 
     def ask(self, **content):
-        live_widget._receive(self.picture, {"page": "p", **content}, None)
+        live_widget._post_to_loop(self.picture, {"page": "p", **content}, None)
 
     async def until(self, wanted):
         async with asyncio.timeout(PATIENCE):
@@ -104,7 +104,7 @@ def test_hidden_pages_get_nothing():
 
 
 def test_a_page_that_reads_nothing_any_more_counts_as_gone(monkeypatch):
-    monkeypatch.setattr(live_widget, "UNREAD", 3)
+    monkeypatch.setattr(live_widget, "MOST_UNREAD", 3)
 
     async def main():
         cluster, picture, wire = wired()

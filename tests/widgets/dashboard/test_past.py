@@ -172,7 +172,7 @@ def test_a_fresh_page_has_what_was_on_its_way_before_and_knows_how_much_is_compl
         cluster = Cluster(5, machine=Counter, latency=0.05)
         await cluster.when().leader_elected()
         writer = FrameWriter(cluster, says=False, messages=True)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         while not cluster.in_flight():
             await cluster.clock.advance(0.01)
         slow = cluster.in_flight()[0].number

@@ -16,7 +16,7 @@ from tests.page import Page
 def next_frame(writer, cluster):
     frame = writer.delta(cluster)
     if frame is not None:
-        writer.sent(frame)
+        writer.mark_sent(frame)
     return frame
 
 
@@ -53,7 +53,7 @@ def test_without_news_no_frame_is_sent():
     async def main():
         cluster = Cluster(3)
         writer = FrameWriter(cluster, says=True, messages=True)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         assert next_frame(writer, cluster) is None
         cluster.clock.pace = 2.0
         assert next_frame(writer, cluster)["pace"] == 2.0
@@ -71,7 +71,7 @@ def test_time_alone_is_no_news():
         cluster = Cluster(1, pace=math.inf)
         await cluster.when().leader_elected()
         writer = FrameWriter(cluster, says=False, messages=False)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         await cluster.clock.sleep(0.01)
         frame = next_frame(writer, cluster)
         assert frame["news"] is False and frame["rows"] == [] and frame["pace"] == -1
@@ -86,7 +86,7 @@ def test_after_a_long_pause_only_the_newest_state_is_sent(monkeypatch):
     async def main():
         cluster = Cluster(3, machine=Counter)
         writer = FrameWriter(cluster, says=False, messages=True)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         group = cluster[await cluster.when().leader_elected()].group
         for n in range(60):
             await group.execute(Counter.Increment(n))
@@ -105,7 +105,7 @@ def test_the_fate_of_a_message_is_sent_when_it_is_known():
         leader = await cluster.when().leader_elected()
         other = next(peer.id for peer in cluster if peer.id != leader)
         writer = FrameWriter(cluster, says=False, messages=True)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         while not (frame := next_frame(writer, cluster)) or not any(m[3:5] == [leader, other] for m in frame["msgs"]):
             await cluster.clock.advance(0.05)
         number = next(m[0] for m in frame["msgs"] if m[3:5] == [leader, other])
@@ -128,7 +128,7 @@ def test_faults_of_single_messages_are_sent():
             await cluster.clock.advance(0.01)
         one, other = cluster.in_flight()
         writer = FrameWriter(cluster, says=False, messages=True)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         await cluster.clock.advance(0.04)
         cluster.delay_message(one, 0.3)
         cluster.duplicate_message(other, 0.3)
@@ -157,7 +157,7 @@ def test_a_long_batch_is_sent_as_its_last_entries():
         group = cluster["a"].group
         await cluster.when().leader_elected()
         writer = FrameWriter(cluster, says=True, messages=True)
-        writer.sent(writer.full(cluster))
+        writer.mark_sent(writer.full(cluster))
         await group.execute_many([Counter.Increment(n) for n in range(200)])
         log = next(row for row in next_frame(writer, cluster)["rows"] if row[1] == "log")
         assert log[3:5] == [1, 200 - ENTRIES_SENT] and log[5][-1] == [1, "+199"]
@@ -198,7 +198,7 @@ def test_the_state_of_each_machine_is_sent_when_it_changes():
             cluster = Cluster(3, machine=machine)
             leader = await cluster.when().leader_elected()
             writer = FrameWriter(cluster, says=False, messages=False)
-            writer.sent(writer.full(cluster))
+            writer.mark_sent(writer.full(cluster))
             await cluster[leader].group.execute(command)
             await cluster.when().converged()
             rows = [row for row in next_frame(writer, cluster)["rows"] if row[1] == "machine"]

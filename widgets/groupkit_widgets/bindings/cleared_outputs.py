@@ -1,4 +1,8 @@
-"""Notices when an ``Output`` widget, such as that of an ``interact``, replaces what it shows."""
+"""Notices when an ``Output`` widget, such as that of an ``interact``, replaces what it shows.
+
+Only the page knows what an Output shows. So this module wraps two methods of IPython's display publisher: ``publish``
+shows which widgets go into an Output, and ``clear_output`` shows when they leave it.
+"""
 
 from __future__ import annotations
 
@@ -20,11 +24,11 @@ _listeners: dict[Callable[[Cleared], None], None] = {}
 
 @dataclass(frozen=True, slots=True)
 class Cleared:
-    """One of ``outputs`` was cleared, and ``widgets`` left the page. ``by_interact``: its function runs again."""
+    """The event that the innermost of ``outputs`` was cleared."""
 
-    outputs: set[Any]
-    widgets: set[Any]
-    by_interact: bool
+    outputs: set[Any]  # the Outputs that were capturing
+    widgets: set[Any]  # the widgets that have left the page
+    by_interact: bool  # whether an ``interact`` has cleared it, to run its function again
 
     def replaces(self, widget: Any, made_in: list[Any]) -> bool:
         """Whether this ends a display of ``widget`` that was made while the Outputs ``made_in`` were capturing."""
@@ -32,24 +36,26 @@ class Cleared:
 
 
 def capturing() -> list[Any]:
-    """The Outputs whose ``with`` block is running."""
-    return [one for one in list(_widgets().values()) if isinstance(one, ipywidgets.Output) and one.msg_id]
+    """Returns the Outputs whose ``with`` block is running."""
+    return [
+        widget for widget in list(_open_widgets().values()) if isinstance(widget, ipywidgets.Output) and widget.msg_id
+    ]
 
 
 def listen(listener: Callable[[Cleared], None]) -> None:
-    """Call ``listener`` whenever an Output is cleared."""
+    """Calls ``listener`` from now on whenever an Output is cleared."""
     _listeners[listener] = None
-    _watch(jupyter_shell().display_pub)
+    _wrap_publisher(jupyter_shell().display_pub)
 
 
 def forget(listener: Callable[[Cleared], None]) -> None:
-    """Call it no more."""
+    """Stops calling ``listener``."""
     _listeners.pop(listener, None)
 
 
 @cache
-def _watch(publisher: Any) -> None:
-    """Only the page knows what an Output shows, so this follows what IPython sends to it."""
+def _wrap_publisher(publisher: Any) -> None:
+    """Wraps ``publish`` and ``clear_output`` of IPython's display publisher. The cache makes this happen only once."""
     usual_publish, usual_clear = publisher.publish, publisher.clear_output
 
     def publish(data: Any, *arguments: Any, **options: Any) -> Any:
@@ -60,10 +66,12 @@ def _watch(publisher: Any) -> None:
 
     def clear_output(*arguments: Any, **options: Any) -> Any:
         if _listeners and (outputs := capturing()):
-            widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))  # those of the innermost
+            # The innermost Output is cleared. Its widgets are those that all capturing Outputs contain.
+            widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))
             if len(outputs) == 1:
                 _shown.pop(outputs[0], None)
-            by_interact = sys._getframe(2).f_globals.get("__name__") == ipywidgets.interactive.__module__
+            caller = sys._getframe(2)  # of IPython's function ``clear_output``
+            by_interact = caller.f_globals.get("__name__") == ipywidgets.interactive.__module__
             for listener in list(_listeners):
                 listener(Cleared(set(outputs), widgets, by_interact))
         return usual_clear(*arguments, **options)
@@ -71,17 +79,17 @@ def _watch(publisher: Any) -> None:
     publisher.publish, publisher.clear_output = publish, clear_output
 
 
-def _contents(widget: Any, known: set[Any]) -> Iterator[Any]:
-    """All widgets inside an Output or a box."""
-    for part in [*map(_widgets().get, _shown.get(widget, ())), *getattr(widget, "children", ())]:
-        if isinstance(part, ipywidgets.Widget) and part not in known:
-            known.add(part)
-            yield part
-            yield from _contents(part, known)
+def _contents(widget: Any, seen: set[Any]) -> Iterator[Any]:
+    """Yields all widgets inside an Output or a box that are not in ``seen``, and adds them to it."""
+    for child in [*map(_open_widgets().get, _shown.get(widget, ())), *getattr(widget, "children", ())]:
+        if isinstance(child, ipywidgets.Widget) and child not in seen:
+            seen.add(child)
+            yield child
+            yield from _contents(child, seen)
 
 
-def _widgets() -> dict[str, Any]:
-    """All open widgets by their id. ipywidgets 8 has no public name for them."""
+def _open_widgets() -> dict[str, Any]:
+    """Returns all open widgets by their id. ipywidgets 8 has no public name for them."""
     module = sys.modules[ipywidgets.Widget.__module__]
     widgets: dict[str, Any] = module._instances if hasattr(module, "_instances") else ipywidgets.Widget.widgets
     return widgets

@@ -1,4 +1,8 @@
-"""``LivePlot``: a matplotlib picture that is drawn again when a value of the When API changes."""
+"""``LivePlot``: a matplotlib picture that is drawn again when a value of the When API changes.
+
+Drawing is slow, so a plot that is out of sight rests. With each picture the kernel sends ``seen?``, and a page that has
+the plot in view answers (``live_plot.js``). After ``MOST_UNSEEN`` pictures without an answer, the plot waits for one.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ from groupkit.arguments import require
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bindings.arguments import check_plain_function, checked_source
-from groupkit_widgets.bindings.updater import Follower
+from groupkit_widgets.bindings.updater import WidgetUpdater
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import PICTURE, SavedWidget
 
@@ -21,58 +25,73 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 SHARE = 1 / 7  # of the wall time, for all plots
-UNSEEN = 2  # after so many pictures that no page has shown, a plot rests
+MOST_UNSEEN = 2
 
 
 class LivePlot(SavedWidget):
-    """Calls ``draw(ax)`` with empty axes, now and whenever ``source`` changes, and shows the picture.
+    """A matplotlib picture that is drawn now, and again whenever ``source`` changes.
 
-    ``source`` is a cluster, a group, or what ``bind`` takes; the plot ends as a binding does. ``figsize`` is in
-    inches. ``png`` has the last picture, and ``error`` the text of an exception in the last drawing."""
+    The plot stops being updated as a binding does: see ``bind``.
+
+    Parameters
+    ----------
+    source : Cluster, Group or watcher
+        A cluster, a group, or any source that ``bind`` takes.
+    draw : callable
+        Called as ``draw(ax)``, with empty axes.
+    figsize : (float, float), default (6, 2.8)
+        Width and height in inches.
+
+    Attributes
+    ----------
+    error : str
+        The text of an exception in the last drawing, or "".
+    """
 
     _esm = bundle("live_plot.min.js")
     _output: Any = traitlets.Dict().tag(sync=True)  # the picture, as an output of a notebook
     error = traitlets.Unicode().tag(sync=True)
     _png = b""
-    _unseen = 0
+    _unseen = 0  # pictures since a page last answered that it has the plot in view
 
     def __init__(self, source: Any, draw: Callable[[Axes], object], *, figsize: tuple[float, float] = (6, 2.8)) -> None:
-        followed = checked_source(source, "LivePlot")
+        watched = checked_source(source, "LivePlot")
         check_plain_function(draw, "LivePlot takes a function of the axes, such as lambda ax: frame.plot(ax=ax)")
         require("matplotlib", "pandas")
-        _render(lambda ax: None, figsize)  # refuses a wrong size; and to load fonts does not count as drawing
+        _render(lambda ax: None, figsize)  # refuses a wrong size, and loads the fonts before a drawing is timed
         super().__init__()
         self.on_msg(LivePlot._seen)
-        Follower(self, "png", followed, lambda _: self._draw(draw, figsize), SHARE, self._wanted, self._drop_still)
+        WidgetUpdater(self, "png", watched, lambda _: self._draw(draw, figsize), SHARE, self._wanted, self._drop_still)
 
     @property
     def png(self) -> bytes:
-        """The last picture. A plot that rests draws it now."""
-        if self._follower is not None and not self._wanted():
-            self._follower.update()
+        """The last picture, as PNG. A plot that is out of sight draws it now."""
+        if self._updater is not None and not self._wanted():
+            self._updater.update()
         return self._png
 
     def redraw(self, *_: object) -> None:
-        """Draw again though the cluster has not changed, as in ``slider.observe(plot.redraw, "value")``."""
+        """Draws again although the cluster has not changed, as in ``slider.observe(plot.redraw, "value")``."""
         self._unseen = 0
-        if self._follower is not None:
-            self._follower.wake(force=True)
+        if self._updater is not None:
+            self._updater.wake(force=True)
 
     @property
-    def _follower(self) -> Follower | None:
-        return Follower.active.get((self, "png"))
+    def _updater(self) -> WidgetUpdater | None:
+        return WidgetUpdater.active.get((self, "png"))
 
     def _seen(self, *_: object) -> None:
-        """A page has the picture in view."""
+        """Handles the answer of a page that has the picture in view."""
         self._unseen = 0
-        if self._follower is not None:
-            self._follower.wake()
+        if self._updater is not None:
+            self._updater.wake()
 
     def _wanted(self) -> bool:
-        """Whether a page shows the plot, or could not say so."""
-        return self._unseen < UNSEEN or jupyter_shell() is None or old_kernels.holds_messages()
+        """Whether the plot should be drawn: a page has it in view, or the answer of a page could not arrive."""
+        return self._unseen < MOST_UNSEEN or jupyter_shell() is None or old_kernels.holds_messages()
 
     def _drop_still(self) -> None:
+        """Removes the picture from the notebook, since an ``Output`` has replaced this plot."""
         self._output, self._drawn = {}, None
 
     def _draw(self, draw: Callable[[Axes], object], figsize: tuple[float, float]) -> None:
@@ -96,34 +115,37 @@ class LivePlot(SavedWidget):
         return {**data, **{kind: value for kind, value in self._output.items() if kind != "text/html"}}, metadata
 
     def _still(self) -> None:
-        """There is no SVG."""
+        """Returns None: a plot has no SVG. ``_as_output`` gives the saved notebook its PNG."""
 
     def __repr__(self) -> str:
         return "<LivePlot>"
 
 
 def _render(draw: Callable[[Axes], object], figsize: tuple[float, float]) -> bytes:
-    """The picture as PNG. ``draw`` may use pyplot, or make a figure of its own; other figures stay as they are."""
+    """Draws the picture, and returns it as PNG.
+
+    ``draw`` may use pyplot, or make a figure of its own. Other figures stay as they are.
+    """
     import matplotlib.pyplot as plt
 
     # This loads the backend, which may switch the interactive mode on; the end of ioff() would undo that.
     plt.draw_if_interactive()  # type: ignore[no-untyped-call]
-    before, show = plt.get_fignums(), plt.show
-    current = plt.gcf() if before else None
+    old_figures, usual_show = plt.get_fignums(), plt.show
+    current_figure = plt.gcf() if old_figures else None
     try:
         with plt.ioff():
             figure, ax = plt.subplots(figsize=figsize)
             plt.show = lambda *_, **__: None
             draw(ax)
-            own = [number for number in plt.get_fignums() if number not in before]
-            if own and not ax.has_data():
-                figure = plt.figure(own[-1])
+            new_figures = [number for number in plt.get_fignums() if number not in old_figures]
+            if new_figures and not ax.has_data():  # ``draw`` has used a figure of its own
+                figure = plt.figure(new_figures[-1])
             file = io.BytesIO()
             figure.savefig(file, format="png", bbox_inches="tight")
             return file.getvalue()
     finally:
-        plt.show = show
-        for number in set(plt.get_fignums()).difference(before):
+        plt.show = usual_show
+        for number in set(plt.get_fignums()).difference(old_figures):
             plt.close(number)
-        if current is not None:
-            plt.figure(current)
+        if current_figure is not None:
+            plt.figure(current_figure)

@@ -1,4 +1,15 @@
-"""Calls a function with the latest value of a watcher, as often as a notebook can afford it."""
+"""``WidgetUpdater``: shows the latest value of a watcher in a widget, as often as a notebook can afford it.
+
+A simulation may run far more events than a widget can show. So an updater goes round this cycle:
+
+1. It is a watcher of the world, which calls ``look`` after the next event.
+2. ``look`` leaves the watchers, so that further events cost nothing. It plans an update for the end of the pause.
+3. ``update`` reads the value, shows it if it is new, and joins the watchers again. Nothing else reads the value. The
+   longer an update takes, the longer is the pause after it.
+
+An updater stops when its widget is closed, replaced or bound again, when its cell runs again, and when the cluster
+ends.
+"""
 
 from __future__ import annotations
 
@@ -13,21 +24,20 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.watchers import Source
 from groupkit_widgets.bindings import cleared_outputs
 
-PAUSE = 0.05  # seconds of wall time between two updates, at least
+SHORTEST_PAUSE = 0.05  # seconds of wall time between two updates
 AHEAD = 3.0  # the end of a cell may shorten a pause by so many seconds; the next pause is longer by as much
-_UNKNOWN = object()
+_NOTHING_SHOWN = object()
 _log = logging.getLogger("groupkit")
 
 
-class Follower:
-    """Calls ``show(value)`` now and after changes, until the widget or the cluster ends, or the widget is replaced.
+class WidgetUpdater:
+    """Calls ``show(value)`` now and after changes of ``source``, for one trait of one widget.
 
-    The first event after an update plans the next update; other events cost nothing. Only an update reads the value.
-    All followers with the same ``share`` together take at most that fraction of the wall time.
+    All updaters with the same ``share`` together take at most that fraction of the wall time. While ``wanted()`` is
+    false, an updater rests until ``wake()``. It calls ``replaced()`` if the ``Output`` around the widget is cleared.
+    """
 
-    While ``wanted()`` is false it rests, until ``wake()``. ``replaced()`` is called if its ``Output`` is cleared."""
-
-    active: ClassVar[dict[tuple[Any, str], Follower]] = {}  # by widget and trait
+    active: ClassVar[dict[tuple[Any, str], WidgetUpdater]] = {}  # by widget and trait
 
     def __init__(
         self,
@@ -39,20 +49,21 @@ class Follower:
         wanted: Callable[[], bool] = lambda: True,
         replaced: Callable[[], None] = lambda: None,
     ) -> None:
-        self._key, self._source, self._show, self._share = (widget, trait), source, show, share
+        self._widget, self._key = widget, (widget, trait)
+        self._source, self._show, self._share = source, show, share
         self._wanted, self._replaced = wanted, replaced
         self._loop, self._world, self._shell = source.pump.bind(), source.pump.world, jupyter_shell()
-        self._outputs = cleared_outputs.capturing()
+        self._outputs = cleared_outputs.capturing()  # the Outputs inside which it is made
         self._cell = cell_of(self._outputs[0].comm) if self._outputs else current_cell()
-        self._timer: asyncio.TimerHandle | None = None
-        self._pause_ends = 0.0
-        self._mark = self._value = _UNKNOWN  # of what the widget shows
-        self._errors: set[type] = set()
+        self._timer: asyncio.TimerHandle | None = None  # of the next update
+        self._pause_ends = 0.0  # in the time of the event loop
+        self._mark = self._value = _NOTHING_SHOWN  # what the widget shows; the mark is quicker to compare
+        self._logged_errors: set[type] = set()
         for key, other in list(self.active.items()):
             if key == self._key or other._loop.is_closed():  # a script may end without closing its cluster
                 other.stop()
         self.active[self._key] = self
-        widget.observe(self.stop, "comm")  # close() removes it
+        widget.observe(self.stop, "comm")  # closing a widget sets its comm to None
         self._world.before_end[self.end] = None
         if self._outputs:
             cleared_outputs.listen(self._output_cleared)
@@ -63,11 +74,11 @@ class Follower:
 
     @property
     def stopped(self) -> bool:
-        """Whether it shows no more values."""
+        """Whether this updater has stopped following its source."""
         return self.active.get(self._key) is not self
 
     def look(self) -> None:
-        """Something may have changed."""
+        """Plans an update, since the value may have changed. The world calls this after an event."""
         self._world.watchers.pop(self, None)
         if self._timer is None and not self.stopped and not self._loop.is_closed():
             pause = max(0.0, self._pause_ends - self._now())
@@ -79,13 +90,13 @@ class Follower:
             self.update()
 
     def wake(self, force: bool = False) -> None:
-        """End a rest. ``force``: show the value even if it is the same. May be called from any thread."""
+        """Ends a rest. With ``force``, the value is shown even if it is the same. May be called from any thread."""
         if force:
-            self._mark = self._value = _UNKNOWN
+            self._mark = self._value = _NOTHING_SHOWN
         self._loop.call_soon_threadsafe(self.look)
 
     def update(self) -> None:
-        """Show the present value if it is new, and wait for the next event."""
+        """Shows the current value if it is new, and waits for the next event."""
         self._cancel_timer()
         if self.stopped:
             return
@@ -95,12 +106,16 @@ class Follower:
             self._mark, value = mark, self._source.read()
             if value != self._value:
                 self._value = value
-                self._cell.run(self._try, value)
-        took = self._now() - began
-        busy = sum(one._share == self._share and one._pause_ends + AHEAD > began for one in self.active.values())
-        self._pause_ends = max(began + PAUSE, max(began, self._pause_ends) + took * max(busy, 1) / self._share)
+                self._cell.run(self._show_or_log, value)
+        self._start_pause(began, took=self._now() - began)
         if self._source.gone() is not None:
             self.stop()
+
+    def _start_pause(self, began: float, took: float) -> None:
+        """Sets the end of the pause after an update, so that all busy updaters together stay within their share."""
+        busy = sum(other._share == self._share and other._pause_ends + AHEAD > began for other in self.active.values())
+        pause = took * max(busy, 1) / self._share
+        self._pause_ends = max(began + SHORTEST_PAUSE, max(began, self._pause_ends) + pause)
 
     def _now(self) -> float:
         return outside_apps(self._loop.time)
@@ -110,22 +125,23 @@ class Follower:
             self._timer.cancel()
             self._timer = None
 
-    def _try(self, value: Any) -> None:
+    def _show_or_log(self, value: Any) -> None:
+        """Shows a value. If that fails, logs the first exception of each class."""
         try:
             self._show(value)
         except Exception as error:
-            if type(error) not in self._errors:
-                self._errors.add(type(error))
-                name = type(self._key[0]).__name__
+            if type(error) not in self._logged_errors:
+                self._logged_errors.add(type(error))
+                name = type(self._widget).__name__
                 _log.error("the function of a %s has failed; the next change calls it again", name, exc_info=error)
 
     def end(self, error: BaseException | None = None) -> None:
-        """The cluster is about to end: show its last state."""
+        """Shows the last state and stops. The world calls this before the cluster ends."""
         self.update()
         self.stop()
 
     def _cell_ended(self, _: object) -> None:
-        """The notebook may be saved now."""
+        """Updates before the pause is over, because the notebook may be saved now."""
         if self._pause_ends < self._now() + AHEAD:
             self.update()
 
@@ -134,17 +150,17 @@ class Follower:
             self.stop()
 
     def _output_cleared(self, cleared: cleared_outputs.Cleared) -> None:
-        if cleared.replaces(self._key[0], self._outputs):
+        if cleared.replaces(self._widget, self._outputs):
             self.stop()
             self._replaced()
 
     def stop(self, _: object = None) -> None:
-        """Show no more values."""
+        """Stops following the source, and removes all callbacks of this updater."""
         if self.stopped:
             return
         del self.active[self._key]
         self._cancel_timer()
-        self._key[0].unobserve(self.stop, "comm")
+        self._widget.unobserve(self.stop, "comm")
         self._world.watchers.pop(self, None)
         self._world.before_end.pop(self.end, None)
         cleared_outputs.forget(self._output_cleared)

@@ -4,5 +4,5 @@ from pathlib import Path
 
 
 def bundle(name: str) -> str:
-    """The text of a file in this folder."""
+    """Returns the text of the bundle with this file name."""
     return Path(__file__).with_name(name).read_text(encoding="utf-8")

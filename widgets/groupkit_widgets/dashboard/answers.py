@@ -1,9 +1,10 @@
-"""Answers to a page that change nothing: the text of one message, and cells that build the same group."""
+"""Answers to two queries of a page: the text of one message, and a cell that builds the same group."""
 
 from __future__ import annotations
 
 import collections
 from bisect import bisect_left
+from operator import itemgetter
 from typing import Any
 
 from groupkit import ConsensusConfig, Network
@@ -14,69 +15,75 @@ from groupkit.timeline.protocols import kind_of, recorded
 from groupkit.timeline.sentences import entry_of
 from groupkit_widgets.dashboard.actions import MACHINES, name_of
 
-ENTRIES_READ = 5
+ENTRIES_SHOWN = 5  # of the entries or commands in one message
 
 
 def message(network: Network, number: int) -> dict[str, Any]:
-    """The content of a message and what happened to it, as lines of text."""
+    """Returns the content and the fate of a message as ``lines`` of text. ``here``: whether it is still on its way."""
     recorder = network.recorder
-    messages = recorder.messages
-    place = bisect_left(messages, number, key=lambda one: one[0])
-    if place >= len(messages) or messages[place][0] != number:
+    messages, number_of = recorder.messages, itemgetter(0)
+    position = bisect_left(messages, number, key=number_of)
+    if position >= len(messages) or number_of(messages[position]) != number:
         return {"number": number, "lines": ["the recorder no longer has this message"], "here": False}
-    _, sent, arrival, src, _, what = messages[place]
-    fate = recorder.fates.get(number)
-    lost = fate is not None and fate[0] != "duplicate"
-    here = arrival is not None and arrival > network.clock.now and not lost
-    content = _content(recorder, what, str(src), sent)
-    lines = [what.brief(), *content[:ENTRIES_READ]]
-    if len(content) > ENTRIES_READ:
-        lines.append(f"… {len(content) - ENTRIES_READ} more")
-    if fate is not None and lost:
-        lines.append(f"did not arrive: {fate[0]}, at {fate[1]:.4f} s")
-    elif arrival is not None and not here:
+    _, sent, arrival, src, _, payload = messages[position]
+    fate, fate_time = recorder.fates.get(number, (None, None))
+    lost = fate not in (None, "duplicate")
+    on_its_way = arrival is not None and arrival > network.clock.now and not lost
+    content = _content(recorder, payload, str(src), sent)
+    lines = [payload.brief(), *content[:ENTRIES_SHOWN]]
+    if len(content) > ENTRIES_SHOWN:
+        lines.append(f"… {len(content) - ENTRIES_SHOWN} more")
+    if lost:
+        lines.append(f"did not arrive: {fate}, at {fate_time:.4f} s")
+    elif arrival is not None and not on_its_way:
         lines.append(f"has arrived, at {arrival:.4f} s")
-    return {"number": number, "lines": lines, "here": here, "kind": kind_of(what)}
+    return {"number": number, "lines": lines, "here": on_its_way, "kind": kind_of(payload)}
 
 
-def _content(recorder: Recorder, what: Any, src: str, sent: float) -> list[str]:
-    """The commands or log entries in a message. Of entries it has only the indexes: the sender's log has the rest."""
-    field = recorded(recorder).carrying.get(what.kind)
+def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[str]:
+    """Returns a line for each command or log entry in a message."""
+    field = recorded(recorder).carrying.get(payload.kind)
     if field is None:
         return []
-    content = getattr(what, field)
-    if what.kind == "forward":
-        return [f"carries {entry_of(one)[1]}" for one in content]
-    wanted = dict.fromkeys(list(content)[: ENTRIES_READ + 1], "")
+    content = getattr(payload, field)
+    if payload.kind == "forward":
+        return [f"carries {text}" for _, text in map(entry_of, content)]
+    # A recorded message has only the indexes of its entries. The rest is in the sender's log as it was at that time.
+    lines = dict.fromkeys(list(content)[: ENTRIES_SHOWN + 1], "")  # by index
     for row in reversed(recorder.rows):
-        if all(wanted.values()):
+        if all(lines.values()):
             break
-        if row[1] == "log" and row[2] == src and row[0] <= sent:
-            for index, entry in enumerate(row[4], start=row[3]):
-                if wanted.get(index) == "":
-                    term, text = entry_of(entry)
-                    wanted[index] = f"index {index}: {text}, of term {term}"
-    return [wanted.get(index) or f"index {index}" for index in content]
+        match row:
+            case (time, "log", peer, first_index, entries, _, _) if peer == src and time <= sent:
+                for index, entry in enumerate(entries, start=first_index):
+                    if lines.get(index) == "":
+                        term, text = entry_of(entry)
+                        lines[index] = f"index {index}: {text}, of term {term}"
+    return [lines.get(index) or f"index {index}" for index in content]
 
 
 # -- A cell that builds the same group -----------------------------------------------------------------------------
 
-TIMES = ("heartbeat_interval", "heartbeat_jitter", "election_timeout", "election_timeout_jitter")
-OTHERS = ("max_missed_heartbeats", "forward_timeout", "query_timeout", "snapshot_every")  # only if not the default
+TIME_SETTINGS = ("heartbeat_interval", "heartbeat_jitter", "election_timeout", "election_timeout_jitter")
+# These are written only if they differ from the default.
+OTHER_SETTINGS = ("max_missed_heartbeats", "forward_timeout", "query_timeout", "snapshot_every")
 
 
 def recipe(network: Network) -> str:
-    """A cell that builds a group like this one, with its times written out so that they can be changed."""
+    """Returns a cell that builds a group like this one, with its times written out so that they can be changed."""
     meta = network.recorder.meta
     config, default = meta["config"], ConsensusConfig()
-    names = [*TIMES, *(name for name in OTHERS if config[name] != getattr(default, name))]
+    names = [*TIME_SETTINGS, *(name for name in OTHER_SETTINGS if config[name] != getattr(default, name))]
     machine, rules = meta["machine"], meta["rules"]
-    imports = ["Cluster", "ConsensusConfig", *(["Rules"] if rules else []), *([machine] if machine in MACHINES else [])]
-    arguments = [_peers(meta["peers"]), f"machine={machine}", "config=config", f"seed={meta['seed']!r}"]
-    arguments += [f"{name}={value!r}" for name, value in _latencies(network).items()]
+    imports = ["Cluster", "ConsensusConfig"]
+    if machine in MACHINES:
+        imports.append(machine)
+    arguments = [_peers_argument(meta["peers"]), f"machine={machine}", "config=config", f"seed={meta['seed']!r}"]
+    arguments += [f"{name}={value!r}" for name, value in _latency_arguments(network).items()]
     if meta["quorum"] != "members":
         arguments.append(f"quorum={meta['quorum']!r}")
     if rules:
+        imports.append("Rules")
         arguments.append(f"rules=Rules({', '.join(f'{name}={on!r}' for name, on in rules.items())})")
     lines = [
         f"from groupkit import {', '.join(sorted(imports))}",
@@ -92,20 +99,21 @@ def recipe(network: Network) -> str:
     return "\n".join(lines)
 
 
-def _peers(names: list[str]) -> str:
-    """A count, if the peers have the default names."""
+def _peers_argument(names: list[str]) -> str:
+    """Returns the first argument of ``Cluster`` as Python: a count if the peers have the default names, else a list."""
     return str(len(names)) if names == peer_names(len(names)) else repr([str(name) for name in names])
 
 
-def _latencies(network: Network) -> dict[str, Any]:
-    """The arguments ``latency`` and ``places`` of a cluster whose links are as most links are now."""
+def _latency_arguments(network: Network) -> dict[str, Any]:
+    """Returns the arguments ``latency`` and ``places`` for a cluster whose links are as most links are now."""
     peers = network.recorder.meta["peers"]
     built = Latencies.of_run(network.recorder.meta)
-    wires = network.view()["wires"].items()
-    changed = [link["latency"] for ends, link in wires if link["latency"] != built.between(*ends)]
-    unchanged = len(peers) * (len(peers) - 1) - len(changed)
-    usual, links = max(collections.Counter(changed).items(), key=lambda item: item[1], default=(built.default, 0))
-    found = built.as_arguments(peers)
-    if links > unchanged:
-        found["latency"] = tuple([round(end, 9) for end in usual])
-    return found
+    links = network.view()["wires"].items()
+    changed = [link["latency"] for ends, link in links if link["latency"] != built.between(*ends)]
+    unchanged_count = len(peers) * (len(peers) - 1) - len(changed)
+    arguments = built.as_arguments(peers)
+    if changed:
+        [(most_common, count)] = collections.Counter(changed).most_common(1)
+        if count > unchanged_count:
+            arguments["latency"] = tuple([round(bound, 9) for bound in most_common])
+    return arguments

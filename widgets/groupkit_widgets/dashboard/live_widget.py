@@ -1,7 +1,15 @@
-"""The live widgets: ``Dashboard`` and its parts.
+"""``LiveWidget``, the base class of the dashboard and its parts: it exchanges messages with the pages that show it.
 
-Kernel and page exchange custom messages, never synced traits: traits get lost while a cell awaits. Everything that
-touches the cluster runs on the cluster's event loop, because the front end may deliver a click on any thread.
+``__init__.py`` lists the messages. Requests arrive in ``_receive``. Frames leave in ``_tick``, which plans its own next
+call for as long as a page is visible.
+
+What must always hold:
+
+- Everything that touches the cluster runs on the cluster's event loop. The front end may deliver a click on any thread,
+  so ``_post_to_loop`` hands it over.
+- The widget lets go of its cluster when its last page has closed, and when a tick finds that the cluster has ended.
+  The timer of the next tick does not keep the widget alive.
+- After *Try another future*, the pages show a fork and act on it. The saved picture stays that of the original cluster.
 """
 
 from __future__ import annotations
@@ -11,7 +19,7 @@ import json
 import math
 import time
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 import traitlets
@@ -23,37 +31,26 @@ from groupkit.timeline.sentences import counted
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.dashboard import actions, answers, past, still
-from groupkit_widgets.dashboard.actions import OF_THE_CLOCK, Actions
+from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, Actions
 from groupkit_widgets.dashboard.forks import ShownFork
-from groupkit_widgets.dashboard.menu_pauses import MenuPauses, pauses_of
-from groupkit_widgets.dashboard.saved_moment import FollowingWidget
+from groupkit_widgets.dashboard.menu_pauses import pauses_of
+from groupkit_widgets.dashboard.saved_moment import SavedClusterWidget
 from groupkit_widgets.dashboard.updates import FrameWriter
 
 if TYPE_CHECKING:
     from groupkit.timeline.pictures.json_data import Frame
 
-FRAME = 0.05  # seconds of wall time between two messages with news: 20 a second
-IDLE = 0.1  # seconds between two messages that only tell the time
-SHARE = 12  # a message that took 1 ms to make is followed by a break of 12 ms, so that large groups stay usable
-LONGEST_BREAK = 0.75  # seconds: one slow message, such as the first after a night, must not freeze the picture
-BREATH = 0.01  # seconds between two pieces of the past
+FRAME_INTERVAL = 0.05  # seconds of wall time between two frames with news: 20 a second
+IDLE_INTERVAL = 0.1  # seconds between two frames in which only the time has changed
+BREAK_FACTOR = 12  # a frame that took 1 ms to make is followed by a break of 12 ms, so large groups stay usable
+LONGEST_BREAK = 0.75  # seconds: one slow frame, such as the first after a night, must not freeze the picture
+PIECE_INTERVAL = 0.01  # seconds between two pieces of the past
+MOST_UNREAD = 240  # frames that a page may leave unconfirmed before it counts as closed
 cpu_time = getattr(time, "thread_time", time.perf_counter)  # a browser has no clock for threads
-UNREAD = 240  # messages that a page may leave unread before it counts as closed
 
-Answer = dict[str, Any]
-QUERIES: dict[str, Callable[[Network, Answer], Answer]] = {  # what a page asks for without changing anything
-    "message": lambda network, asked: {"k": "message", **answers.message(network, int(asked["number"]))},
-    "mail": lambda network, asked: past.messages_around(network, float(asked["time"])),
-    "ballots": lambda network, asked: past.ballots_around(
-        network, float(asked["time"]), list(map(str, asked["peers"]))
-    ),
-    "recipe": lambda network, _: {"k": "cell", "text": answers.recipe(network)},
-}
-PAUSES: dict[str, Callable[[MenuPauses, tuple[str, str]], None]] = {  # for the menu of a message
-    "hold": MenuPauses.hold,
-    "holding": MenuPauses.renew,
-    "release": MenuPauses.release,
-}
+# The names in the field "do" of a request. Any other name is an action.
+NOTICES = ("open", "show", "hide", "close", "ack", "save")  # "open" is handled by ``_open_page``, and so on
+QUERIES = ("message", "mail", "ballots", "past", "recipe", "script")
 
 
 class Page:
@@ -62,65 +59,67 @@ class Page:
     __slots__ = ("read", "saves", "shown")
 
     def __init__(self, read: int) -> None:
-        self.read = read  # the number of the last message that it confirmed
-        self.shown = False
-        self.saves = False  # it writes the picture for the saved notebook
+        self.read = read  # the number of the last frame that it has confirmed
+        self.shown = False  # whether the widget is visible on it
+        self.saves = False  # whether it writes the picture into the notebook, because the kernel cannot
 
 
-class Live(FollowingWidget):
-    """A widget that follows a cluster until the cluster ends. Subclasses name their ``parts``.
-
-    After *Try another future*, its pages show a fork and act on that. The saved picture stays that of the cluster."""
+class LiveWidget(SavedClusterWidget):
+    """A widget that shows a cluster until the cluster ends. Subclasses name their ``parts``."""
 
     _esm = bundle("dashboard.min.js")
     _css = bundle("dashboard.min.css")
 
-    _parts = traitlets.List(traitlets.Unicode()).tag(sync=True)  # these three never change
+    # These traits never change. ``_show`` has the parts that are open at first; with None the browser decides.
+    _parts = traitlets.List(traitlets.Unicode()).tag(sync=True)
     _show: Any = traitlets.List(traitlets.Unicode(), allow_none=True, default_value=None).tag(sync=True)
     _channel = traitlets.Bool().tag(sync=True)  # whether pages send to the BroadcastChannel named _uid
 
     # Defaults for ``close()`` of a widget whose constructor has raised.
-    _handle: asyncio.TimerHandle | None = None
+    _handle: asyncio.TimerHandle | None = None  # of the next tick
     _network: Network | None = None
-    _writer: FrameWriter | None = None
-    _fork: ShownFork | None = None
+    _writer: FrameWriter | None = None  # None after the cluster has ended or the widget was closed
+    _fork: ShownFork | None = None  # the fork that the pages show in place of the cluster
 
     def __init__(self, cluster: Network) -> None:
         if not isinstance(cluster, Network):
             raise TypeError(f"{type(self).__name__} takes a Cluster (or a Network with one group), not {cluster!r}")
         self._network = cluster  # keeps the cluster alive while a page shows this widget
-        self._cluster = {"id": id(cluster), "name": _name_of(cluster)}  # for the heading of the side panel
-        self._own_actions = Actions()
+        self._heading = {"id": id(cluster), "name": _title_of(cluster)}  # for the heading of the side panel
+        self._original_actions = Actions()
         self._writer = self._writer_for(cluster)
-        self._forks = 0  # how many it has made
-        self._pages: dict[str, Page] = {}
-        self._sequence = 0
-        self._sent_at = -math.inf
-        self._last: Frame | None = None  # the last state of a cluster that has ended
+        self._fork_count = 0  # a page sees by this number that another fork is shown
+        self._pages: dict[str, Page] = {}  # by their ids
+        self._sequence = 0  # the number of the last frame
+        self._sent_at = -math.inf  # the wall time of the last frame
+        self._final_frame: Frame | None = None  # the last state of a cluster that has ended
         super().__init__(cluster, _parts=list(self.parts), _channel=old_kernels.needs_channel())
-        self.on_msg(_receive)
-        old_kernels.connect(self, self._uid, _receive)
+        self.on_msg(_post_to_loop)
+        old_kernels.connect(self, self._uid, _post_to_loop)
 
     # -- the cluster, or a fork of it ----------------------------------------------------------------------------
 
     @property
     def _shown_network(self) -> Network | None:
+        """The network that the pages show: the fork if there is one, or else the cluster. None if that is gone."""
         return self._network_ref() if self._fork is None else self._fork.cluster
 
     @property
     def _actions(self) -> Actions:
-        return self._own_actions if self._fork is None else self._fork.actions
+        """The actions on the shown network."""
+        return self._original_actions if self._fork is None else self._fork.actions
 
     def _writer_for(self, network: Network) -> FrameWriter:
         parts = self.parts
         return FrameWriter(network, says="feed" in parts, messages="topology" in parts, writing=self._actions.writing)
 
     def _try_another_future(self, time: float) -> None:
+        """Forks the shown network at this virtual time, and shows the fork until the original cluster ends."""
         original = self._network_ref()
         if original is None or run_of(original).pump.closed:
             raise LookupError("this cluster has ended: call fork(cluster.timeline, at) in a cell")
         fork = ShownFork(original, self._fork, time)
-        self._forks += 1
+        self._fork_count += 1
         self._show_fork(fork)
         run_of(original).world.before_end[self._back_to_original] = None
 
@@ -129,7 +128,7 @@ class Live(FollowingWidget):
             self._show_fork(None)
 
     def _show_fork(self, fork: ShownFork | None) -> None:
-        """Show ``fork`` from now on; None: the cluster itself."""
+        """Shows ``fork`` from now on, or the original cluster if ``fork`` is None."""
         self._leave_shown()
         self._fork = fork
         if (network := self._shown_network) is not None:
@@ -137,7 +136,7 @@ class Live(FollowingWidget):
             self._send_full()
 
     def _leave_shown(self) -> None:
-        """Its menus pause the shown network no longer. A fork is closed."""
+        """Ends the pauses of this widget's menus on the shown network, and closes that network if it is a fork."""
         if (network := self._shown_network) is not None:
             pauses_of(network).release_widget(self._uid)
         if self._fork is not None:
@@ -146,137 +145,170 @@ class Live(FollowingWidget):
             if (original := self._network_ref()) is not None:
                 run_of(original).world.before_end.pop(self._back_to_original, None)
 
-    # -- from the page -------------------------------------------------------------------------------------------
+    # -- requests from the pages ---------------------------------------------------------------------------------
 
-    def _receive(self, asked: dict[str, Any]) -> None:
-        """Handle a message from a page. Runs on the cluster's event loop."""
+    def _receive(self, request: dict[str, Any]) -> None:
+        """Handles a notice, a query or an action from a page. Runs on the cluster's event loop."""
         if self.comm is None:
             return
-        name = str(asked.get("do", ""))
-        if name in ("open", "show", "hide", "close", "ack", "save"):
-            getattr(self, f"_{name}_page")(asked)
+        name = str(request.get("do", ""))
+        if name in NOTICES:
+            getattr(self, f"_{name}_page")(request)
             return
-        network, back = self._shown_network, {"id": asked.get("id"), "page": asked.get("page", "")}
-        line = ""
+        network = self._shown_network
+        address = {"id": request.get("id"), "page": request.get("page", "")}  # part of each answer
         try:
             if network is None:
                 raise LookupError("this cluster is gone: run the cell that makes it again")
             if name in QUERIES:
-                self.send({**QUERIES[name](network, asked), **back})
+                self._answer_query(network, name, request, address)
                 return
-            if name == "past":
-                self._send_past(past.past_rows(network, float(asked["time"]), float(asked["until"])), back)
-                return
-            if name == "script":
-                script = "\n".join(self._actions.lines) if self._fork is None else self._fork.as_cell()
-                self.send({"k": "cell", "text": script, **back})
-                return
-            if name in PAUSES:
-                PAUSES[name](pauses_of(network), (self._uid, str(back["page"])))
-            elif name == "fork":
-                self._try_another_future(float(asked["time"]))
-            elif name == "original":
-                self._back_to_original()
-            else:
-                line = self._actions.do(network, asked)
-                if self._fork is None:
-                    self._clicked(network, acted=name not in OF_THE_CLOCK)
+            line = self._do_action(network, name, request)
         except Exception as error:
-            self.send({"k": "error", "text": f"{type(error).__name__}: {error}", **back})
+            self.send({"k": "error", "text": f"{type(error).__name__}: {error}", **address})
         else:
-            self.send({"k": "done", "line": line, **back})
-            self._cancel_tick()  # show the effect at once, not with the next regular message
+            self.send({"k": "done", "line": line, **address})
+            self._cancel_tick()  # show the effect at once, not with the next regular frame
             self._tick_later()
 
-    def _open_page(self, asked: dict[str, Any]) -> None:
-        self._page(asked)
+    def _answer_query(self, network: Network, name: str, request: dict[str, Any], address: dict[str, Any]) -> None:
+        match name:
+            case "message":
+                self.send({"k": "message", **answers.message(network, int(request["number"])), **address})
+            case "mail":
+                self.send({**past.messages_around(network, float(request["time"])), **address})
+            case "ballots":
+                ballots = past.ballots_around(network, float(request["time"]), list(map(str, request["peers"])))
+                self.send({**ballots, **address})
+            case "past":
+                self._send_past(past.past_rows(network, float(request["time"]), float(request["until"])), address)
+            case "recipe":
+                self.send({"k": "cell", "text": answers.recipe(network), **address})
+            case "script":
+                script = "\n".join(self._actions.lines) if self._fork is None else self._fork.as_cell()
+                self.send({"k": "cell", "text": script, **address})
+
+    def _do_action(self, network: Network, name: str, request: dict[str, Any]) -> str:
+        """Carries out an action. Returns the Python that does the same, or "" if the script gets no line for it."""
+        menu = (self._uid, _page_id(request))
+        match name:
+            case "hold":
+                pauses_of(network).hold(menu)
+            case "holding":
+                pauses_of(network).renew(menu)
+            case "release":
+                pauses_of(network).release(menu)
+            case "fork":
+                self._try_another_future(float(request["time"]))
+            case "original":
+                self._back_to_original()
+            case _:
+                line = self._actions.do(network, request)
+                if self._fork is None:
+                    self._clicked(network, on_group=name not in CLOCK_ACTIONS)
+                return line
+        return ""
+
+    # -- notices from the pages ----------------------------------------------------------------------------------
+
+    def _open_page(self, request: dict[str, Any]) -> None:
+        """A page is new, or has missed a frame."""
+        self._page(request)
         self._send_full()
 
-    def _show_page(self, asked: dict[str, Any]) -> None:
-        self._page(asked).shown = True
-        if asked.get("n", -1) not in (-1, self._sequence):
+    def _show_page(self, request: dict[str, Any]) -> None:
+        """The widget has become visible on a page. ``n`` is the last frame that the page has, or -1."""
+        self._page(request).shown = True
+        if request.get("n", -1) not in (-1, self._sequence):
             self._send_full()
         self._tick_later()
 
-    def _hide_page(self, asked: dict[str, Any]) -> None:
-        self._page(asked).shown = False
+    def _hide_page(self, request: dict[str, Any]) -> None:
+        """The widget is out of sight on a page."""
+        self._page(request).shown = False
 
-    def _close_page(self, asked: dict[str, Any]) -> None:
-        page, network = str(asked.get("page", "")), self._shown_network
-        self._pages.pop(page, None)
+    def _close_page(self, request: dict[str, Any]) -> None:
+        """A page has removed its last view of the widget."""
+        page_id, network = _page_id(request), self._shown_network
+        self._pages.pop(page_id, None)
         if network is not None:
-            pauses_of(network).release((self._uid, page))
+            pauses_of(network).release((self._uid, page_id))
         if not self._pages:
             self._back_to_original()
             self._network = None
 
-    def _save_page(self, asked: dict[str, Any]) -> None:
-        self._page(asked).saves = True
-        if self._drawn is None:  # it stands in a box, and no cell has shown it by itself
-            self._follow_cells()
+    def _save_page(self, request: dict[str, Any]) -> None:
+        """A page offers to write the still picture into the notebook."""
+        self._page(request).saves = True
+        if self._drawn is None:  # the widget is inside a box, and no cell has shown it by itself
+            self._update_after_cells()
             self._update_still()
 
-    def _ack_page(self, asked: dict[str, Any]) -> None:
-        counted_as_closed = asked.get("page", "") not in self._pages
-        page = self._page(asked)
-        page.read = max(page.read, int(asked.get("n", 0)))
+    def _ack_page(self, request: dict[str, Any]) -> None:
+        """A page confirms the frames up to ``n``. If it was counted as closed, it gets frames again."""
+        counted_as_closed = request.get("page", "") not in self._pages
+        page = self._page(request)
+        page.read = max(page.read, int(request.get("n", 0)))
         if counted_as_closed:
             page.shown = True
             self._send_full()
             self._tick_later()
 
-    def _page(self, asked: dict[str, Any]) -> Page:
+    def _page(self, request: dict[str, Any]) -> Page:
+        """Returns the page that has sent this request, and adds it if it is new. A page keeps the cluster alive."""
         if self._writer is not None:
             self._network = self._network_ref()
-        return self._pages.setdefault(str(asked.get("page", "")), Page(self._sequence))
+        return self._pages.setdefault(_page_id(request), Page(self._sequence))
 
-    # -- to the pages --------------------------------------------------------------------------------------------
+    # -- messages to the pages -----------------------------------------------------------------------------------
 
     def _send_full(self) -> None:
         network = self._shown_network
         if network is not None and self._writer is not None:
             self._send_frame(self._writer.full(network))
-        elif self._last is not None:
-            self._send_frame(self._last)
+        elif self._final_frame is not None:
+            self._send_frame(self._final_frame)
 
     def _send_frame(self, frame: Frame) -> None:
+        """Numbers a frame and sends it. A full frame also gets the facts that only the widget has."""
         self._sequence += 1
         frame["n"] = self._sequence
         if "meta" in frame:
-            frame["meta"]["cluster"] = self._cluster
+            frame["meta"]["cluster"] = self._heading
             frame["script"] = list(self._actions.lines)
             if self._fork is not None:
-                frame.update(fork=self._forks, original=self._fork.original_index)
+                frame.update(fork=self._fork_count, original=self._fork.original_index)
             if self._writer is not None:
                 frame["meta"].update(
                     writes=frame["meta"]["machine"] in actions.MACHINES, note=old_kernels.kernel_note()
                 )
         if self._writer is not None:
-            self._writer.sent(frame)
+            self._writer.mark_sent(frame)
         self._sent_at = time.monotonic()
         self.send(frame)
 
     def send(self, content: Any, buffers: Any = None) -> None:
-        """Send a message to the pages, as plain JSON: marimo would show a ``PeerId`` as an object."""
+        """Sends a message to the pages, as plain JSON: marimo would show a ``PeerId`` as an object."""
         super().send(json.loads(json.dumps(content)), buffers)
 
-    def _send_past(self, pieces: Iterator[dict[str, Any]], back: dict[str, Any]) -> None:
-        """Send one piece now and the others later, so that the cluster can run in between."""
+    def _send_past(self, pieces: Iterator[dict[str, Any]], address: dict[str, Any]) -> None:
+        """Sends one piece now and the others later, so that the cluster can run in between."""
         piece = next(pieces, None)
         if piece is not None and self.comm is not None:
-            self.send({**piece, **back})
-            asyncio.get_running_loop().call_later(BREATH, self._send_past, pieces, back)
+            self.send({**piece, **address})
+            asyncio.get_running_loop().call_later(PIECE_INTERVAL, self._send_past, pieces, address)
 
     @property
     def _watched(self) -> bool:
-        for name, page in list(self._pages.items()):
-            if page.shown and self._sequence - page.read > UNREAD:
-                del self._pages[name]
+        """Whether the widget is visible on a page. Drops the pages that have stopped confirming frames."""
+        for page_id, page in list(self._pages.items()):
+            if page.shown and self._sequence - page.read > MOST_UNREAD:
+                del self._pages[page_id]
         return any(page.shown for page in self._pages.values())
 
     def _tick_later(self, after: float = 0.0) -> None:
         if self._handle is None and self._writer is not None:
-            self._handle = asyncio.get_running_loop().call_later(after, _tick, weakref.ref(self))
+            self._handle = asyncio.get_running_loop().call_later(after, _tick_if_alive, weakref.ref(self))
 
     def _cancel_tick(self) -> None:
         if self._handle is not None:
@@ -284,7 +316,7 @@ class Live(FollowingWidget):
             self._handle = None
 
     def _tick(self) -> None:
-        """Send what is new, and plan the next tick."""
+        """Sends what is new, and plans the next tick unless no page is visible or the cluster has ended."""
         self._handle = None
         network = self._network_ref()
         if network is None or self._writer is None or self.comm is None:
@@ -294,44 +326,44 @@ class Live(FollowingWidget):
             return
         began = cpu_time()
         frame = self._writer.delta(network if self._fork is None else self._fork.cluster)
-        if frame is not None and (frame["news"] or time.monotonic() - self._sent_at >= IDLE * 0.9):
+        if frame is not None and (frame["news"] or time.monotonic() - self._sent_at >= IDLE_INTERVAL * 0.9):
             self._send_frame(frame)
         if network.view(wires=False)["ended"]:  # keep the last state, but not the cluster
-            self._last = self._writer.full(network)
-            self._last["meta"].update(writes=False, note="")
+            self._final_frame = self._writer.full(network)
+            self._final_frame["meta"].update(writes=False, note="")
             self._refresh_stills(network, now=True)
             self._network = self._writer = None
             return
         took = cpu_time() - began
         self._refresh_stills(network)
-        self._tick_later(max(FRAME - took, min(took * SHARE, LONGEST_BREAK)))
+        self._tick_later(max(FRAME_INTERVAL - took, min(took * BREAK_FACTOR, LONGEST_BREAK)))
 
     def close(self) -> None:
-        """Remove the widget from all pages."""
+        """Removes the widget from all pages."""
         self._cancel_tick()
         if self._writer is not None:
             self._leave_shown()
         self._network = self._writer = None
         super().close()
 
-    # -- without a kernel ----------------------------------------------------------------------------------------
+    # -- the still picture for a saved notebook ------------------------------------------------------------------
 
     def __repr__(self) -> str:
         network = self._network_ref()
         return f"<{type(self).__name__} of {'a cluster that has ended' if network is None else repr(network)}>"
 
-    def _replace_still(self, drawn: dict[str, str]) -> None:
-        if drawn != self._drawn and any(page.saves for page in self._pages.values()):
-            self.send({"k": "still", "data": drawn})
-        super()._replace_still(drawn)
+    def _replace_still(self, output: dict[str, str]) -> None:
+        if output != self._drawn and any(page.saves for page in self._pages.values()):
+            self.send({"k": "still", "data": output})
+        super()._replace_still(output)
 
     def _still(self) -> tuple[str, str] | None:
         network = self._network_ref()
         return None if network is None else (still.text(network), still.picture(network, self.parts))
 
 
-def _receive(widget: Live, content: dict[str, Any], buffers: Any) -> None:
-    """Hand a message from a page over to the cluster's event loop. Runs on any thread."""
+def _post_to_loop(widget: LiveWidget, content: dict[str, Any], buffers: Any) -> None:
+    """Hands a message from a page over to the cluster's event loop. Runs on any thread."""
     network = widget._network_ref()
     if network is None:
         widget._receive(content)
@@ -342,15 +374,19 @@ def _receive(widget: Live, content: dict[str, Any], buffers: Any) -> None:
         widget.send({"k": "error", "id": content.get("id"), "text": str(error)})
 
 
-def _name_of(cluster: Network) -> str:
-    """The variable that holds the cluster in the notebook, and what it is: ``shop: 5 peers, seed 7``."""
+def _title_of(cluster: Network) -> str:
+    """Returns the cluster's variable in the notebook and a short description: ``shop: 5 peers, seed 7``."""
     shell, timeline = jupyter_shell(), cluster.timeline
     variables = {} if shell is None else shell.user_ns
     names = [name for name, value in variables.items() if value is cluster and not name.startswith("_")]
     return ": ".join([*names[:1], f"{counted(len(timeline.peers), 'peer')}, seed {timeline.meta.get('seed')}"])
 
 
-def _tick(ref: weakref.ref[Live]) -> None:
-    widget = ref()
+def _tick_if_alive(widget_ref: weakref.ref[LiveWidget]) -> None:
+    widget = widget_ref()
     if widget is not None:
         widget._tick()
+
+
+def _page_id(request: dict[str, Any]) -> str:
+    return str(request.get("page", ""))

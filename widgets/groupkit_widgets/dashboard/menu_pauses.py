@@ -1,7 +1,7 @@
-"""Pauses the clock while somebody reads the menu of a message.
+"""Pauses the clock while the menu of a message is open.
 
-A page may disappear without notice, for example when the browser is closed. So it renews its pause every second; a page
-that did not do so for ``LEASE`` seconds of wall time pauses nothing any more.
+A page may disappear without notice, for example when the browser is closed. So a pause is a lease: the page renews it
+every second, and it ends after ``LEASE`` seconds of wall time without a renewal.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ if TYPE_CHECKING:
     from groupkit import Network
 
 LEASE = 6.0  # seconds of wall time
-LATE = 1.0  # the event loop was blocked for so long: then no page could renew its pause
+LATE = 1.0  # seconds: a check that is later shows that the event loop was blocked, so no page could renew its pause
 
-Reader = tuple[str, str]  # id of the widget, id of the page
+Menu = tuple[str, str]  # id of the widget, id of the page
 
 
 class MenuPauses:
@@ -25,64 +25,65 @@ class MenuPauses:
 
     def __init__(self, network: Network) -> None:
         self._network = weakref.ref(network)
-        self._holds: dict[Reader, Any] = {}  # what ``clock.hold()`` returned
-        self._until: dict[Reader, float] = {}
-        self._handle: asyncio.TimerHandle | None = None
+        self._holds: dict[Menu, Any] = {}  # what ``clock.hold()`` returned
+        self._lease_ends: dict[Menu, float] = {}  # in the time of the event loop
+        self._handle: asyncio.TimerHandle | None = None  # of the next check
 
-    def hold(self, reader: Reader) -> None:
-        """Pause the clock until ``release``. If the user has paused it too, it stays paused after that."""
+    def hold(self, menu: Menu) -> None:
+        """Pauses the clock until ``release``. If the user has paused it too, it stays paused after that."""
         network = self._network()
         if network is None:
             return
-        former = self._holds.get(reader)
+        former = self._holds.get(menu)
         if former is None or not former.holds:
-            self._holds[reader] = network.clock.hold()
-        self._until[reader] = asyncio.get_running_loop().time() + LEASE
+            self._holds[menu] = network.clock.hold()
+        self._lease_ends[menu] = asyncio.get_running_loop().time() + LEASE
         self._check_later()
 
-    def renew(self, reader: Reader) -> None:
-        """The menu is still open."""
-        if reader in self._until:
-            self._until[reader] = asyncio.get_running_loop().time() + LEASE
+    def renew(self, menu: Menu) -> None:
+        """Extends the lease of a menu that is still open."""
+        if menu in self._lease_ends:
+            self._lease_ends[menu] = asyncio.get_running_loop().time() + LEASE
 
-    def release(self, *readers: Reader) -> None:
-        """These menus are closed. Time goes on after the last one."""
-        for reader in readers:
-            if self._until.pop(reader, None) is not None:
-                self._holds.pop(reader).release()
-        if not self._until and self._handle is not None:
+    def release(self, *menus: Menu) -> None:
+        """Ends the pauses of these menus. The clock goes on when no menu is left."""
+        for menu in menus:
+            if self._lease_ends.pop(menu, None) is not None:
+                self._holds.pop(menu).release()
+        if not self._lease_ends and self._handle is not None:
             self._handle.cancel()
             self._handle = None
 
-    def release_widget(self, widget: str) -> None:
-        """Close the menus of a widget on all pages."""
-        self.release(*[reader for reader in self._until if reader[0] == widget])
+    def release_widget(self, widget_id: str) -> None:
+        """Ends the pauses of a widget's menus on all pages."""
+        self.release(*[(widget, page) for widget, page in self._lease_ends if widget == widget_id])
 
     def _check_later(self) -> None:
-        if self._handle is None and self._until:
-            loop, due = asyncio.get_running_loop(), min(self._until.values())
-            self._handle = loop.call_later(max(0.0, due - loop.time()), _check, weakref.ref(self), due)
+        if self._handle is None and self._lease_ends:
+            loop, due = asyncio.get_running_loop(), min(self._lease_ends.values())
+            self._handle = loop.call_later(max(0.0, due - loop.time()), _check_if_alive, weakref.ref(self), due)
 
     def _check(self, due: float) -> None:
+        """Ends the pauses whose lease has run out. ``due`` is the time for which this check was planned."""
         self._handle = None
         now = asyncio.get_running_loop().time()
         if now > due + LATE:
-            self._until = dict.fromkeys(self._until, now + LEASE)
-        self.release(*[reader for reader, until in self._until.items() if until <= now])
+            self._lease_ends = dict.fromkeys(self._lease_ends, now + LEASE)
+        self.release(*[menu for menu, end in self._lease_ends.items() if end <= now])
         self._check_later()
 
 
-def _check(ref: weakref.ref[MenuPauses], due: float) -> None:
+def _check_if_alive(ref: weakref.ref[MenuPauses], due: float) -> None:
     pauses = ref()
     if pauses is not None:
         pauses._check(due)
 
 
-_all: WeakKeyDictionary[Network, MenuPauses] = WeakKeyDictionary()
+_pauses_by_network: WeakKeyDictionary[Network, MenuPauses] = WeakKeyDictionary()
 
 
 def pauses_of(network: Network) -> MenuPauses:
-    """The open menus that pause this network."""
-    if network not in _all:
-        _all[network] = MenuPauses(network)
-    return _all[network]
+    """Returns the open menus that pause this network."""
+    if network not in _pauses_by_network:
+        _pauses_by_network[network] = MenuPauses(network)
+    return _pauses_by_network[network]

@@ -1,11 +1,15 @@
-"""Answers to a page whose user looks back: rows older than it holds, messages and ballots around a time."""
+"""Answers to the queries of a page that shows an earlier time: older rows, and messages and ballots around that time.
+
+A page holds only the newest part of a run. It gets and sends times rounded to microseconds.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from operator import itemgetter
+from typing import TYPE_CHECKING
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.ballots import with_ballots
@@ -20,83 +24,109 @@ from groupkit.timeline.pictures.json_data import (
 
 if TYPE_CHECKING:
     from groupkit import Network
+    from groupkit.sim.recorder import Row
 
 ROWS_A_PIECE = 4000  # in one message: between two of them the cluster goes on
 ROWS_BEFORE = 2000  # so many more than were asked for, since users look back step by step
 MESSAGES_A_PIECE = 2000
 ROWS_AROUND = 1000  # on either side of the time whose ballots are asked for
 MESSAGES_AROUND = 5000  # likewise: so many are searched for answers to candidates
-AROUND = 2.0  # virtual seconds of messages before the time that is looked at
+SECONDS_BEFORE = 2.0  # virtual seconds of messages before the time that is looked at
+ROUNDING = 5e-7  # seconds by which a time from a page may be too early
+
+_row_time = itemgetter(0)  # of (time, kind, peer, ...)
+_sent_time = itemgetter(1)  # of (number, sent, arrival, source, destination, message)
 
 
-def past_rows(network: Network, wanted: float, until: float) -> Iterator[Frame]:
-    """All rows from before ``wanted`` up to and at ``until`` (virtual seconds), in pieces. The first has the state
-    before them; the last is marked."""
+def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
+    """Yields all rows from a little before ``time`` up to and at ``until`` (virtual seconds), in pieces.
+
+    The first piece also has the state before these rows. In the last piece, ``last`` is true.
+    """
     recorder = network.recorder
     kept = recorder.rows
-    end = bisect_right(kept, round(until, 6), key=lambda row: round(row[0], 6))
-    first = bisect_left(kept, wanted, hi=end, key=lambda row: row[0])
-    first = max(0, first - ROWS_BEFORE)
+    end = bisect_right(kept, round(until, 6), key=lambda row: round(_row_time(row), 6))
+    first = max(0, bisect_left(kept, time, hi=end, key=_row_time) - ROWS_BEFORE)
     state = RunState.after(kept[:first], sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta))
-    start = kept[first][0] if first < len(kept) else 0.0
-    piece = {**beginning(state, recorder, start), "since": start if first else network.timeline.start, "until": until}
+    start = _row_time(kept[first]) if first < len(kept) else 0.0
+    header = {**beginning(state, recorder, start), "since": start if first else network.timeline.start, "until": until}
     chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
-    since = chosen[0][0] if chosen else until
-    timed = with_timers(chosen, recorder, since, until + 5e-7, state)  # ``until`` was rounded
-    writer, last = RowWriter(state), False
-    while not last:
-        rows = list(islice(timed, ROWS_A_PIECE))
-        last = len(rows) < ROWS_A_PIECE
-        yield {"k": "past", **piece, "rows": list(writer.as_json(rows)), "last": last}
-        piece = {}
+    since = _row_time(chosen[0]) if chosen else until
+    remaining = with_timers(chosen, recorder, since, until + ROUNDING, state)
+    writer, is_last = RowWriter(state), False
+    while not is_last:
+        rows = list(islice(remaining, ROWS_A_PIECE))
+        is_last = len(rows) < ROWS_A_PIECE
+        yield {"k": "past", **header, "rows": list(writer.as_json(rows)), "last": is_last}
+        header = {}
 
 
-def messages_around(network: Network, wanted: float) -> Frame:
-    """The messages around a time: those sent from a little before it on, and their fates."""
+def messages_around(network: Network, time: float) -> Frame:
+    """Returns the messages that were sent from a little before ``time`` on, and their fates.
+
+    They are complete between the times ``from`` and ``to``. ``to`` is None if they reach up to now.
+    """
     recorder = network.recorder
     sent = recorder.messages
-    first = bisect_left(sent, wanted - AROUND, key=lambda one: one[1])
-    place = bisect_left(sent, wanted, key=lambda one: one[1])
-    first = max(first, place - MESSAGES_A_PIECE // 2)
+    middle = bisect_left(sent, time, key=_sent_time)
+    first = max(bisect_left(sent, time - SECONDS_BEFORE, key=_sent_time), middle - MESSAGES_A_PIECE // 2)
     chosen = sent[first : first + MESSAGES_A_PIECE]
-    last = first + len(chosen)
+    end = first + len(chosen)
     return {
         "k": "mail",
-        "from": round(chosen[0][1], 6) if chosen and (first or recorder.dropped_messages) else 0.0,
-        "to": round(sent[last][1], 6) if last < len(sent) else None,
+        "from": round(_sent_time(chosen[0]), 6) if chosen and (first or recorder.dropped_messages) else 0.0,
+        "to": round(_sent_time(sent[end]), 6) if end < len(sent) else None,
         **messages_as_json(chosen, recorder, brief=False),
     }
 
 
-def ballots_around(network: Network, wanted: float, peers: Iterable[str]) -> Frame:
-    """The answers that candidates had around a time: rows ``[time, "ballot", peer, [pre-vote?, for, against]]``.
+def ballots_around(network: Network, time: float, peers: Iterable[str]) -> Frame:
+    """Returns the votes of candidates around ``time``, as rows ``[time, "ballot", peer, [pre-vote?, for, against]]``.
 
-    ``peers``: the candidates at that time. Each has a row up to it, with None where the recorder dropped the answers.
+    ``peers`` are the candidates at that time. Each of them gets a row at or before it. That row ends with None if the
+    recorder has dropped the votes.
     """
-    recorder = network.recorder
-    rows, sent, now = recorder.rows, recorder.messages, network.clock.now
-    place = bisect_right(rows, wanted + 5e-7, key=lambda row: row[0])  # ``wanted`` was rounded
-    first, last, high = max(0, place - ROWS_AROUND), min(place + ROWS_AROUND, len(rows)), now
-    middle = bisect_right(sent, wanted, key=lambda one: one[1])
-    if middle > MESSAGES_AROUND:
-        first = max(first, bisect_left(rows, sent[middle - MESSAGES_AROUND][1], hi=place, key=lambda row: row[0]))
-    if middle + MESSAGES_AROUND < len(sent):
-        high = sent[middle + MESSAGES_AROUND][1]
-    if last < len(rows):
-        high = min(high, rows[last][0])
-    first = min(first, _candidates_since(rows, place, set(peers)))
-    stretch = [row for row in rows[first:last] if row[0] <= high]
-    found = [[round(row[0], 6), *row[1:]] for row in with_ballots(stretch, recorder, high) if row[1] == "ballot"]
-    low = min(wanted, round(stretch[0][0], 6)) if stretch else wanted
-    known = {row[2] for row in found if row[0] <= wanted}
-    unknown = [[low, "ballot", peer, None] for peer in peers if peer not in known]
-    return {"k": "ballots", "from": low, "to": max(wanted, high), "rows": [*unknown, *found]}
+    rows, until = _rows_for_ballots(network, time, set(peers))
+    since = min(time, round(_row_time(rows[0]), 6)) if rows else time
+    ballots = [
+        [round(when, 6), kind, *details]
+        for when, kind, *details in with_ballots(rows, network.recorder, until)
+        if kind == "ballot"
+    ]
+    with_ballot = {peer for when, _, peer, _ in ballots if when <= time}
+    unknown = [[since, "ballot", peer, None] for peer in peers if peer not in with_ballot]
+    return {"k": "ballots", "from": since, "to": max(time, until), "rows": [*unknown, *ballots]}
 
 
-def _candidates_since(rows: list[Any], place: int, peers: set[str]) -> int:
-    """The place from which on, up to ``place``, each of these peers was a candidate; 0 if the recorder dropped it."""
-    while place and peers:
-        place -= 1
-        if rows[place][1] == "election":
-            peers.discard(rows[place][2])
-    return place
+def _rows_for_ballots(network: Network, time: float, candidates: set[str]) -> tuple[list[Row], float]:
+    """Returns the rows around ``time`` in which ballots are counted, and the time at which that stretch ends.
+
+    ``ROWS_AROUND`` and ``MESSAGES_AROUND`` bound the stretch, but it always includes the elections of ``candidates``.
+    """
+    rows, sent, until = network.recorder.rows, network.recorder.messages, network.clock.now
+    middle_row = bisect_right(rows, time + ROUNDING, key=_row_time)
+    middle_message = bisect_right(sent, time, key=_sent_time)
+    first, end = max(0, middle_row - ROWS_AROUND), min(middle_row + ROWS_AROUND, len(rows))
+    if middle_message > MESSAGES_AROUND:
+        earliest = _sent_time(sent[middle_message - MESSAGES_AROUND])
+        first = max(first, bisect_left(rows, earliest, hi=middle_row, key=_row_time))
+    if middle_message + MESSAGES_AROUND < len(sent):
+        until = _sent_time(sent[middle_message + MESSAGES_AROUND])
+    if end < len(rows):
+        until = min(until, _row_time(rows[end]))
+    first = min(first, _start_of_elections(rows, middle_row, candidates))
+    return [row for row in rows[first:end] if _row_time(row) <= until], until
+
+
+def _start_of_elections(rows: list[Row], position: int, candidates: set[str]) -> int:
+    """Goes back from ``position`` until each candidate has begun an election, and returns the position of that row.
+
+    Returns 0 if the recorder has dropped such a row.
+    """
+    missing = set(candidates)
+    while position and missing:
+        position -= 1
+        match rows[position]:
+            case (_, "election", peer, _, _, _):
+                missing.discard(peer)
+    return position

@@ -1,7 +1,8 @@
-"""Which moment the saved picture of a live widget shows.
+"""Decides which moment the saved picture of a live widget shows.
 
-Of the widgets of one kind and one cluster, the one that was shown last follows the cluster. Each earlier one goes back
-to its own moment, of which the text beside it speaks: the end of its cell, or what came of the last click in it.
+A notebook may show the same kind of widget for the same cluster in several cells. Only the picture of the widget that
+was shown last follows the cluster. Each earlier picture goes back to its *own moment*, which the text beside it
+describes: the end of its cell, or the outcome of the last click in that widget.
 """
 
 from __future__ import annotations
@@ -20,68 +21,77 @@ Parts = tuple[str, ...]
 
 REDRAW = 1.0  # seconds of wall time between two pictures, without a click or the end of a cell
 
-_newest: weakref.WeakKeyDictionary[Network, weakref.WeakValueDictionary[Parts, FollowingWidget]]
+# The widget that was shown last, for each cluster and each kind of widget.
+_newest: weakref.WeakKeyDictionary[Network, weakref.WeakValueDictionary[Parts, SavedClusterWidget]]
 _newest = weakref.WeakKeyDictionary()
 
 
-class FollowingWidget(SavedWidget):
-    """A widget of a cluster. It calls ``_clicked`` after each action, and ``_refresh_stills`` while it is watched."""
+class SavedClusterWidget(SavedWidget):
+    """A widget whose saved picture shows a cluster.
+
+    A subclass calls ``_clicked`` after each action, and ``_refresh_stills`` while it is visible.
+    """
 
     parts: ClassVar[Parts] = ()  # what it shows, and so its kind
 
     def __init__(self, network: Network, **options: Any) -> None:
         self._network_ref = weakref.ref(network)
-        self._own: dict[str, str] | None = None  # the picture of its own moment
-        self._in_its_cell = False  # the cell that shows it has not ended
-        self._clicked_at: int | None = None  # the number of recorded calls after the last click, until a cell ends
-        self._redraw_at = -math.inf
-        self._rows_drawn = -1
+        self._own_picture: dict[str, str] | None = None  # the picture of its own moment
+        self._in_its_cell = False  # whether the cell that shows it is still running
+        self._calls_at_click: int | None = None  # how many calls were recorded after the last click, until a cell ends
+        self._redraw_at = -math.inf  # the earliest wall time for the next picture
+        self._rows_drawn = -1  # how many rows were recorded at the last picture
         super().__init__(**options)
 
-    def _followers(self) -> weakref.WeakValueDictionary[Parts, FollowingWidget]:
+    def _newest_by_parts(self) -> weakref.WeakValueDictionary[Parts, SavedClusterWidget]:
+        """Returns the widgets of this cluster that were shown last, one of each kind."""
         network = self._network_ref()
-        none: weakref.WeakValueDictionary[Parts, FollowingWidget] = weakref.WeakValueDictionary()
-        return none if network is None else _newest.setdefault(network, none)
+        empty: weakref.WeakValueDictionary[Parts, SavedClusterWidget] = weakref.WeakValueDictionary()
+        return empty if network is None else _newest.setdefault(network, empty)
 
     def _ipython_display_(self) -> None:
         super()._ipython_display_()
-        followers = self._followers()
-        earlier = followers.get(self.parts)
+        newest = self._newest_by_parts()
+        earlier = newest.get(self.parts)
         if earlier is not None and earlier is not self:
-            earlier._stop_following()
-        followers[self.parts] = self
-        self._own, self._in_its_cell = self._drawn, True
+            earlier._back_to_own_moment()
+        newest[self.parts] = self
+        self._own_picture, self._in_its_cell = self._drawn, True
 
-    def _stop_following(self) -> None:
-        self._in_its_cell, self._clicked_at = False, None
-        if self._own is not None and self._drawn is not None:
-            self._replace_still(self._own)
+    def _back_to_own_moment(self) -> None:
+        self._in_its_cell, self._calls_at_click = False, None
+        if self._own_picture is not None and self._drawn is not None:
+            self._replace_still(self._own_picture)
 
     def _update_still(self) -> None:
         network = self._network_ref()
         if network is None:
             return
-        own = self._in_its_cell or self._clicked_at == len(network.recorder.inputs)  # no cell has acted since
-        in_a_box = not self._shown
-        if own or in_a_box or self._followers().get(self.parts) is self:
+        click_was_last_call = self._calls_at_click == len(network.recorder.inputs)
+        is_own_moment = self._in_its_cell or click_was_last_call
+        in_a_box = not self._shown  # no cell has shown it by itself
+        if is_own_moment or in_a_box or self._newest_by_parts().get(self.parts) is self:
             super()._update_still()
-        if own:
-            self._own = self._drawn
+        if is_own_moment:
+            self._own_picture = self._drawn
 
     def _cell_ended(self) -> None:
-        self._clicked_at = None
+        self._calls_at_click = None
         self._update_still()
         self._in_its_cell = False
 
-    def _clicked(self, network: Network, *, acted: bool) -> None:
-        """``acted``: on the group; otherwise only on its clock."""
-        if acted:
-            self._clicked_at = len(network.recorder.inputs)
+    def _clicked(self, network: Network, *, on_group: bool) -> None:
+        """Lets the next refresh draw again. ``on_group`` is false for a click that has only changed the clock."""
+        if on_group:
+            self._calls_at_click = len(network.recorder.inputs)
         self._redraw_at, self._rows_drawn = -math.inf, -1
 
     def _refresh_stills(self, network: Network, *, now: bool = False) -> None:
-        """Draw again if something has happened: the notebook may be saved at any time."""
+        """Draws the pictures again if something has happened: the notebook may be saved at any time.
+
+        This happens at most every ``REDRAW`` seconds, unless ``now`` is true.
+        """
         if now or (network.recorder.count != self._rows_drawn and time.monotonic() >= self._redraw_at):
-            for widget in dict.fromkeys([self, *self._followers().values()]):
+            for widget in dict.fromkeys([self, *self._newest_by_parts().values()]):
                 widget._update_still()
             self._redraw_at, self._rows_drawn = time.monotonic() + REDRAW, network.recorder.count

@@ -1,4 +1,4 @@
-"""What a saved notebook shows of a live widget where no kernel runs: a still picture, and the same as text."""
+"""Draws a live widget for a saved notebook without a kernel: a still picture, and the same as text."""
 
 from __future__ import annotations
 
@@ -14,35 +14,45 @@ if TYPE_CHECKING:
     from groupkit import Network
     from groupkit.timeline.analysis.state import PeerState
 
-SHOWN = 60.0  # virtual seconds, the newest
-MOST = 26  # peers in the text
+SECONDS_SHOWN = 60.0  # the plot shows the newest virtual seconds
+MOST_PEERS = 26  # in the text
 
 
 def picture(network: Network, parts: tuple[str, ...]) -> str:
-    """The ring, if ``parts`` has the topology; beside it, or alone, the plot over time."""
+    """Returns an SVG with the ring if ``parts`` has the topology, and with the plot if it has another part."""
     ring = "topology" in parts
     timeline = network.timeline
-    return still.still(timeline, ring=ring, plot=not ring or len(parts) > 1, since=timeline.end - SHOWN)
+    return still.still(timeline, ring=ring, plot=not ring or len(parts) > 1, since=timeline.end - SECONDS_SHOWN)
 
 
 def text(network: Network) -> str:
-    """A few lines for where no picture can be shown. What the protocol does not have is left out."""
+    """Returns the state of the cluster in a few lines. What the protocol does not have is left out."""
     timeline, ended = network.timeline, network.view(wires=False)["ended"]
-    certain, off = recorded(timeline.recorder).certain, rules_note(timeline.meta)
+    certain = recorded(timeline.recorder).certain  # what the protocol has, even before the first row about it
     peers = present_of(timeline.recorder).peers()
+    headline = f"{counted(len(peers), 'peer')} at {timeline.end:.2f} s"
     leaders = [f"{name} leads{_term(peer)}" for name, peer in peers.items() if peer.role == "leader"]
-    facts = [f"{counted(len(peers), 'peer')} at {timeline.end:.2f} s"]
-    facts += [", ".join(leaders) or "no leader"] if leaders or "leader" in certain else []
-    lines = [": ".join(facts) + (f"; ended: {ended}" if ended else "")]
-    for name, peer in list(peers.items())[:MOST]:
-        facts = [f"committed {peer.committed}, log {peer.log.last}"] if "log" in certain or peer.log.last else []
-        if peer.role != "down":
-            facts += [f"{name} {value_text(value)}" for name, value in peer.values if name not in ("role", "term")]
-        role = "up" if peer.role == "peer" else peer.role or "follower"
-        lines.append(", ".join([f"  {name}: {role}{_term(peer, ',')}", *facts]))
-    lines += [f"  … {len(peers) - MOST} more"] if len(peers) > MOST else []
-    lines += [f"  {note}" for note in (off, timeline.origin) if note]
-    return "\n".join([*lines, "(the last state)" if ended else "(a live picture: run the notebook to see it move)"])
+    if leaders or "leader" in certain:
+        headline += f": {', '.join(leaders) or 'no leader'}"
+    if ended:
+        headline += f"; ended: {ended}"
+    lines = [headline]
+    lines += [_peer_line(name, peer, "log" in certain) for name, peer in list(peers.items())[:MOST_PEERS]]
+    if len(peers) > MOST_PEERS:
+        lines.append(f"  … {len(peers) - MOST_PEERS} more")
+    lines += [f"  {note}" for note in (rules_note(timeline.meta), timeline.origin) if note]
+    lines.append("(the last state)" if ended else "(a live picture: run the notebook to see it move)")
+    return "\n".join(lines)
+
+
+def _peer_line(name: str, peer: PeerState, has_log: bool) -> str:
+    role = "up" if peer.role == "peer" else peer.role or "follower"
+    facts = [f"  {name}: {role}{_term(peer, ',')}"]
+    if has_log or peer.log.last:
+        facts.append(f"committed {peer.committed}, log {peer.log.last}")
+    if peer.role != "down":
+        facts += [f"{key} {value_text(value)}" for key, value in peer.values if key not in ("role", "term")]
+    return ", ".join(facts)
 
 
 def _term(peer: PeerState, comma: str = "") -> str:

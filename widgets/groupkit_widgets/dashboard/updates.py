@@ -1,6 +1,16 @@
-"""What the live widgets send to the browser: first everything, then what is new.
+"""``FrameWriter``: writes the frames that a live widget sends to its pages, first everything and then what is new.
 
-The format is that of ``groupkit/timeline/pictures/json_data.py``.
+The writer keeps a *mark* in each of the recorder's lists: how far it has read. ``full`` resets the marks, and
+``delta`` sends what was added after them. A frame is bounded however long the run is: a full frame has only the newest
+rows and messages, and a page asks ``past.py`` for older ones.
+
+``groupkit/timeline/pictures/json_data.py`` describes the keys of a frame. A live frame also has these:
+
+- ``pace`` (-1 for infinity), ``paused``, ``ended``, and ``faults``: the seed of the random faults, or None.
+- ``broken``: whether ``recover`` has anything to do. ``writing``: whether a clicked write has no outcome yet.
+- ``obstacle``: why the group makes no progress, or "". ``elected``: whether a new leader still lacks followers.
+- ``mail``: the time from which the messages are complete. ``oldest``: the earliest time that the recorder has.
+- ``news``: false if only time has passed.
 """
 
 from __future__ import annotations
@@ -8,6 +18,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_left
 from collections.abc import Callable, Iterable
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.network import run_of
@@ -33,60 +44,70 @@ from groupkit.timeline.recording import Recording
 
 if TYPE_CHECKING:
     from groupkit import Network
-    from groupkit.sim.recorder import Recorder, Row
+    from groupkit.sim.recorder import Recorder, Row, Sent
 
 ROWS_AT_ONCE = 1500  # for more new rows than that, a full frame is cheaper
 ROWS_AT_START = 4000  # in a full frame
 TIMERS_AT_START = 4000  # likewise
-MESSAGES_AT_ONCE = 200
+MESSAGES_AT_ONCE = 200  # the newest ones, in any frame
 SENTENCES_AT_START = 150
+LIVE_KINDS = ("timer", "ballot", "progress", "machine")  # rows that are made from the present state of a peer
 FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle")  # a change of one is news
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
 _BASES = Reading(lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)))
 
+_row_time, _row_kind = itemgetter(0), itemgetter(1)  # of (time, kind, peer, ...)
+_sent_number, _sent_time = itemgetter(0), itemgetter(1)  # of (number, sent, arrival, source, destination, message)
+_input_time = itemgetter(1)  # of (events run before it, time, verb, ...)
+
 
 class FrameWriter:
     """Writes the frames of one widget: ``full()`` has everything, ``delta()`` what is new since the frame before.
 
-    It refers neither to the network nor to its recorder, so that a widget keeps no cluster alive.
+    ``says`` adds the sentences of the feed, and ``messages`` the messages. The writer refers neither to the network nor
+    to its recorder, so that a widget keeps no cluster alive.
     """
 
     def __init__(self, network: Network, *, says: bool, messages: bool, writing: Callable[[], bool] = bool) -> None:
         network.recorder  # noqa: B018 - refuses a network without exactly one group, or without a record
-        self._says = says
+        self._with_feed = says
         self._writing = writing  # whether a write that was clicked has no outcome yet
-        self._messages = messages
+        self._with_messages = messages
         self._broken = False  # whether ``recover`` has anything to do
-        self._mark = self._message_mark = self._input_mark = self._found_mark = 0
+        self._row_mark = self._message_mark = self._input_mark = self._finding_mark = 0
         self._history = History()  # what was found in the run when the last frame was made
         self._peers: set[str] = set()  # of the last full frame
-        self._rows = RowWriter(RunState(()))
-        self._flying: dict[int, float] = {}  # number -> arrival, of messages on their way
-        self._copies: set[int] = set()  # those of them that were sent as extra copies
-        self._live: dict[str, tuple[Any, ...]] = {}
+        self._row_writer = RowWriter(RunState(()))
+        self._in_flight: dict[int, float] = {}  # number -> arrival, of messages whose fate may still have to be sent
+        self._duplicates: set[int] = set()  # the messages in flight whose fate "duplicate" was sent already
+        self._live_values: dict[str, tuple[Any, ...]] = {}  # peer -> its last value for each of ``LIVE_KINDS``
         self._feed = FeedWriter({})
-        self._sent: tuple[Any, ...] = ()  # time and ``FLAGS`` of the last frame that was sent
+        self._last_time: float | None = None  # of the last frame that was sent
+        self._last_flags: tuple[Any, ...] = ()  # its ``FLAGS``
 
     def full(self, network: Network) -> Frame:
-        """Everything a new page needs."""
+        """Returns a frame with everything that a new page needs."""
         view, recorder = network.view(), network.recorder
         first = _first_shown(recorder, ROWS_AT_START)
         base, kept = _BASES.of(recorder, first), recorder.rows[first:]
-        self._peers, self._rows = set(view["peers"]), RowWriter(base)
-        self._mark = recorder.count
+        self._peers, self._row_writer = set(view["peers"]), RowWriter(base)
+        self._row_mark = recorder.count
         self._broken = _is_broken(network)
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
-        self._found_mark = len(history_of(recorder).changes)
-        self._live, self._flying, self._copies = {}, {}, set()
+        self._finding_mark = len(history_of(recorder).changes)
+        self._live_values, self._in_flight, self._duplicates = {}, {}, set()
         self._feed = FeedWriter({name: dict(peer.values) for name, peer in base.peers.items() if peer.values})
-        since = kept[0][0] if kept else view["now"]
-        self._input_mark = bisect_left(recorder.inputs, since, key=lambda entry: entry[1])
-        timed = newest_timers_from(recorder, view["now"], TIMERS_AT_START)
-        timers = with_timers(kept, recorder, since, view["now"], base)
-        rows = [row for row in timers if row[1] != "timer" or row[0] >= timed]
-        frame = self._frame(network, view, rows, self._newest(network), SENTENCES_AT_START)
+        since = _row_time(kept[0]) if kept else view["now"]
+        self._input_mark = bisect_left(recorder.inputs, since, key=_input_time)
+        timers_since = newest_timers_from(recorder, view["now"], TIMERS_AT_START)
+        rows = [
+            row
+            for row in with_timers(kept, recorder, since, view["now"], base)
+            if _row_kind(row) != "timer" or _row_time(row) >= timers_since
+        ]
+        frame = self._frame(network, view, rows, self._newest_messages(network), SENTENCES_AT_START)
         start = since if kept and (first or recorder.dropped_rows) else 0.0
         newest = recorder.sent[-MESSAGES_AT_ONCE:]
         return {
@@ -97,54 +118,58 @@ class FrameWriter:
             **beginning(base, recorder, start),
             "since": start,
             "oldest": network.timeline.start,
-            "mail": round(newest[0][1], 6) if len(newest) == MESSAGES_AT_ONCE else 0.0,
+            "mail": round(_sent_time(newest[0]), 6) if len(newest) == MESSAGES_AT_ONCE else 0.0,
         }
 
     def delta(self, network: Network) -> Frame | None:
-        """What is new, or None. ``news`` is false where only time has passed. If much is new, or there are other peers,
-        it is a full frame."""
+        """Returns a frame with what is new, or None if not even time has passed.
+
+        If much is new, or there are other peers, it returns a full frame.
+        """
         view, recorder = network.view(wires=False), network.recorder
-        self._mark, rows = recorder.since(self._mark)
-        again = view["peers"].keys() != self._peers or history_of(recorder) is not self._history
-        if len(rows) > ROWS_AT_ONCE or again:
+        self._row_mark, rows = recorder.since(self._row_mark)
+        must_start_again = view["peers"].keys() != self._peers or history_of(recorder) is not self._history
+        if len(rows) > ROWS_AT_ONCE or must_start_again:
             return self.full(network)
-        if self._mark % ROWS_AT_START < len(rows):  # now and then, so that the next full frame has little to read
+        if self._row_mark % ROWS_AT_START < len(rows):  # now and then, so that the next full frame has little to read
             _BASES.of(recorder, _first_shown(recorder, ROWS_AT_START))
-        if any(row[1] == "fault" for row in rows):
+        if "fault" in map(_row_kind, rows):
             self._broken = _is_broken(network)
         sent = recorder.sent[max(0, self._message_mark - recorder.dropped_messages) :]
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
         frame = self._frame(network, view, rows, sent[-MESSAGES_AT_ONCE:])
         if len(sent) > MESSAGES_AT_ONCE:
-            frame["mail"] = round(sent[-MESSAGES_AT_ONCE][1], 6)  # only from here on are the messages complete
-        flags = tuple(frame[name] for name in FLAGS)
-        frame["news"] = flags != self._sent[1:] or any(
-            frame[part] for part in ("rows", "found", "msgs", "fates", "says")
-        )
-        return frame if frame["news"] or frame["t"] != self._sent[0] else None
+            frame["mail"] = round(_sent_time(sent[-MESSAGES_AT_ONCE]), 6)
+        has_content = any(frame[key] for key in ("rows", "found", "msgs", "fates", "says"))
+        frame["news"] = has_content or _flags_of(frame) != self._last_flags
+        return frame if frame["news"] or frame["t"] != self._last_time else None
 
-    def sent(self, frame: Frame) -> None:
-        """``frame`` was sent."""
-        self._sent = (frame["t"], *(frame[name] for name in FLAGS))
+    def mark_sent(self, frame: Frame) -> None:
+        """Notes that ``frame`` was sent. The next ``delta`` compares its time and flags with those of this frame."""
+        self._last_time, self._last_flags = frame["t"], _flags_of(frame)
 
-    def _newest(self, network: Network) -> list[Any]:
-        """The last messages, and the earlier ones that are still on their way: one may have been delayed for long."""
-        sent = network.recorder.sent if self._messages else []
+    sent = mark_sent  # TEMPORARY
+
+    def _newest_messages(self, network: Network) -> list[Sent]:
+        """Returns the last messages, and earlier ones that are still on their way: a delay may be long."""
+        sent = network.recorder.sent if self._with_messages else []
         first = max(0, len(sent) - MESSAGES_AT_ONCE)
-        flying = {one.number for one in network.in_flight()} if first else set()
-        oldest = bisect_left(sent, min(flying), hi=first, key=lambda one: one[0]) if flying else first
-        return [*(one for one in sent[oldest:first] if one[0] in flying), *sent[first:]]
+        in_flight = {message.number for message in network.in_flight()} if first else set()
+        oldest = bisect_left(sent, min(in_flight), hi=first, key=_sent_number) if in_flight else first
+        delayed = [message for message in sent[oldest:first] if _sent_number(message) in in_flight]
+        return [*delayed, *sent[first:]]
 
     def _frame(
-        self, network: Network, view: Frame, rows: list[Row], sent: Iterable[Any], sentences: int | None = None
+        self, network: Network, view: Frame, rows: list[Row], sent: Iterable[Sent], sentences: int | None = None
     ) -> Frame:
+        """Returns a delta frame with these rows and messages, and with at most so many ``sentences``."""
         recorder, pace, obstacle = network.recorder, view["pace"], why_no_progress(network)
         inputs = recorder.inputs[self._input_mark :]
         self._input_mark = len(recorder.inputs)
         history = self._history = history_of(recorder)
-        found = dict.fromkeys(history.changes[self._found_mark :])
-        self._found_mark = len(history.changes)
-        says = self._feed.sentences(rows, inputs, sentences) if self._says else []
+        changed_findings = dict.fromkeys(history.changes[self._finding_mark :])
+        self._finding_mark = len(history.changes)
+        says = self._feed.sentences(rows, inputs, sentences) if self._with_feed else []
         if NO_LEADER in obstacle:
             _explain_elections(says, network, obstacle.partition("; ")[0])
         return {
@@ -158,83 +183,95 @@ class FrameWriter:
             "writing": self._writing(),
             "obstacle": obstacle,
             "elected": bool(not_yet_followed(network)),
-            "rows": [*self._rows.as_json(rows), *self._live_rows(view)],
-            "found": [history.found[number].as_json(number) for number in found],
-            "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._messages else [],
-            "late": self._late(rows) if self._messages else [],
+            "rows": [*self._row_writer.as_json(rows), *self._live_rows(view)],
+            "found": [history.found[number].as_json(number) for number in changed_findings],
+            "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._with_messages else [],
+            "late": self._delays(rows) if self._with_messages else [],
             "fates": self._fates(recorder, view["now"]),
             "origin": Recording(recorder).origin,
             "says": says,
         }
 
     def _live_rows(self, view: Frame) -> list[Any]:
-        """Rows for what the recorder does not hold, where it has changed."""
-        found: list[Any] = []
+        """Returns a row for each value of ``LIVE_KINDS`` that has changed. The recorder does not hold these."""
+        rows: list[Any] = []
         now = round(view["now"], 6)
         for name, peer in view["peers"].items():
-            was = self._live.get(name, (None, None, {}, ()))
-            is_now = (peer["timer"], peer["ballot"], peer["progress"], peer.get("machine", ()))
-            if was == is_now:
+            old_values = self._live_values.get(name, (None, None, {}, ()))
+            new_values = (peer["timer"], peer["ballot"], peer["progress"], peer.get("machine", ()))
+            if old_values == new_values:
                 continue
-            self._live[name] = is_now
-            for kind, before, after in zip(("timer", "ballot", "progress", "machine"), was, is_now):
+            self._live_values[name] = new_values
+            for kind, before, after in zip(LIVE_KINDS, old_values, new_values):
                 if before != after:
                     value = [round(time, 4) for time in after] if kind == "timer" and after is not None else after
-                    found.append([now, kind, name, value])
-        return found
+                    rows.append([now, kind, name, value])
+        return rows
 
-    def _new_messages(self, recorder: Recorder, sent: Iterable[Any], now: float, pace: float) -> list[Any]:
-        found = []
-        for one in recorder.opened(sent):
-            number, time, arrival = one[:3]
-            fate = recorder.fates.get(number)
-            found.append(message_as_json(one, recorder, arrival is None or (arrival - time) / pace > SLOW))
-            if (fate is None or fate[0] == "duplicate") and arrival is not None and arrival > now:
-                self._flying[number] = arrival
+    def _new_messages(self, recorder: Recorder, sent: Iterable[Sent], now: float, pace: float) -> list[Any]:
+        """Returns these messages as JSON, and notes which of them ``_fates`` has to look at."""
+        messages = []
+        for message in recorder.opened(sent):
+            number, time, arrival, _, _, _ = message
+            fate, _ = recorder.fates.get(number, (None, None))
+            with_text = arrival is None or (arrival - time) / pace > SLOW
+            messages.append(message_as_json(message, recorder, with_text))
+            if fate in (None, "duplicate") and arrival is not None and arrival > now:
+                self._in_flight[number] = arrival
             elif fate is not None:
-                self._flying[number] = -1.0
-        return found
+                self._in_flight[number] = -1.0  # its way has ended, so this frame sends its fate and drops it
+        return messages
 
-    def _late(self, rows: Iterable[Row]) -> list[list[Any]]:
-        found = late_as_json(rows)
-        for number, _, _, after in found:
-            if number in self._flying:
-                self._flying[number] = max(after, self._flying[number])
-        return found
+    def _delays(self, rows: Iterable[Row]) -> list[list[Any]]:
+        """Returns the delays of messages in these rows as JSON, and notes the new arrivals."""
+        delays = late_as_json(rows)
+        for number, _, _, arrival in delays:
+            if number in self._in_flight:
+                self._in_flight[number] = max(arrival, self._in_flight[number])
+        return delays
 
     def _fates(self, recorder: Recorder, now: float) -> list[Any]:
-        found = []
-        for number, arrival in list(self._flying.items()):
-            fate = recorder.fates.get(number)
-            copy = fate is not None and fate[0] == "duplicate"
-            if fate is not None and not (copy and number in self._copies):
-                found.append(fate_as_json(number, *fate))
-            if copy and arrival > now:  # it may be lost later
-                self._copies.add(number)
-            elif fate is not None or arrival <= now:
-                del self._flying[number]
-                self._copies.discard(number)
-        return found
+        """Returns the new fates of the messages in flight as JSON, and drops the messages whose way has ended."""
+        fates = []
+        for number, arrival in list(self._in_flight.items()):
+            fate, time = recorder.fates.get(number, ("", 0.0))
+            is_duplicate = fate == "duplicate"
+            if fate and not (is_duplicate and number in self._duplicates):
+                fates.append(fate_as_json(number, fate, time))
+            if is_duplicate and arrival > now:  # it may be lost later
+                self._duplicates.add(number)
+            elif fate or arrival <= now:
+                del self._in_flight[number]
+                self._duplicates.discard(number)
+        return fates
+
+
+def _flags_of(frame: Frame) -> tuple[Any, ...]:
+    return tuple(frame[name] for name in FLAGS)
 
 
 def _explain_elections(says: list[list[Any]], network: Network, obstacle: str) -> None:
-    """Add to the reason of each election since the last fault why nobody can win it."""
-    faults = (time for time, kind, *_ in reversed(run_of(network).world.history) if kind == "fault")
-    since = next(faults, 0.0)
+    """Adds to the sentence of each election since the last fault why no candidate can win it."""
+    fault_times = (time for time, kind, *_ in reversed(run_of(network).world.history) if kind == "fault")
+    last_fault = next(fault_times, 0.0)
     for sentence in says:
-        time, kind, _, text, *_ = sentence
-        if kind == "election" and time >= since:
-            sentence[3] = f"{text}; {obstacle}"
+        time, kind, peers, text, term = sentence
+        if kind == "election" and time >= last_fault:
+            sentence[:] = time, kind, peers, f"{text}; {obstacle}", term
 
 
 def _is_broken(network: Network) -> bool:
+    """Whether the network has a fault or a rule for messages, so that ``recover`` has something to do."""
     world = run_of(network).world
     return bool(world.rules) or any(repairs(world))
 
 
-def _first_shown(recorder: Recorder, left: int) -> int:
-    rows, place = recorder.rows, len(recorder.rows)
-    while place and left:
-        place -= 1
-        left -= rows[place][1] in SENT
-    return place
+def _first_shown(recorder: Recorder, count: int) -> int:
+    """Returns the position from which on the recorder has ``count`` rows that change a picture, or 0."""
+    rows, position = recorder.rows, len(recorder.rows)
+    while position and count:
+        position -= 1
+        kind = rows[position][1]  # not unpacked: this loop may read many rows
+        if kind in SENT:
+            count -= 1
+    return position

@@ -6,10 +6,12 @@ from collections.abc import Iterable
 from typing import ClassVar
 
 from groupkit import Network
-from groupkit_widgets.dashboard.live_widget import Live
+from groupkit_widgets.dashboard.live_widget import LiveWidget
+
+Live = LiveWidget  # TEMPORARY
 
 
-class Topology(Live):
+class Topology(LiveWidget):
     """The ring of peers with their links and messages.
 
     A click kills or restarts a peer, and cuts or heals a link. A lasso around some peers separates them by a partition.
@@ -18,63 +20,75 @@ class Topology(Live):
     parts: ClassVar[tuple[str, ...]] = ("topology",)
 
 
-class CommitPlot(Live):
-    """The figure of ``timeline.plot()``, live: leaders, the committed index and faults. A click shows the cluster as it
-    was at that time."""
+class CommitPlot(LiveWidget):
+    """The figure of ``timeline.plot()``, live: leaders, the committed index and faults.
+
+    A click shows the cluster as it was at that time.
+    """
 
     parts: ClassVar[tuple[str, ...]] = ("timeline",)
 
 
-class Leadership(Live):
-    """Who led when, and the faults. A click shows the cluster as it was at that time."""
+class Leadership(LiveWidget):
+    """A live plot of who led when, and of the faults. A click shows the cluster as it was at that time."""
 
     parts: ClassVar[tuple[str, ...]] = ("leadership",)
 
 
-class Logs(Live):
-    """The logs of all peers."""
+class Logs(LiveWidget):
+    """The logs of all peers, live."""
 
     parts: ClassVar[tuple[str, ...]] = ("logs",)
 
 
-class Feed(Live):
-    """The events and their reasons, as sentences."""
+class Feed(LiveWidget):
+    """The events of a cluster and their reasons, as sentences."""
 
     parts: ClassVar[tuple[str, ...]] = ("feed",)
 
 
-class Controls(Live):
-    """Pause, step and pace; write and heal; random faults and timings."""
+class Controls(LiveWidget):
+    """The controls of a cluster: pause, step and pace; write and heal; random faults and timings."""
 
     parts: ClassVar[tuple[str, ...]] = ("controls",)
 
 
-PANELS = {  # name -> part
+PANELS = {  # a name in ``show`` -> the name of the part in dashboard.js
     "ring": "topology", "logs": "logs", "timeline": "timeline", "messages": "spacetime", "feed": "feed",
     "commits": "timeline", "leadership": "timeline",
 }  # fmt: skip
 
 
-class Dashboard(Live):
-    """Watch a cluster and act on it: the ring of peers, and panels that a click opens.
-
-    ``show`` names the panels that are open at first, besides the ring: ``Dashboard(cluster, show=("ring", "logs"))``.
-    There are ``"logs"``, ``"timeline"`` (leaders, commits and faults; ``"commits"`` and ``"leadership"`` open it too),
-    ``"messages"`` and ``"feed"``; a protocol of your own has those for which its class has attributes. Without
-    ``show``, the browser opens those that were open last time.
+class Dashboard(LiveWidget):
+    """Shows a running cluster and lets you act on it: the ring of peers, and panels that a click opens.
 
     It updates by itself, also while a cell awaits. Each click calls the method of the cluster that does the same.
 
     Drag along the timeline to see an earlier moment. *Try another future* continues there in a fork, without the later
     faults. Clicks then act on the fork, until *Back to the original* closes it.
+
+    Parameters
+    ----------
+    cluster : Cluster or Network
+        The cluster to show. A ``Network`` must have one group.
+    show : str or iterable of str, optional
+        The panels that are open at first, besides the ring: ``Dashboard(cluster, show=("ring", "logs"))``. There are
+        ``"logs"``, ``"timeline"`` (leaders, commits and faults; ``"commits"`` and ``"leadership"`` open it too),
+        ``"messages"`` and ``"feed"``. A protocol of your own has the panels for which its class has attributes. By
+        default, the browser opens the panels that were open last time.
     """
 
     parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "timeline", "spacetime", "feed")
 
     def __init__(self, cluster: Network, *, show: str | Iterable[str] | None = None) -> None:
-        names = None if show is None else [show] if isinstance(show, str) else list(show)
-        for name in names or ():
-            if name not in PANELS:
-                raise ValueError(f"show takes names of panels, {', '.join(map(repr, PANELS))}, not {name!r}")
-        self._show = None if names is None else [PANELS[name] for name in names if name != "ring"]
+        self._show = None if show is None else _parts_to_open(show)
         super().__init__(cluster)
+
+
+def _parts_to_open(show: str | Iterable[str]) -> list[str]:
+    """Returns the parts for the names of panels in ``show``, without the ring, which is always open."""
+    names = [show] if isinstance(show, str) else list(show)
+    for name in names:
+        if name not in PANELS:
+            raise ValueError(f"show takes names of panels, {', '.join(map(repr, PANELS))}, not {name!r}")
+    return [PANELS[name] for name in names if name != "ring"]

@@ -1,4 +1,4 @@
-"""A peer of a ``Stepper`` in the signs of all pictures: role, term, log cells, and its other attributes as text."""
+"""Chooses what a ``Stepper`` draws of a peer: role, term and log as signs, and its other attributes as text."""
 
 from __future__ import annotations
 
@@ -10,35 +10,36 @@ from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.timeline.sentences import entry_of
 
 
-class Signs(NamedTuple):
-    """``log`` has (term, text) of each entry. ``values`` has the attributes for which there is no sign."""
+class PeerSigns(NamedTuple):
+    """What is drawn of one peer. Role, term and log get the same signs as on the dashboard."""
 
     role: str
     term: int | None = None
-    log: list[tuple[int, str]] | None = None
+    log: list[tuple[int, str]] | None = None  # the term and the text of each entry
     committed: int = 0
-    values: Mapping[str, str] = {}
+    values: Mapping[str, str] = {}  # the attributes that have no sign, as text
 
 
-def signs(position: Position, peer: str) -> Signs:
-    """An attribute becomes a sign if it has the name and the shape that it has in Raft."""
+def signs(position: Position, peer: str) -> PeerSigns:
+    """Returns what is drawn of a peer. An attribute becomes a sign if it has the name and shape that it has in Raft."""
     if peer in position.judge.space.down:
-        return Signs("down")
+        return PeerSigns("down")
     model, state = position.judge.space.model, position.own(peer)
     node, values = model.view(state), model.attributes(state)
     role, term, log, committed = (getattr(node, name, None) for name in ("role", "term", "log", "committed"))
-    found: dict[str, Any] = {}
+    with_sign: dict[str, Any] = {}
     if isinstance(role, str):
-        found["role"] = role
+        with_sign["role"] = role
     if _is_count(term):
-        found["term"] = term
-    if type(log) is list and all(map(_is_entry, log)) and (log or "term" in found):
-        found["log"] = [entry_of(entry) for entry in log]
+        with_sign["term"] = term
+    if type(log) is list and all(map(_is_entry, log)) and (log or "term" in with_sign):
+        with_sign["log"] = [entry_of(entry) for entry in log]
         if _is_count(committed) and committed <= len(log):
-            found["committed"] = committed
-    if isinstance(model, RaftModel):  # what is left are names of peers
+            with_sign["committed"] = committed
+    if isinstance(model, RaftModel):  # its other attributes are names of peers
         values = {name: "–" if text == "None" else text.strip("'") for name, text in values.items()}
-    return Signs("", values={name: text for name, text in values.items() if name not in found})._replace(**found)
+    without_sign = {name: text for name, text in values.items() if name not in with_sign}
+    return PeerSigns("", values=without_sign)._replace(**with_sign)
 
 
 def _is_count(value: Any) -> TypeGuard[int]:
@@ -46,4 +47,5 @@ def _is_count(value: Any) -> TypeGuard[int]:
 
 
 def _is_entry(entry: Any) -> bool:
+    """Whether this is a log entry of the form (term, command)."""
     return isinstance(entry, tuple | list) and len(entry) == 2 and _is_count(entry[0])

@@ -1,4 +1,4 @@
-"""The picture of a ``Stepper`` in a saved notebook: the violation, the diagram, and each step with what it did."""
+"""Draws a ``Stepper`` for a saved notebook: the violation, the diagram, and each step with its effects."""
 
 from __future__ import annotations
 
@@ -11,79 +11,87 @@ from groupkit.experiments.explore.manual.position import Board, Position
 from groupkit.timeline.pictures.colours import DARK, LIGHT
 from groupkit.timeline.sentences import counted
 from groupkit_widgets.stepper.diagram import TOP, Diagram, colours, escape
-from groupkit_widgets.stepper.view import QUICK
+from groupkit_widgets.stepper.view import QUICK_SEARCH
 
 WIDTH: Final = 640  # pixels, as are the following
 MARGIN: Final = 12
-SIZE: Final = 12  # of the font
-LINE: Final = 17
+FONT_SIZE: Final = 12
+LINE_HEIGHT: Final = 17
 INDENT: Final = 32  # of steps, behind their numbers
 QUIET: Final = 'class="gk-c-ink" opacity=".7"'
 RED: Final = 'class="gk-c-red"'
-WIDTHS: Final = {" ijl'.,:;": 0.4, "frt()[]-_": 0.5, "abcdeghknopqsuvxyz0123456789": 0.72}  # in units of SIZE
+LETTER_WIDTHS: Final = {" ijl'.,:;": 0.4, "frt()[]-_": 0.5, "abcdeghknopqsuvxyz0123456789": 0.72}  # times FONT_SIZE
+OTHER_WIDTH: Final = 1.25  # of any other character
 
 
 def picture(board: Board, way: Sequence[Position]) -> str:
-    """The steps of ``way`` as SVG."""
-    page, now = _Page(), way[-1]
+    """Returns the steps of ``way`` as SVG."""
+    canvas, now = _Canvas(), way[-1]
     title = f"{board.model.name} after {counted(len(now.actions), 'step')}"
-    page.write(title, 'font-weight="600"')
+    canvas.write(title, 'font-weight="600"')
     if board.subject.rules and board.subject.rules.off():
-        page.write(f"rules off: {', '.join(board.subject.rules.off())}", QUIET)
-    if violation := now.violation or board.stuck(now, QUICK):
-        page.write(f"Violation: {board.titled(violation)}", f'{RED} font-weight="600"')
-    page.draw(Diagram(way), board.model.peers)
+        canvas.write(f"rules off: {', '.join(board.subject.rules.off())}", QUIET)
+    if violation := now.violation or board.stuck(now, QUICK_SEARCH):
+        canvas.write(f"Violation: {board.titled(violation)}", f'{RED} font-weight="600"')
+    canvas.draw(Diagram(way), board.model.peers)
     for step, position in enumerate(way[1:], 1):
-        page.bottom += 4
-        page.put(f"{step}.", INDENT - 6, page.bottom + SIZE, 'text-anchor="end"')
-        page.write(position.sentence.replace(" -> ", " → ", 1), "", INDENT)
+        canvas.bottom += 4
+        canvas.put(f"{step}.", INDENT - 6, canvas.bottom + FONT_SIZE, 'text-anchor="end"')
+        canvas.write(position.sentence.replace(" -> ", " → ", 1), "", INDENT)
         for kind, text in effects(way[: step + 1]):
-            if kind not in ("message", "timer"):  # those that matter are later steps
-                page.write(text, RED if kind in ("error", "refusal", "lost") else QUIET, INDENT + 12)
-    height = page.bottom + MARGIN
-    style = f"{colours(LIGHT, '.gk-steps')}@media (prefers-color-scheme:dark){{{colours(DARK, '.gk-steps')}}}"
+            if kind not in ("message", "timer"):  # a message or timer that matters appears as a later step
+                canvas.write(text, RED if kind in ("error", "refusal", "lost") else QUIET, INDENT + 12)
+    height = canvas.bottom + MARGIN
+    css = f"{colours(LIGHT, '.gk-steps')}@media (prefers-color-scheme:dark){{{colours(DARK, '.gk-steps')}}}"
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" class="gk-steps" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" '
-        f'height="{height}" role="img" font-family="sans-serif" font-size="{SIZE}" fill="currentColor">'
-        f'<title>{escape(title)}</title><style>{style}</style><rect class="gk-c-paper" width="100%" height="100%"/>'
-        f'<g class="gk-c-ink" transform="translate({MARGIN})">{"".join(page.parts)}</g></svg>'
+        f'height="{height}" role="img" font-family="sans-serif" font-size="{FONT_SIZE}" fill="currentColor">'
+        f'<title>{escape(title)}</title><style>{css}</style><rect class="gk-c-paper" width="100%" height="100%"/>'
+        f'<g class="gk-c-ink" transform="translate({MARGIN})">{"".join(canvas.parts)}</g></svg>'
     )
 
 
-class _Page:
-    """Parts of an SVG, from the top down to ``bottom``."""
+class _Canvas:
+    """The parts of an SVG, filled from the top. ``bottom`` is the height that is used so far."""
 
     def __init__(self) -> None:
         self.parts: list[str] = []
         self.bottom = MARGIN
 
-    def put(self, text: str, x: float, y: float, look: str) -> None:
-        self.parts.append(f'<text x="{x}" y="{y}" {look}>{escape(text)}</text>')
+    def put(self, text: str, x: float, y: float, style: str) -> None:
+        """Adds one line of text at this point."""
+        self.parts.append(f'<text x="{x}" y="{y}" {style}>{escape(text)}</text>')
 
-    def write(self, text: str, look: str, indent: int = 0) -> None:
+    def write(self, text: str, style: str, indent: int = 0) -> None:
+        """Adds text at the bottom, wrapped to the width."""
         for paragraph in text.splitlines():
             for line in _wrapped(paragraph, WIDTH - 2 * MARGIN - indent):
-                self.put(line, indent, self.bottom + SIZE, look)
-                self.bottom += LINE
+                self.put(line, indent, self.bottom + FONT_SIZE, style)
+                self.bottom += LINE_HEIGHT
 
     def draw(self, diagram: Diagram, peers: Sequence[str]) -> None:
-        """A diagram of many steps is drawn smaller."""
+        """Adds a diagram at the bottom, with the names of its peers. One with many steps is scaled down."""
         data, left = diagram.as_data(), round(max(map(_width, peers))) + 8
         width = max(data["width"], WIDTH - 2 * MARGIN - left)
         scale = (WIDTH - 2 * MARGIN) / (left + width)
         self.parts.append(f'<g transform="translate(0 {self.bottom + 8}) scale({scale:.3f})">')
-        for place, peer in enumerate(peers):
-            self.put(peer, 0, TOP + data["lane"] * (place + 0.5) + 4, 'font-weight="600"')
+        for lane, peer in enumerate(peers):
+            self.put(peer, 0, TOP + data["lane"] * (lane + 0.5) + 4, 'font-weight="600"')
         self.parts.append(f'<svg x="{left}" width="{width}" height="{data["height"]}">{data["svg"]}</svg></g>')
         self.bottom += round(data["height"] * scale) + 16
 
 
 def _width(text: str) -> float:
-    """The pixels that are enough in a wide, bold font: SVG cannot wrap text, and the reader's font is not known."""
-    return SIZE * sum(next((width for letters, width in WIDTHS.items() if one in letters), 1.25) for one in text)
+    """Returns the pixels that a text needs in a wide, bold font: SVG cannot wrap, and the font is not known."""
+    return FONT_SIZE * sum(map(_letter_width, text))
+
+
+def _letter_width(letter: str) -> float:
+    return next((width for letters, width in LETTER_WIDTHS.items() if letter in letters), OTHER_WIDTH)
 
 
 def _wrapped(text: str, room: float) -> Iterator[str]:
+    """Yields the text in lines of at most ``room`` pixels. A word may be broken after 32 characters."""
     line = ""
     for word in re.findall(r"\s?\S{1,32}", text):
         if _width(line + word) > room:

@@ -1,4 +1,8 @@
-"""``Stepper``: a protocol by hand, in which each click is one event."""
+"""The widget ``Stepper``, and the messages that it exchanges with its page.
+
+A page sends ``{"do": name, ...}``; ``_receive`` has all names. After each move, by a click or by a cell, the kernel
+sends the whole position as ``{"k": "view", ...}``.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ from groupkit_widgets.stepper.view import view
 
 
 class Stepper(Stepping, SavedWidget):
-    """Be the network: a click delivers or loses a message, lets a timer run out, or crashes a peer.
+    """Runs a protocol by hand: a click delivers or loses a message, lets a timer run out, or crashes a peer.
 
     It takes the arguments of ``explore``, or its result: ``Stepper(result)``. It shows the invariants, the peers, a
     space-time diagram, what the last step did, and what can happen next. Each button is also a method, see
@@ -31,23 +35,24 @@ class Stepper(Stepping, SavedWidget):
     _channel = traitlets.Bool().tag(sync=True)  # whether pages send to the BroadcastChannel named _uid
 
     def _opened(self) -> None:
-        self._hints_asked = 0  # in this position: the first one says how far, the second one which step
-        self._pictured: tuple[Any, str] = None, ""  # the steps of the last still picture, and its SVG
+        """Sets up the widget. The constructor of ``Stepping`` calls this when the first position is there."""
+        self._hints_asked = 0  # in this position. The first hint gives the distance, and the second the next step
+        self._last_picture: tuple[Any, str] = None, ""  # the steps of the last still picture, and its SVG
         SavedWidget.__init__(self, _channel=old_kernels.needs_channel())
         self.on_msg(Stepper._receive)
         old_kernels.connect(self, self._uid, Stepper._receive)
 
     def _moved(self) -> None:
         self._hints_asked = 0
-        self._show()
+        self._send_view()
 
-    def _show(self, **more: Any) -> None:
+    def _send_view(self, **extra_fields: Any) -> None:
         with self._in_time():
             shown = view(self._board, self._positions, self._place) | self._outlook()
-        self.send(json.loads(json.dumps({"k": "view", **shown, **more})))
+        self.send(json.loads(json.dumps({"k": "view", **shown, **extra_fields})))
 
     def _outlook(self) -> dict[str, Any]:
-        """Whether the steps have made every violation impossible, and the place to go ``back`` to."""
+        """Returns a sentence if no violation can be reached any more, and the position to go ``back`` to, if known."""
         step = self._dead_end()
         if not step:
             return {"outlook": "", "back": None}
@@ -55,47 +60,50 @@ class Stepper(Stepping, SavedWidget):
             return {"outlook": f"Since step {step}, no violation can be reached.{self._doubts()}", "back": step - 1}
         return {"outlook": f"No violation can be reached from here.{self._doubts()}", "back": None}
 
-    def _show_outlook(self) -> None:
+    def _send_outlook(self) -> None:
+        """Searches briefly whether this position is a dead end, and sends the result."""
         with self._turn:
             with suppress(Exception):  # a mistake that lies ahead is reported at its step, or by a hint
                 self._look_ahead()
             self.send({"k": "outlook", **self._outlook()})
 
-    def _receive(self, asked: dict[str, Any], buffers: Any) -> None:
-        """Handle a message from a page. Runs on any thread."""
+    def _receive(self, request: dict[str, Any], buffers: Any) -> None:
+        """Handles a message from a page. Runs on any thread."""
         try:
-            match asked:
+            match request:
                 case {"do": "open"}:
-                    self._show()
+                    self._send_view()
                 case {"do": "take", "step": str(step)} if step in self.choices:
                     self.take(step)
                 case {"do": "take"}:  # a second click, before the page had the answer to the first one
-                    self._show()
+                    self._send_view()
                 case {"do": "go", "steps": int(steps)}:
                     self._go(steps)
                 case {"do": "look"}:
-                    self._show_outlook()
+                    self._send_outlook()
                 case {"do": "hint"}:
-                    self._show_hint()
+                    self._send_hint()
                 case {"do": "cell"}:
-                    self.send({"k": "cell", "text": self.as_cell(), "page": asked.get("page")})
+                    self.send({"k": "cell", "text": self.as_cell(), "page": request.get("page")})
                 case {"do": "save"}:
                     self.send({"k": "still", "data": self._as_output()})
                 case _:
-                    raise ValueError(f"a stepper cannot do {asked!r}")
+                    raise ValueError(f"a stepper cannot do {request!r}")
         except Exception as error:
             self.send({"k": "error", "text": f"{type(error).__name__}: {error}"})
 
-    def _show_hint(self) -> None:
+    def _send_hint(self) -> None:
         hint = self.hint()
         self._hints_asked += 1
         if hint.steps and self._hints_asked > 1:
-            self._show(hint=f"{hint.text} Next: {hint.steps[0]}", marked=hint.steps[0])
+            self._send_view(hint=f"{hint.text} Next: {hint.steps[0]}", marked=hint.steps[0])
         else:
-            self._show(hint=hint.text + (" Another hint shows the next step." if hint.steps else ""))
+            self._send_view(hint=hint.text + (" Another hint shows the next step." if hint.steps else ""))
 
     def _still(self) -> tuple[str, str] | None:
         with self._in_time():
-            if self._pictured[0] != self._now.actions:
-                self._pictured = self._now.actions, picture(self._board, self._positions[: self._place + 1])
-            return repr(self), self._pictured[1]
+            drawn_actions, svg = self._last_picture
+            if drawn_actions != self._now.actions:
+                svg = picture(self._board, self._positions[: self._place + 1])
+                self._last_picture = self._now.actions, svg
+            return repr(self), svg
