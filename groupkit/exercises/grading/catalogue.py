@@ -9,7 +9,8 @@ from types import ModuleType
 from typing import Final, NamedTuple
 
 from groupkit import exercises
-from groupkit.exercises.exercise import Exercise, line_of
+from groupkit.exercises.error_texts import line_of
+from groupkit.exercises.exercise import Exercise
 
 ALL: Final = {name: one for name in exercises.__all__ if isinstance(one := getattr(exercises, name), Exercise)}
 

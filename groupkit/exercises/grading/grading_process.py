@@ -17,7 +17,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final, NamedTuple, NoReturn
 
-from groupkit.exercises.exercise import Exercise, line_of
+from groupkit.exercises.error_texts import line_of
+from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grade import Grade
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.file_formats import read

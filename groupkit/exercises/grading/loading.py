@@ -24,7 +24,8 @@ from typing import Any, Final, NamedTuple, NoReturn, Self
 from unittest.mock import patch
 
 import groupkit
-from groupkit.exercises.exercise import Exercise, line_of
+from groupkit.exercises.error_texts import line_of
+from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grade import Grade
 from groupkit.exercises.grading.file_formats import Block, as_code
 from groupkit.exercises.grading.handed_out import classes_in, fingerprint

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from groupkit.exercises.builtin.two_phase_commit import generated_runs as runs
+from groupkit.exercises.builtin.two_phase_commit.steps import Transaction
 from groupkit.exercises.exercise import Exercise, Section
 
 READ = "Jim Gray and Leslie Lamport, Consensus on Transaction Commit, section 3"
@@ -46,7 +47,7 @@ two_phase_commit = Exercise(
         def __init__(self):
             self.decision = None
     """,
-    runs.Transaction,
+    Transaction,
     (
         Section("votes", READ, (runs.votes,)),
         Section("a worker fails", READ, (runs.worker_down, runs.slow_vote, runs.cut_off_worker, runs.worker_crashes)),
