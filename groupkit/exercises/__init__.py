@@ -9,6 +9,20 @@
 ``groupkit exercises raft solution.py`` grades a file. ``Exercise`` makes an exercise of your own.
 """
 
+# An *exercise* has *parts* (``Section``), each worth an equal share of the points. A part has *runs*: functions that
+# put the student's class through faults and requests. Each run gets a new ``Trial``, through which it starts clusters.
+#
+#   exercise.py         ``Exercise`` and ``Section``: the task, and how ``check`` goes through the runs. Start here.
+#   trial.py            ``Trial``: what a run can do
+#   limit.py            stops a run that would never end
+#   error_texts.py      turns an exception into the text of a mistake
+#   empty_or_copied.py  finds methods that are not written yet, or copied from the textbook
+#   grade.py            ``Grade`` and ``Part``: the result of a check
+#   builtin/            groupkit's own exercises: their tasks and their runs
+#   grading/            grades one file that a student has handed in
+#   classroom/          grades the files of a whole class, and writes the tables
+#   __main__.py         the command line
+
 from groupkit.exercises.builtin.paxos.exercise import paxos
 from groupkit.exercises.builtin.raft.exercises import append, commit, disk, raft, timeout, vote
 from groupkit.exercises.builtin.two_phase_commit.exercise import two_phase_commit

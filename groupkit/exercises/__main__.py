@@ -36,57 +36,62 @@ EXERCISES = f"{', '.join(ALL)}; or one of your own: my.py:lock"
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Run the command line. Returns the exit status."""
+    """Runs the command line, and returns the exit status."""
     print_any_text()
-    given = sys.argv[1:] if arguments is None else arguments
+    arguments = sys.argv[1:] if arguments is None else arguments
     try:
-        if given[:1] == ["new"]:
-            return _new(given[1:])
-        return _class(given[1:]) if given[:1] == ["class"] else _grade(given)
+        match arguments:
+            case ["new", *rest]:
+                return _new_notebook(rest)
+            case ["class", *rest]:
+                return _grade_class(rest)
+            case _:
+                return _grade_one_file(arguments)
     except OSError as error:  # of a result or of a temporary file, as a rule because the disk is full
         print(f"{PROGRAM}: {error}. Make room on the disk, or use another folder", file=sys.stderr)
         return 2
 
 
-def _grade(given: list[str]) -> int:
+def _grade_one_file(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=PROGRAM,
         description="Grade a solution of an exercise.",
         epilog=f"'{PROGRAM} class EXERCISE FOLDER' grades a whole class. '{PROGRAM} new EXERCISE' writes a notebook "
         "with the task.",
     )
-    _add_exercise(parser)
+    _add_common_arguments(parser)
     parser.add_argument(
         "solution",
         help="a notebook or a Python file. The class of the template is graded, or the one that is named: "
         "solution.py:Name. two_phase_commit takes two: solution.py:Name,Name",
     )
     parser.add_argument("--json", metavar="FILE", help="write the grade to this file, too")
-    options = parser.parse_args(given)
-    path, names = _split(options.solution)
+    options = parser.parse_args(arguments)
+    path, names = _split_solution(options.solution)
     if not os.path.exists(path):
         parser.error(f"there is no file {path!r}")
     _check_options(parser, options.json, options.seed)
     result = grade_file(options.exercise, path, names, options.seed, LIMIT)
     print(result.printed)
     if options.json:
-        _write(parser, Path(options.json), result.grade)
+        _write_json(parser, Path(options.json), result.grade)
     return result.status
 
 
-def _exercise(address: str) -> Entry:
+def _exercise_argument(address: str) -> Entry:
     try:
         return look_up(address)
     except LookupError as error:
         raise argparse.ArgumentTypeError(str(error)) from None
 
 
-def _add_exercise(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("exercise", type=_exercise, metavar="EXERCISE", help=EXERCISES)
+def _add_common_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("exercise", type=_exercise_argument, metavar="EXERCISE", help=EXERCISES)
     parser.add_argument("--seed", type=int, default=1, help="with another seed clients send other values (default: 1)")
 
 
 def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int) -> None:
+    """Ends with an error if the result cannot be written to ``file``, or the seed is out of range."""
     if file and not os.path.isdir(os.path.dirname(os.path.abspath(file))):
         parser.error(f"there is no folder for {file!r}")
     if file and os.path.isdir(file):
@@ -95,13 +100,15 @@ def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int)
         parser.error(f"--seed must be a whole number from 0 to 2**64-1, not {seed}")
 
 
-def _split(solution: str) -> tuple[str, str]:
-    """The file, and the names of classes if ``solution`` is ``solution.py:Name``."""
-    named = re.fullmatch(r"(.+):(\w+(?:,\w+)*)", solution)
-    return (named[1], named[2]) if named and not os.path.exists(solution) else (solution, "")
+def _split_solution(solution: str) -> tuple[str, str]:
+    """Splits ``solution.py:Name`` into the file and the names of classes. Without names, the second part is ""."""
+    named = re.fullmatch(r"(?P<file>.+):(?P<names>\w+(?:,\w+)*)", solution)
+    if named and not os.path.exists(solution):
+        return named["file"], named["names"]
+    return solution, ""
 
 
-def _write(parser: argparse.ArgumentParser, path: Path, data: object) -> None:
+def _write_json(parser: argparse.ArgumentParser, path: Path, data: object) -> None:
     try:
         write_whole(path, json.dumps(data, indent=1, ensure_ascii=False) + "\n")
     except OSError as error:
@@ -111,12 +118,12 @@ def _write(parser: argparse.ArgumentParser, path: Path, data: object) -> None:
 # -- a whole class
 
 
-def _class(arguments: list[str]) -> int:
+def _class_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog=f"{PROGRAM} class",
         description="Grade all submissions in a folder or zip archive, as learning platforms hand them out.",
     )
-    _add_exercise(parser)
+    _add_common_arguments(parser)
     parser.add_argument("submissions", help="the folder or zip archive")
     parser.add_argument("--csv", metavar="FILE", default="grades.csv", help="the table (default: grades.csv)")
     parser.add_argument("--points", type=float, default=10.0, help="for a solution without mistakes (default: 10)")
@@ -125,6 +132,11 @@ def _class(arguments: list[str]) -> int:
     parser.add_argument("--file", metavar="PATTERN", default="*", help="grade only such files, for example '*.ipynb'")
     parser.add_argument("--class", metavar="NAME", dest="names", default="", help="grade the class with this name")
     parser.add_argument("--worksheet", metavar="FILE", help="Moodle's grading worksheet, which says who is who")
+    return parser
+
+
+def _grade_class(arguments: list[str]) -> int:
+    parser = _class_parser()
     options = parser.parse_args(arguments)
     if not 0 < options.points < 10**6:
         parser.error(f"--points must be above 0 and below a million, not {options.points:g}")
@@ -132,7 +144,8 @@ def _class(arguments: list[str]) -> int:
     if not source.is_dir() and not zipfile.is_zipfile(source):
         parser.error(f"{str(source)!r} is {'no zip archive' if source.exists() else 'no folder or zip archive'}")
     _check_options(parser, options.csv, options.seed)
-    worksheet = _worksheet(parser, Path(options.worksheet), Path(options.csv)) if options.worksheet else None
+    worksheet = _read_worksheet(parser, Path(options.worksheet), Path(options.csv)) if options.worksheet else None
+
     temporary = with_long_paths(Path(tempfile.gettempdir()))
     with tempfile.TemporaryDirectory(dir=temporary, ignore_cleanup_errors=True) as folder:
         name = options.exercise.exercise.name
@@ -146,10 +159,12 @@ def _class(arguments: list[str]) -> int:
             parser.error(f"--worksheet is for Moodle, but the layout is {LAYOUTS[course.layout]}: leave it out")
         count = len(course.submissions)
         print(f"Layout: {LAYOUTS[course.layout]}, {count} student{'s' * (count != 1)}", flush=True)
-        wanted = class_grading.Wanted(options.exercise, options.seed, options.file, options.names)
-        marks = class_grading.grade_all(wanted, course.submissions)
-    path = _save(Path(options.csv), course, marks, options.points)
-    graded = [(one, tables.points_of(mark.result, options.points)) for one, mark in zip(course.submissions, marks)]
+        grading = class_grading.GradingOptions(options.exercise, options.seed, options.file, options.names)
+        marks = class_grading.grade_all(grading, course.submissions)
+
+    path = _save_tables(Path(options.csv), course, marks, options.points)
+    points = [tables.points_of(mark.result, options.points) for mark in marks]
+    graded = list(zip(course.submissions, points))
     if course.layout == "moodle":
         _save_import(path, "moodle", gradebooks.for_moodle(graded, worksheet), options.points)
     elif course.layout == "canvas":
@@ -157,11 +172,12 @@ def _class(arguments: list[str]) -> int:
     return 0
 
 
-def _worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -> list[gradebooks.Participant]:
+def _read_worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -> list[gradebooks.Participant]:
+    """Reads Moodle's grading worksheet. Refuses one that a table beside ``grades`` would overwrite."""
     if not path.is_file():
         parser.error(f"there is no file {str(path)!r}")
-    written = [grades.with_stem(grades.stem + end) for end in ("", "-files", "-moodle")]
-    if any(one.exists() and one.samefile(path) for one in written):
+    outputs = [grades.with_stem(grades.stem + end) for end in ("", "-files", "-moodle")]
+    if any(table.exists() and table.samefile(path) for table in outputs):
         parser.error(f"{path} would be overwritten: name another table with --csv")
     try:
         return gradebooks.read_worksheet(path)
@@ -169,10 +185,11 @@ def _worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -> lis
         parser.error(f"{path} cannot be read: {error}. Set Moodle to English, and download the grading worksheet again")
 
 
-def _save(path: Path, course: submissions.Course, marks: list[class_grading.Mark], points: float) -> Path:
+def _save_tables(path: Path, course: submissions.Course, marks: list[class_grading.Mark], points: float) -> Path:
+    """Writes the table of grades and the table of files. Returns where the grades are, which may not be ``path``."""
     path = tables.save_table(path, tables.grades(course, marks, points))
-    without = sum(mark.result.grade["score"] is None for mark in marks)
-    print(f"{path}: {len(marks)} submissions{f', {without} of them without a grade' if without else ''}")
+    not_graded = sum(mark.result.grade["score"] is None for mark in marks)
+    print(f"{path}: {len(marks)} submissions{f', {not_graded} of them without a grade' if not_graded else ''}")
     rows = tables.files(course, marks)
     print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: what became of {len(rows) - 1} files")
     for file, why in course.others.items():
@@ -181,13 +198,15 @@ def _save(path: Path, course: submissions.Course, marks: list[class_grading.Mark
     return path
 
 
-def _save_import(grades: Path, layout: str, table: gradebooks.Import, points: float) -> None:
+def _save_import(grades: Path, layout: str, table: gradebooks.ImportTable, points: float) -> None:
+    """Writes the table that a learning platform imports, beside ``grades``, and prints the notes about it."""
     path = grades.with_stem(f"{grades.stem}-{layout}")
     if table.rows:
         path = tables.save_table(path, table.rows, "utf-8")
         print(f"{path}: to import into {LAYOUTS[layout]}, for an assignment with {points:g} points (--points)")
     else:
-        print(f"There is no table for {LAYOUTS[layout]}." + f" Do not import the older {path}." * path.exists())
+        warning = f" Do not import the older {path}." if path.exists() else ""
+        print(f"There is no table for {LAYOUTS[layout]}.{warning}")
     for note in table.notes:
         print(f"  {note}")
 
@@ -195,18 +214,18 @@ def _save_import(grades: Path, layout: str, table: gradebooks.Import, points: fl
 # -- notebooks
 
 
-def _new(arguments: list[str]) -> int:
+def _new_notebook(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=f"{PROGRAM} new", description="Write a notebook with the task of an exercise."
     )
-    parser.add_argument("exercise", type=_exercise, metavar="EXERCISE", help=EXERCISES)
+    parser.add_argument("exercise", type=_exercise_argument, metavar="EXERCISE", help=EXERCISES)
     parser.add_argument("file", nargs="?", help="where to write it (default: EXERCISE.ipynb)")
     options = parser.parse_args(arguments)
     entry: Entry = options.exercise
     path = Path(options.file or f"{entry.variable}.ipynb")
     if path.exists():
         parser.error(f"{path} exists already: move it, or name another file: new {entry.address} FILE")
-    _write(parser, path, notebook(entry))
+    _write_json(parser, path, notebook(entry))
     print(f"{path} is written. Open it with: jupyter lab {path}")
     if entry.file:
         print(f"It imports {entry.file.name}: hand out both, to be kept in one folder.")
@@ -214,21 +233,18 @@ def _new(arguments: list[str]) -> int:
 
 
 def notebook(entry: Entry) -> dict[str, Any]:
-    """A notebook with the task, the code to complete, and the check."""
-    exercise, imports, called = entry.exercise, "from groupkit import Node, exercises", f"exercises.{entry.variable}"
+    """Returns a notebook with the task, the code to complete, and the check."""
+    exercise = entry.exercise
+    imports, variable = "from groupkit import Node, exercises", f"exercises.{entry.variable}"
     if entry.file:
-        imports, called = f"{imports}\nfrom {entry.file.stem} import {entry.variable}", entry.variable
-    names = ["Mine", *dict(classes_in(exercise.begin))]
+        imports, variable = f"{imports}\nfrom {entry.file.stem} import {entry.variable}", entry.variable
+    names = ["Mine", *dict(classes_in(exercise.begin))]  # the last class of the template is checked, if it has one
     classes = ", ".join(exercise.takes) if len(exercise.takes) > 1 else names[-1]
     cells = [
         ("markdown", "task", exercise.task),
         ("code", "solution", f"{imports}\n\n\n{exercise.begin}"),
-        ("code", "check", f"result = {called}.check({classes})\nresult"),
-        (
-            "markdown",
-            "look",
-            "`result.parts[0].plot()` draws the run of the first part.",
-        ),
+        ("code", "check", f"result = {variable}.check({classes})\nresult"),
+        ("markdown", "look", "`result.parts[0].plot()` draws the run of the first part."),
     ]
     code: dict[str, Any] = {"execution_count": None, "outputs": []}
     return {

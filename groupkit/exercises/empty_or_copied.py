@@ -1,4 +1,4 @@
-"""Looks at the methods of a solution: which are not written yet, and which are those of the textbook."""
+"""Finds the methods of a solution that are not written yet, and those that come from ``textbook.Raft``."""
 
 from __future__ import annotations
 
@@ -19,34 +19,38 @@ def is_empty(method: object) -> bool:
 
 
 def owner(solution: type, name: str) -> type | None:
-    """The class from which a solution has this method or attribute."""
-    return next((one for one in solution.__mro__ if name in vars(one)), None)
+    """Returns the class from which a solution has this method or attribute, or None."""
+    return next((cls for cls in solution.__mro__ if name in vars(cls)), None)
 
 
 def taken(solution: type[Node], methods: Iterable[str]) -> tuple[str, ...]:
-    """Those of the methods that come from ``textbook.Raft``: inherited, called or copied."""
-    called = {name for function in _written(solution) for name in _called(function, solution)}
-    return tuple([name for name in methods if _original(name) and (name in called or _is_copy(solution, name))])
+    """Returns the names in ``methods`` that a solution inherits, calls or copies from ``textbook.Raft``."""
+    called = {name for function in _student_functions(solution) for name in _textbook_calls(function, solution)}
+    in_textbook = [name for name in methods if _textbook_method(name)]
+    return tuple([name for name in in_textbook if name in called or _is_copy(solution, name)])
 
 
-def _original(name: str) -> FunctionType | None:
-    found = vars(Raft).get(name)
-    return found if isinstance(found, FunctionType) else None
+def _textbook_method(name: str) -> FunctionType | None:
+    method = vars(Raft).get(name)
+    return method if isinstance(method, FunctionType) else None
 
 
 def _is_copy(solution: type[Node], name: str) -> bool:
-    """A method of one line may be the same by chance."""
-    own, original = inspect.getattr_static(solution, name, None), _original(name)
-    if own is original or not isinstance(own, FunctionType) or original is None:
-        return own is original
+    """Whether a method is that of the textbook, or has the same instructions.
+
+    The second does not count for a method of one line, which may be the same by chance.
+    """
+    method, original = inspect.getattr_static(solution, name, None), _textbook_method(name)
+    if method is original or not isinstance(method, FunctionType) or original is None:
+        return method is original
     lines = {line for _, _, line in original.__code__.co_lines() if line != original.__code__.co_firstlineno}
-    return len(lines) > 1 and same_instructions(own.__code__, original.__code__)
+    return len(lines) > 1 and same_instructions(method.__code__, original.__code__)
 
 
-def _written(solution: type[Node]) -> Iterator[FunctionType]:
-    """The student's methods, and the student's functions that they call."""
-    classes = [one for one in solution.__mro__ if not str(one.__module__).startswith("groupkit.")]
-    waiting = [value for one in classes for value in vars(one).values() if isinstance(value, FunctionType)]
+def _student_functions(solution: type[Node]) -> Iterator[FunctionType]:
+    """Yields the student's methods, and the student's functions that they call."""
+    classes = [cls for cls in solution.__mro__ if not str(cls.__module__).startswith("groupkit.")]
+    waiting = [value for cls in classes for value in vars(cls).values() if isinstance(value, FunctionType)]
     seen: set[FunctionType] = set()
     while waiting:
         function = waiting.pop()
@@ -58,22 +62,23 @@ def _written(solution: type[Node]) -> Iterator[FunctionType]:
         waiting += [value for value in values if isinstance(value, FunctionType)]
 
 
-def _called(function: FunctionType, solution: type[Node]) -> Iterator[str]:
-    """The methods of the textbook that a function calls: ``Raft.take(self, ...)`` or ``super().take(...)``."""
+def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[str]:
+    """Yields the methods of the textbook that a function calls: ``Raft.take(self, ...)`` or ``super().take(...)``."""
     names = function.__code__.co_names
-    cells = [cell.cell_contents for cell in function.__closure__ or () if _is_full(cell)]
+    cells = [cell.cell_contents for cell in function.__closure__ or () if _has_value(cell)]
     values = [Raft if value is textbook else value for value in map(function.__globals__.get, names)] + cells
     classes = [value for value in values if isinstance(value, type) and issubclass(value, Raft)]
     if "super" in names:
-        defining = next((one for one in solution.__mro__ if function in vars(one).values()), solution)
-        classes = [*classes, defining]
-        classes = [behind for one in classes for behind in one.__mro__[1:2]]
+        defining = next((cls for cls in solution.__mro__ if function in vars(cls).values()), solution)
+        classes = [base for cls in (*classes, defining) for base in cls.__mro__[1:2]]  # what ``super()`` reaches
     for name in names:
-        if any(inspect.getattr_static(one, name, None) is _original(name) is not None for one in classes):
+        original = _textbook_method(name)
+        if original is not None and any(inspect.getattr_static(cls, name, None) is original for cls in classes):
             yield name
 
 
-def _is_full(cell: Any) -> bool:
+def _has_value(cell: Any) -> bool:
+    """Whether a cell of a closure has a value other than None."""
     try:
         return cell.cell_contents is not None
     except ValueError:

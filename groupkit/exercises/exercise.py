@@ -1,4 +1,14 @@
-"""``Exercise``: a task, and the runs that check a solution of it."""
+"""``Exercise``: a task, and the runs that check a solution of it.
+
+``check`` first looks whether the solution is written at all, and whether a cluster can be built of it. Then it goes
+through the runs of each part. A run has one of three outcomes:
+
+- It shows a mistake. The part fails at once, and the student reads the mistake and the run's docstring.
+- It raises ``NotReached``: the situation that it is about did not arise. It is tried again with other seeds.
+- It ends without a mistake. It is repeated with the next seed, until it has passed as often as there are ``SEEDS``.
+
+Any other exception is no mistake of the student. ``check`` raises it, and there is no grade.
+"""
 
 from __future__ import annotations
 
@@ -32,15 +42,23 @@ from groupkit.runtime.event_loop.runner import run
 from groupkit.textbook import Raft
 from groupkit.warning_types import InvariantWarning
 
-SEEDS: Final = (1000, 1001)  # of each run. They are the same for everybody, so that equal code gets equal marks
-ATTEMPTS: Final = 3  # with other seeds, of a run that does not reach its situation
+SEEDS: Final = (1000, 1001)  # of each run. They are the same for all students, so that equal code gets equal marks
+ATTEMPTS: Final = 3  # for each of these seeds, if a run does not reach its situation
 Steps = Callable[[Any], Awaitable[None] | None]  # what happens in a run. The docstring is shown if it fails
 
 
 class Section(NamedTuple):
     """A part of an exercise: its name, where to read about it, and its runs.
 
-    A run is a function of a ``Trial``. It fails by ``Mistake`` or ``assert``; then its docstring is shown."""
+    Parameters
+    ----------
+    name : str
+        The name of the part in the grade.
+    source : str
+        What a student should read if the part fails.
+    runs : sequence of callable
+        Each run is a function of a ``Trial``. It fails by ``Mistake`` or ``assert``; then its docstring is shown.
+    """
 
     name: str
     source: str
@@ -50,14 +68,34 @@ class Section(NamedTuple):
 class Exercise:
     """One exercise. Show it to read the task; ``check(solution)`` returns a ``Grade``.
 
-    - ``task``: Markdown. ``begin``: the template, the code that a student completes. ``minutes``: how long it takes.
-    - ``parts``: a ``Section`` for each equal share of the points. Its runs get an object of the class ``trial``.
-    - ``invariants``: functions of the nodes that must hold in all runs, storms and searches.
-    - ``attributes`` that every node must have, and ``methods`` that a solution must have written.
-    - ``start``: a class that solutions inherit from. Students find it as ``Start``.
-    - ``takes``: the names of the classes, if a solution has several.
-    - ``names``: how the class may be called in a file, besides its name in the template.
-    - ``own``: what must not be inherited from ``textbook.Raft`` (default: ``methods``).
+    Parameters
+    ----------
+    name : str
+        The name of the exercise in its grades.
+    task : str
+        The task, in Markdown.
+    begin : str
+        The template: the code that a student completes.
+    trial : type, default Trial
+        Each run gets an object of this class, which is ``Trial`` or a subclass.
+    parts : sequence of Section
+        One ``Section`` for each equal share of the points.
+    minutes : int, optional
+        How long the exercise takes. It is added to the task.
+    takes : tuple of str, default ("solution",)
+        The names of the classes, if a solution has several.
+    attributes : sequence of str, optional
+        The attributes that every node must have.
+    methods : sequence of str, optional
+        The methods that a solution must have written.
+    start : type, optional
+        A class that solutions inherit from. Students find it as ``Start``.
+    invariants : sequence of callable, optional
+        Functions of the nodes that must hold in all runs, storms and searches.
+    names : sequence of str, optional
+        How the class may be called in a file, besides its name in the template.
+    own : sequence of str, optional
+        The methods and attributes that must not be inherited from ``textbook.Raft``. By default, ``methods``.
     """
 
     Start: type[Any]
@@ -79,7 +117,7 @@ class Exercise:
         names: Sequence[str] = (),
         own: Sequence[str] = (),
     ) -> None:
-        _check_parts(trial, parts)
+        _check_sections(trial, parts)
         _check_names(takes=takes, attributes=attributes, methods=methods, names=names, own=own)
         self.name = name
         time = f"{minutes} minutes" if minutes < 120 else f"{minutes // 60} hours"
@@ -99,67 +137,86 @@ class Exercise:
             self.Start = start
 
     def check(self, *solution: type[Node], seed: int = 1) -> Grade:
-        """Run the solution, a ``Node`` class, and return a ``Grade``. ``seed`` changes what clients send."""
+        """Runs a solution through all parts of the exercise.
+
+        Parameters
+        ----------
+        *solution : type
+            The solution, a ``Node`` class. Some exercises take several classes: see ``takes``.
+        seed : int, default 1
+            Changes what clients send.
+
+        Returns
+        -------
+        Grade
+            Which parts have passed, and what went wrong in the others.
+        """
         self._check_arguments(solution, seed)
-        outside = Outside(solution, variables=False)
+        global_state = Outside(solution, variables=False)
         # What nodes print is in the timeline.
         with silence(), _all_awaited():
             parts = run(self._check, solution, seed, seed=0)
-        written = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
-        classes = tuple([one.__name__ for one in solution])
+        asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
         return Grade(
-            self.name, parts, taken(solution[0], written), classes, self.inherited(solution[0]), outside.changed()
+            self.name,
+            parts,
+            taken=taken(solution[0], asked_for),
+            classes=tuple([cls.__name__ for cls in solution]),
+            inherited=self.inherited(solution[0]),
+            shared=global_state.changed(),
         )
 
     def inherited(self, solution: type[Node]) -> tuple[str, ...]:
-        """What a class inherits from ``textbook.Raft``, although the task is to write it."""
-        whole = self._built_in and not hasattr(self, "Start")
-        methods = [name for name, value in vars(Raft).items() if whole and callable(value)]
-        return tuple([name for name in dict.fromkeys([*self.own, *methods]) if owner(solution, name) is Raft])
+        """Returns the names that a class inherits from ``textbook.Raft``, although the task is to write them."""
+        names = list(self.own)
+        if self._built_in and not hasattr(self, "Start"):  # the task is a whole protocol
+            names += [name for name, value in vars(Raft).items() if callable(value)]
+        return tuple([name for name in dict.fromkeys(names) if owner(solution, name) is Raft])
 
     def failed(self, text: str) -> Grade:
-        """The grade of a solution that cannot be run at all; ``text`` says why."""
+        """Returns the grade of a solution that cannot be run at all. ``text`` says why."""
         return Grade(self.name, tuple([Part(part.name, False, text) for part in self._parts]))
 
     @property
     def _built_in(self) -> bool:
+        """Whether this is one of groupkit's own exercises."""
         return _is_ours(self._parts[0].runs[0])
 
     @property
-    def _called(self) -> str:
-        """The exercise in a student's code."""
+    def _name_in_code(self) -> str:
+        """The name of the exercise in a student's code, such as ``exercises.vote``."""
         return f"exercises.{self.name}" if self._built_in else self.name
 
     def _check_arguments(self, solution: tuple[Any, ...], seed: int) -> None:
-        call = f"{self._called}.check({', '.join(self.takes)})"
+        call = f"{self._name_in_code}.check({', '.join(self.takes)})"
         if len(solution) != len(self.takes):
             count = "one class" if len(self.takes) == 1 else f"{len(self.takes)} classes"
             raise TypeError(f"{call} takes {count}, not {len(solution)}")
-        for one in solution:
-            if not isinstance(one, type) or not issubclass(one, Node) or one is Node:
-                raise TypeError(f"{call} takes a class that inherits from Node, not {short_repr(one)}")
+        for cls in solution:
+            if not isinstance(cls, type) or not issubclass(cls, Node) or cls is Node:
+                raise TypeError(f"{call} takes a class that inherits from Node, not {short_repr(cls)}")
         whole(seed, "seed")
 
     async def _check(self, solution: tuple[Any, ...], seed: int) -> tuple[Part, ...]:
         with pending_errors():  # what goes wrong is in the grade
-            unusable = self._unusable(solution)
+            unusable = self._why_unusable(solution)
             if unusable:
                 return self.failed(unusable).parts
             shared: dict[str, Any] = {}
-            return tuple([await self._part(part, solution, seed, shared) for part in self._parts])
+            return tuple([await self._check_part(part, solution, seed, shared) for part in self._parts])
 
     def unwritten(self, solution: type[Node]) -> str:
-        """Why this class is no solution: it lacks what the task asks for. "" if it has everything."""
+        """Returns what a class lacks of what the task asks for, as a sentence, or "" if it lacks nothing."""
         start = getattr(self, "Start", None)
         name = solution.__name__
         if start is not None and not issubclass(solution, Raft if _is_ours(start) else start):
-            base, whole = f"{self._called}.Start", "Raft" if issubclass(start, Raft) else "the protocol"
-            return f"{name} lacks the other parts of {whole}. Inherit from {base}: class {name}({base})."
+            base, protocol = f"{self._name_in_code}.Start", "Raft" if issubclass(start, Raft) else "the protocol"
+            return f"{name} lacks the other parts of {protocol}. Inherit from {base}: class {name}({base})."
         for method in self.methods:
-            own = getattr(solution, method, None)
-            if own is None:
+            function = getattr(solution, method, None)
+            if function is None:
                 return f"{name} has no method {method}."
-            if is_empty(own) or own is getattr(start, method, 0):
+            if is_empty(function) or function is getattr(start, method, 0):
                 return f"{name}.{method} is not written yet."
         if any(map(_is_ours, solution.__mro__)):  # the ``Start`` of one exercise has the answers to the others
             for method in self.own:
@@ -169,8 +226,8 @@ class Exercise:
                     return f"{name}.{method} is not written yet."
         return ""
 
-    def _unusable(self, solution: tuple[Any, ...]) -> str:
-        """Why no run can begin; "" if they can."""
+    def _why_unusable(self, solution: tuple[Any, ...]) -> str:
+        """Returns why no run can begin with this solution, or "" if runs can begin."""
         if why := self.unwritten(solution[0]):
             return why
         try:
@@ -180,20 +237,22 @@ class Exercise:
         for peer in cluster:
             lacking = [name for name in self.attributes if not hasattr(peer.node, name)]
             if lacking:
-                kind = type(protocol_of(cluster).host(peer.id).node).__name__
-                return f"{kind} has no attribute {lacking[0]!r}: set self.{lacking[0]} in __init__."
+                class_name = type(protocol_of(cluster).host(peer.id).node).__name__
+                return f"{class_name} has no attribute {lacking[0]!r}: set self.{lacking[0]} in __init__."
         return ""
 
-    async def _part(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
-        missed: list[str] = []
+    async def _check_part(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
+        """Goes through the runs of one part, up to the first mistake."""
+        missed: list[str] = []  # the situations that their runs have not reached with any seed
+        variant = (seed - 1) % 10**6
         for steps in part.runs:
             reached, situation = 0, ""
-            for number in range(SEEDS[0], SEEDS[0] + len(SEEDS) * ATTEMPTS):
-                trial = self._trial(solution, number, (seed - 1) % 10**6)
+            for run_seed in range(SEEDS[0], SEEDS[0] + len(SEEDS) * ATTEMPTS):
+                trial = self._trial(solution, run_seed, variant)
                 trial.given, trial.shared = self._invariants, shared
                 try:
-                    if wrong := await _wrong(trial, steps):
-                        return Part(part.name, False, _explained(wrong, steps, part), trial.cluster)
+                    if mistake := await _mistake_in_run(trial, steps):
+                        return Part(part.name, False, _explained(mistake, steps, part), trial.cluster)
                     reached += 1
                 except NotReached as error:
                     situation = str(error)
@@ -215,21 +274,27 @@ class Exercise:
 
 @contextmanager
 def _all_awaited() -> Iterator[None]:
-    """``assert run.until(...)`` without ``await`` is always true. Python only warns of it; here there is no grade."""
+    """Raises ``TypeError`` if a coroutine was never awaited, of which Python only warns.
+
+    ``assert run.until(...)`` without ``await`` is always true, so such a check must give no grade.
+    """
     with warnings.catch_warnings(record=True) as caught:
         warnings.filterwarnings("always", "coroutine .* was never awaited")
         yield
-    for one in caught:
-        if str(one.message).endswith("was never awaited"):
-            raise TypeError(f"{one.message}: write await in {os.path.basename(one.filename)}, line {one.lineno}")
-        warnings.warn_explicit(one.message, one.category, one.filename, one.lineno)
+    for warning in caught:
+        if str(warning.message).endswith("was never awaited"):
+            raise TypeError(
+                f"{warning.message}: write await in {os.path.basename(warning.filename)}, line {warning.lineno}"
+            )
+        warnings.warn_explicit(warning.message, warning.category, warning.filename, warning.lineno)
 
 
 def _is_ours(value: object) -> bool:
+    """Whether a class or a function belongs to groupkit's own exercises."""
     return str(getattr(value, "__module__", "")).startswith("groupkit.exercises.")
 
 
-def _check_parts(trial: Any, parts: Any) -> None:
+def _check_sections(trial: Any, parts: Any) -> None:
     if not isinstance(trial, type) or not issubclass(trial, Trial):
         raise TypeError(f"trial must be Trial or a subclass, not {short_repr(trial)}: give the parts as parts=[...]")
     if not isinstance(parts, list | tuple) or not parts or not all(isinstance(part, Section) for part in parts):
@@ -237,18 +302,18 @@ def _check_parts(trial: Any, parts: Any) -> None:
     for name, _, runs in parts:
         if not isinstance(runs, list | tuple) or not runs or not all(map(callable, runs)):
             raise TypeError(f"the runs of {name!r} must be a list of functions, not {short_repr(runs)}")
-        if any(isgeneratorfunction(one) or isasyncgenfunction(one) for one in runs):
+        if any(isgeneratorfunction(steps) or isasyncgenfunction(steps) for steps in runs):
             raise TypeError(f"a run of {name!r} has a yield in it, so it would not run: remove that")
 
 
 def _check_names(**lists: Any) -> None:
-    for what, names in lists.items():
+    for argument, names in lists.items():
         if isinstance(names, str):
-            raise TypeError(f"{what} takes a list of names: write {what}=[{names!r}]")
+            raise TypeError(f"{argument} takes a list of names: write {argument}=[{names!r}]")
 
 
 def _template(begin: str) -> str:
-    """The template without its indentation."""
+    """Returns the template without its indentation. Raises ``ValueError`` if it is not Python."""
     for text in (dedent(begin).strip(), cleandoc(begin)):
         try:
             ast.parse(text)
@@ -258,13 +323,19 @@ def _template(begin: str) -> str:
     raise ValueError(f"the template must be Python code, with ... for the gaps: {why}")
 
 
-def _explained(wrong: str, steps: Steps, part: Section) -> str:
-    story = " ".join((getattr(steps, "func", steps).__doc__ or "").split())
-    return "\n".join(filter(None, [wrong, story and f"The run: {story}", part.source and f"Read {part.source}."]))
+def _explained(mistake: str, steps: Steps, part: Section) -> str:
+    """Returns the text of a failed part: the mistake, the docstring of the run, and what to read."""
+    description = " ".join((getattr(steps, "func", steps).__doc__ or "").split())
+    return "\n".join(
+        filter(None, [mistake, description and f"The run: {description}", part.source and f"Read {part.source}."])
+    )
 
 
-async def _wrong(trial: Trial, steps: Steps) -> str:
-    """What is wrong in this run; "" if nothing is. An exception that shows no mistake of the solution is raised."""
+async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
+    """Carries out one run. Returns the first mistake that it shows, or "" if there is none.
+
+    If there are exceptions and none of them shows a mistake of the solution, the first one is raised.
+    """
     errors: list[Exception] = []
     unread = UnreadErrors()
     unread.watch(asyncio.get_running_loop())
@@ -294,6 +365,7 @@ async def _wrong(trial: Trial, steps: Steps) -> str:
 
 
 def _html(task: str) -> Iterator[str]:
+    """Yields the task as HTML. Only a title, paragraphs, lists and code are converted."""
     for block in re.split(r"\n{2,}", task):
         text = re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(block, quote=False))
         if text.startswith("# "):

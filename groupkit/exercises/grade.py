@@ -21,10 +21,20 @@ class NotGraded(Exception):
 
 @dataclass(frozen=True, repr=False)
 class Part:
-    """One part of a grade: its ``name``, whether it ``passed``, and a ``text`` that says what went wrong.
+    """One part of a grade.
 
-    ``cluster`` is the run that failed, as it was left; of a part that passed, its last run. None: nothing ran.
-    ``missed`` names the runs that never came to the situation that they are about.
+    Attributes
+    ----------
+    name : str
+        The name of the part.
+    passed : bool
+        Whether the solution has passed it.
+    text : str
+        What went wrong.
+    cluster : Cluster or None
+        The run that failed, as it was left. For a part that passed, its last run. None if nothing ran.
+    missed : tuple of str
+        The runs that never came to the situation that they are about.
     """
 
     name: str
@@ -35,22 +45,30 @@ class Part:
 
     @property
     def timeline(self) -> Timeline:
-        """The recorded run."""
-        return self._ran().timeline
+        """The recorded run of this part."""
+        return self._cluster_or_error().timeline
 
     def plot(self, **options: Any) -> Axes:
-        """The run as a space-time diagram. If a property was violated, it shows the messages around that moment.
+        """Draws the run as a space-time diagram. If a property was violated, it shows the messages around that moment.
 
-        ``start``, ``end`` (virtual seconds) and ``ax`` as for ``groupkit.plot.spacetime``."""
-        cluster = self._ran()
+        Parameters
+        ----------
+        **options
+            ``start``, ``end`` (virtual seconds) and ``ax``, as for ``groupkit.plot.spacetime``.
+
+        Returns
+        -------
+        matplotlib.axes.Axes
+        """
+        cluster = self._cluster_or_error()
         if cluster.violations:
             return cluster.violations[0].plot(**options)
-        # matplotlib is loaded only when somebody asks for a picture
+        # matplotlib is loaded only when a picture is needed
         from groupkit.plot import spacetime
 
         return spacetime(cluster.timeline, **options)
 
-    def _ran(self) -> Cluster:
+    def _cluster_or_error(self) -> Cluster:
         if self.cluster is None:
             raise LookupError(f"{self.name!r} has no run to show: {self.text}")
         return self.cluster
@@ -64,11 +82,22 @@ class Part:
 
 @dataclass(frozen=True, repr=False)
 class Grade:
-    """The result of ``check``: true if every part passed. ``score`` is the fraction of the parts that did.
+    """The result of ``check``. It is true if every part passed, and ``print`` shows all of it.
 
-    ``taken`` names the methods that are the same as in ``groupkit.textbook.Raft``. ``inherited`` names what the task
-    asks for and the solution inherits from there. ``shared`` names a variable outside the nodes that they have changed.
-    ``classes`` names what was checked. ``print`` shows everything.
+    Attributes
+    ----------
+    exercise : str
+        The name of the exercise.
+    parts : tuple of Part
+        The result of each part.
+    taken : tuple of str
+        The methods that are the same as in ``groupkit.textbook.Raft``.
+    classes : tuple of str
+        The names of the classes that were checked.
+    inherited : tuple of str
+        What the task asks for, and the solution inherits from ``groupkit.textbook.Raft``.
+    shared : str
+        A variable outside the nodes that they have changed, or "".
     """
 
     exercise: str
@@ -80,23 +109,23 @@ class Grade:
 
     @property
     def score(self) -> float:
-        """From 0 to 1."""
+        """The fraction of the parts that passed, from 0 to 1."""
         return sum(part.passed for part in self.parts) / len(self.parts)
 
     @property
     def doubt(self) -> str:
-        """Why ``score`` is no mark; "" if it is one."""
+        """The reason why ``score`` cannot be used as a mark, or "" if it can."""
         if self.inherited and self.score:
             return f"{self.classes[0]} inherits {', '.join(self.inherited)} from groupkit.textbook.Raft"
         if self.shared and self.score:
-            return self._sharing
+            return self._sharing_text
         failed = [part for part in self.parts if not part.passed]
         if failed and all(part.missed for part in failed):
             return failed[0].text
         return next((part.text.splitlines()[0] for part in failed if "ModuleNotFoundError" in part.text), "")
 
     def points(self, most: float = 1.0) -> float:
-        """The mark, from 0 to ``most``. ``NotGraded`` if there is a ``doubt``."""
+        """Returns the mark, from 0 to ``most``. Raises ``NotGraded`` if there is a ``doubt``."""
         if self.doubt:
             raise NotGraded(self.doubt)
         return most * self.score
@@ -105,40 +134,40 @@ class Grade:
         return all(part.passed for part in self.parts)
 
     @property
-    def _sharing(self) -> str:
+    def _sharing_text(self) -> str:
         return f"all peers share {self.shared} and change it, which real servers cannot: keep it in self"
 
     @property
-    def _head(self) -> str:
+    def _headline(self) -> str:
         return f"{self.exercise}: {sum(part.passed for part in self.parts)} of {len(self.parts)} parts passed"
 
     @property
     def _notes(self) -> list[str]:
-        notes = [f"Not reached: {one}" for part in self.parts if part.passed for one in part.missed]
+        notes = [f"Not reached: {situation}" for part in self.parts if part.passed for situation in part.missed]
         if self.shared:
-            notes.append(f"Not graded: {self._sharing}")
+            notes.append(f"Not graded: {self._sharing_text}")
         if self.taken:
             notes.append(f"The same as in groupkit.textbook.Raft: {', '.join(self.taken)}")
         return [*notes, f"Class: {', '.join(self.classes)}"] if self.classes else notes
 
     def __repr__(self) -> str:
         failed = ", ".join([part.name for part in self.parts if not part.passed])
-        return f"<{self._head}{f'; failed: {failed}' if failed else ''}>"
+        return f"<{self._headline}{f'; failed: {failed}' if failed else ''}>"
 
     def __str__(self) -> str:
-        return "\n".join([self._head, *map(str, self._brief()), *self._notes])
+        return "\n".join([self._headline, *map(str, self._without_repeats()), *self._notes])
 
-    def _brief(self) -> list[Part]:
-        """The parts. A text that several of them have is there once: the solution could not be run at all."""
+    def _without_repeats(self) -> list[Part]:
+        """Returns the parts without repeats of the first text: a solution that cannot run has one text in all."""
         first = self.parts[0].text
         return [self.parts[0], *[replace(part, text="") if part.text == first else part for part in self.parts[1:]]]
 
     def _repr_html_(self) -> str:
         left = 'style="text-align:left;vertical-align:top"'
         rows = []
-        for part in self._brief():
+        for part in self._without_repeats():
             mark = "✓ passed" if part.passed else f'<strong style="color:{LIGHT.red}">✗ failed</strong>'
             text = "<br>".join(escape(part.text).splitlines())
             rows.append(f"<tr><td {left}>{mark}</td><td {left}>{escape(part.name)}</td><td {left}>{text}</td></tr>")
         note = "".join([f"<div>{escape(line)}</div>" for line in self._notes])
-        return f"<div><strong>{escape(self._head)}</strong><table>{''.join(rows)}</table>{note}</div>"
+        return f"<div><strong>{escape(self._headline)}</strong><table>{''.join(rows)}</table>{note}</div>"

@@ -1,4 +1,10 @@
-"""``Limit``: stops a run of an exercise that would never end."""
+"""``Limit``: stops a run of an exercise that would never end.
+
+That can happen in two ways:
+
+- Messages or timers multiply. A ``Limit`` is an invariant, so it is called after each event and can count them.
+- The run awaits something, and no event is left. After ``watch``, an alarm in the world looks for that.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +19,21 @@ from groupkit.runtime.pump import Pump
 from groupkit.sim.links import in_flight
 from groupkit.sim.world import World
 
-MOST: Final = 100_000  # events of one run: three times what a correct solution needs that polls its clock
-LOOK_EVERY: Final = 1.0  # virtual seconds between two looks whether anything can still happen
+MOST_EVENTS: Final = 100_000  # events of one run: three times as many as a correct solution needs if it polls
+CHECK_INTERVAL: Final = 1.0  # virtual seconds between two checks whether anything can still happen
 
 
 class Limit:
     """An invariant that fails when messages or timers multiply. ``why`` says why it has stopped the run.
 
-    It allows ``most`` events; by default, those of ``size`` usual runs. ``others`` are the other invariants."""
+    It allows ``most`` events, or by default ``size`` times ``MOST_EVENTS``. ``others`` are the other invariants.
+    """
 
     def __init__(self, others: Sequence[Any] = (), most: int | None = None, size: float = 1) -> None:
         self.events = 0
         self.why = ""
-        self._most = round(MOST * size) if most is None else whole(most, "most_events")
-        # such an invariant reads all messages after each event, so a flood would take hours
+        self._most_events = round(MOST_EVENTS * size) if most is None else whole(most, "most_events")
+        # An invariant that takes ``messages`` reads all of them after each event, so a flood would take hours.
         self._reads_messages = any("messages" in wanted for _, wanted in checked_invariants(others))
         self._world: World | None = None
         self._pump: Pump | None = None
@@ -34,11 +41,11 @@ class Limit:
     def __call__(self, nodes: Any) -> None:
         self.events += 1
         world = self._world = self._world or next(iter(nodes))._host.world
-        if self.events + len(world.heap) > self._most:
-            self._stop(f"after {self._most:,} messages and timers")
-        most = self._most // 100
-        if self._reads_messages and len(world.heap) > most and len(in_flight(world)) > most:
-            self._stop(f"with more than {most:,} messages on their way")
+        if self.events + len(world.heap) > self._most_events:
+            self._stop(f"after {self._most_events:,} messages and timers")
+        most_in_flight = self._most_events // 100
+        if self._reads_messages and len(world.heap) > most_in_flight and len(in_flight(world)) > most_in_flight:
+            self._stop(f"with more than {most_in_flight:,} messages on their way")
 
     def _stop(self, when: str) -> None:
         self.why = f"the run was stopped {when}: does a message cause another one without end?"
@@ -48,13 +55,13 @@ class Limit:
         raise (RuntimeError if self._pump else AssertionError)(self.why)
 
     def watch(self, pump: Pump | None) -> None:
-        """Also stop the run when it awaits something of this network, and nothing more can happen. None ends that."""
+        """Also stops the run when it awaits something of this network and nothing more can happen. None ends that."""
         self._pump = pump
         if pump is not None:
             due = pump.world.next_time()
-            pump.world.alarm((due if due < math.inf else pump.world.now) + LOOK_EVERY, self._look)
+            pump.world.alarm((due if due < math.inf else pump.world.now) + CHECK_INTERVAL, self._check_for_deadlock)
 
-    def _look(self) -> None:
+    def _check_for_deadlock(self) -> None:
         pump = self._pump
         if pump is None or pump.world.next_time() < math.inf:
             self.watch(pump)
@@ -66,7 +73,7 @@ class Limit:
         asyncio.get_running_loop().call_soon(lambda: self.watch(self._pump))
 
     def _awaited(self) -> str:
-        """What the run awaits, unless the passing of time will wake it."""
+        """Returns what the run awaits, or "" if it awaits nothing or the passing of time will wake it."""
         waits = list(self._pump.awaited) if self._pump else []
-        ends = any(wait.timed or wait.what.startswith(("advance(", "step(")) for wait in waits)
-        return waits[0].what if waits and not ends else ""
+        ends_by_itself = any(wait.timed or wait.what.startswith(("advance(", "step(")) for wait in waits)
+        return waits[0].what if waits and not ends_by_itself else ""

@@ -1,4 +1,4 @@
-"""What the runs of all exercises have in common: a cluster with invariants, and steps such as a restart."""
+"""``Trial``: what a run of an exercise can do. It starts clusters with invariants, waits, and causes faults."""
 
 from __future__ import annotations
 
@@ -27,15 +27,25 @@ class NotReached(Exception):
     """A run has not come to the situation that it is about, so it shows nothing. The text names the situation."""
 
 
-PATIENCE: Final = 20.0  # virtual seconds within which a solution must make progress
-SLOW: Final = 0.001  # the rate of a clock that stands still, nearly: no timer runs out
+TIME_LIMIT: Final = 20.0  # virtual seconds within which a solution must make progress
+STOPPED_RATE: Final = 0.001  # the rate of a clock that nearly stands still, so that no timer runs out
 
 
 class Trial:
-    """What each run of an exercise gets: it starts clusters, storms and searches with the student's ``solution``.
+    """The argument of each run of an exercise. It starts clusters, storms and searches with the student's solution.
 
     A subclass can add steps that several runs need. Do not depend on names or fields of messages, so that every correct
-    solution passes, however it is written."""
+    solution passes, however it is written.
+
+    Parameters
+    ----------
+    solution : tuple of type
+        The student's classes.
+    seed : int
+        The seed of the clusters that this run starts.
+    variant : int, default 0
+        A number that decides what clients send, and nothing else.
+    """
 
     may_miss = False  # True: a part passes though some of its runs end with ``NotReached``, and the grade names them
 
@@ -44,73 +54,121 @@ class Trial:
         self.seed = seed
         self.variant = variant  # decides what clients send, and nothing else
         self.cluster: Any = None  # the latest one: it is shown if the run fails
-        self.limit = Limit()  # of that cluster
+        self.limit = Limit()  # on the events of that cluster
         self.given: Sequence[Any] = ()  # the invariants of the exercise
-        self.shared: dict[str, Any] = {}  # by all runs of one check
-        self.used_seed = False  # if not, a second run would be the same
+        self.shared: dict[str, Any] = {}  # the same dictionary in all runs of one check
+        self.used_seed = False  # whether a cluster was started. If not, a run with another seed would be the same
 
     async def prepare(self) -> None:
-        """Called before each run."""
+        """Does nothing. A subclass overrides it to do something before each run."""
 
     def nodes(self, peers: Any) -> dict[str, Any]:
-        """Which peer runs which class, as arguments of ``Cluster``. Override it if a solution has several classes."""
+        """Returns which peer runs which class, as arguments of ``Cluster``.
+
+        Override it if a solution has several classes.
+        """
         return {"peers": peers} if isinstance(peers, dict) else {"peers": peers, "node": self.solution[0]}
 
     def make(self, peers: int = 3, **options: Any) -> Cluster:
-        """A cluster whose peers run the solution."""
+        """Returns a cluster whose peers run the solution. Unlike ``start``, it adds no invariants and no limit."""
         return Cluster(**self.nodes(peers), **options)
 
     def invariants(self) -> list[Any]:
-        """What must hold all the time, for a new cluster."""
+        """Returns further invariants for a new cluster, storm or search. A subclass overrides it."""
         return []
 
-    def _watched(self, options: dict[str, Any]) -> list[Any]:
+    def _all_invariants(self, options: dict[str, Any]) -> list[Any]:
+        """Returns the invariants of this class, of the exercise, and of ``options``, from which it removes them."""
         return [*self.invariants(), *copied_invariants(self.given), *options.pop("invariants", ())]
 
     def check_answers(self) -> None:
-        """``Mistake`` if a client has got a wrong answer."""
+        """Does nothing. A subclass overrides it to raise ``Mistake`` if a client has got a wrong answer."""
 
     def start(self, peers: int = 3, *, most_events: int | None = None, **options: Any) -> Cluster:
-        """The next cluster of this run. The run fails at its first violation, or after ``most_events`` messages and
-        timers (default: 100,000). The options are those of ``Cluster``."""
+        """Starts the next cluster of this run. The run fails at the first violation in it.
+
+        Parameters
+        ----------
+        peers : int, default 3
+            The number of peers.
+        most_events : int, default 100,000
+            The run fails after so many messages and timers.
+        **options
+            Further arguments of ``Cluster``.
+
+        Returns
+        -------
+        Cluster
+            The new cluster, which is also ``self.cluster``.
+        """
         self.check()
         self.cluster = None
         options.setdefault("seed", self.seed)
         self.used_seed = True
-        invariants = self._watched(options)
+        invariants = self._all_invariants(options)
         self.limit = Limit(invariants, most_events)
         self.cluster = cluster = self.make(peers, strict=True, invariants=[*invariants, self.limit], **options)
         self.limit.watch(run_of(cluster).pump)
         return cluster
 
     def storm(self, seeds: int = 5, peers: int = 3, *, most_events: int | None = None, **options: Any) -> bool:
-        """So many storms: True, or ``Mistake`` if one fails. The options are those of ``groupkit.storm``.
+        """Puts the solution through several storms, and returns True.
 
-        ``most_events`` as for ``start``; its default grows beyond 20 seconds and beyond five peers."""
+        Parameters
+        ----------
+        seeds : int, default 5
+            The number of storms.
+        peers : int, default 3
+            The number of peers.
+        most_events : int, optional
+            As for ``start``. The default grows for storms beyond 20 seconds and beyond five peers.
+        **options
+            Further arguments of ``groupkit.storm``.
+
+        Raises
+        ------
+        Mistake
+            If a storm fails.
+        """
         if whole(seeds, "seeds") == 0:
             raise ValueError("seeds must be at least 1, got 0")
         count = peers if isinstance(peers, int) else len(peers)
         size = max(1, (options.get("seconds") or 40) / 20) * max(1, count / 5) ** 2
         for seed in range(seeds):
-            more = {"shrink": False, **self.nodes(peers), **options}
-            invariants = self._watched(more)
+            arguments = {"shrink": False, **self.nodes(peers), **options}
+            invariants = self._all_invariants(arguments)
             with warnings.catch_warnings():
                 warnings.filterwarnings("ignore", "no .*request was answered")  # it is in the grade
-                result = storm(seed, invariants=[*invariants, Limit(invariants, most_events, size)], **more)
+                result = storm(seed, invariants=[*invariants, Limit(invariants, most_events, size)], **arguments)
             if result.doubt and "requests" not in options:
                 raise NotReached(f"an answer in storm {seed} ({result.doubt})")
-            if wrong := result.harm or result.doubt:
+            if failure := result.harm or result.doubt:
                 self.cluster = result.cluster
-                text = re.sub(r".*Limit does not hold: (?=the run was stopped)", "", wrong.splitlines()[0])
+                text = re.sub(r".*Limit does not hold: (?=the run was stopped)", "", failure.splitlines()[0])
                 raise Mistake(f"in storm {seed}, {text.rstrip('.')}") from self._node_failure()
         return True
 
     def explore(self, peers: int = 3, **options: Any) -> bool:
-        """A search with the options of ``groupkit.explore``. ``Mistake`` if it finds one, ``NotReached`` if it gives
-        up. It is limited by ``most_states`` (default: 20,000), so that a slow computer gives the same mark."""
-        more = {"most_states": 20_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
-        invariants = self._watched(more)
-        result = explore(invariants=invariants, **more)
+        """Searches the states of the solution for a violation, and returns True.
+
+        Parameters
+        ----------
+        peers : int, default 3
+            The number of peers.
+        **options
+            Further arguments of ``groupkit.explore``. The search is limited by ``most_states`` (default: 20,000), so
+            that a slow computer gives the same mark.
+
+        Raises
+        ------
+        Mistake
+            If the search finds a violation.
+        NotReached
+            If the search gives up.
+        """
+        arguments = {"most_states": 20_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
+        invariants = self._all_invariants(arguments)
+        result = explore(invariants=invariants, **arguments)
         if result.verdict == "broken":
             self.cluster = result.cluster
             raise Mistake(f"{result.why}, after these steps: {'; '.join(result.steps)}") from self._node_failure()
@@ -118,20 +176,48 @@ class Trial:
             raise NotReached(f"the end of the search ({result.why})")
         return True
 
-    async def until(self, condition: Callable[[Any], Any], within: float = PATIENCE) -> bool:
-        """Wait until ``condition(nodes)`` is true. Returns whether it was within so many virtual seconds."""
+    async def until(self, condition: Callable[[Any], Any], within: float = TIME_LIMIT) -> bool:
+        """Waits until a condition is true.
+
+        Parameters
+        ----------
+        condition : callable
+            Called as ``condition(nodes)``.
+        within : float, default 20
+            The longest wait, in virtual seconds.
+
+        Returns
+        -------
+        bool
+            Whether the condition became true in time.
+        """
         with suppress(TimeoutError):
             await self.cluster.when().holds(condition, timeout=within)
             return True
         return False
 
-    async def reach(self, situation: str, condition: Callable[[Any], Any], within: float = PATIENCE) -> None:
-        """Wait for a situation without which the run shows nothing. ``NotReached`` if it does not come."""
+    async def reach(self, situation: str, condition: Callable[[Any], Any], within: float = TIME_LIMIT) -> None:
+        """Waits for a situation without which the run shows nothing.
+
+        Parameters
+        ----------
+        situation : str
+            The situation in words, for the grade.
+        condition : callable
+            ``condition(nodes)`` is true in that situation.
+        within : float, default 20
+            The longest wait, in virtual seconds.
+
+        Raises
+        ------
+        NotReached
+            If the situation does not come in time.
+        """
         if not await self.until(condition, within):
             raise NotReached(situation)
 
     def check(self) -> None:
-        """Raise what has gone wrong, also if no ``await`` has raised it or the run has caught it."""
+        """Raises what has gone wrong in the cluster, also if no ``await`` has raised it or the run has caught it."""
         if self.cluster is not None:
             if self.cluster.violations:
                 raise SafetyViolated(self.cluster.violations[0])
@@ -145,35 +231,35 @@ class Trial:
         return next((host.failure for host in nodes_of(self.cluster).hosts.values() if host.failure), None)
 
     async def wait(self, seconds: float) -> None:
-        """Let so many virtual seconds pass."""
+        """Lets so many virtual seconds pass."""
         await self.cluster.clock.advance(seconds)
 
     def up(self) -> list[str]:
-        """The peers that are up."""
+        """Returns the names of the peers that are up."""
         return [str(peer.id) for peer in self.cluster if peer.alive]
 
     def links(self) -> list[Link]:
-        """All links, in both directions."""
+        """Returns all links, in both directions."""
         return [self.cluster.link(a, b) for a, b in permutations(self.cluster, 2)]
 
     def set_links(self, **probabilities: float) -> None:
-        """How probable it is that a message is overtaken (``reorder``), or arrives twice (``duplicate``)."""
+        """Sets for all links the probability that a message is overtaken (``reorder``) or repeated (``duplicate``)."""
         for link in self.links():
             for name, probability in probabilities.items():
                 setattr(link, name, probability)
 
     def stop_clocks(self, *peers: Any) -> None:
-        """No timer of these peers runs out. They still answer messages."""
+        """Stops the clocks of these peers, so that none of their timers runs out. They still answer messages."""
         for peer in peers:
-            self.cluster.drift(peer, SLOW)
+            self.cluster.drift(peer, STOPPED_RATE)
 
     def start_clocks(self, *peers: Any) -> None:
-        """The clocks of these peers run at the normal rate again."""
+        """Lets the clocks of these peers run at the normal rate again."""
         for peer in peers:
             self.cluster.drift(peer, 1.0)
 
     def crash_and_restart(self, *peers: Any) -> None:
-        """These peers crash together, and restart at once."""
+        """Crashes these peers together, and restarts them at once."""
         for peer in peers:
             self.cluster.kill(peer)
         for peer in peers:

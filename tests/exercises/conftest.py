@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from groupkit.exercises.grading.file_formats import read
-from groupkit.exercises.grading.loading import Loaded
+from groupkit.exercises.grading.loading import LoadedFile
 
 
 @pytest.fixture
@@ -17,7 +17,7 @@ def load(tmp_path, monkeypatch):
     def loaded(content, name="mine.ipynb"):
         path = tmp_path / name
         path.write_bytes(content if isinstance(content, bytes) else content.encode())
-        return Loaded(path, tmp_path / "written").load(read(path))
+        return LoadedFile(path, tmp_path / "written").load(read(path))
 
     yield loaded
     for name in set(sys.modules) - before:

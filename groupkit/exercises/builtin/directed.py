@@ -1,4 +1,8 @@
-"""Steps for runs that arrange an exact order of events, whatever timers and messages a solution has."""
+"""``Directed``: steps for runs that arrange an exact order of events, whatever timers and messages a solution has.
+
+A run decides who acts by stopping the clocks of all other peers. It picks messages only by sender and receiver. To make
+a message slow, it calls ``hold`` with a later time, does other steps, and then calls ``skip_to`` with that time.
+"""
 
 from __future__ import annotations
 
@@ -12,48 +16,49 @@ HOP: Final = 0.016  # seconds after which a message has arrived
 
 
 class Directed(Trial):
-    """Lets one peer act at a time, and makes single messages slow."""
+    """A trial that lets one peer act at a time, and makes single messages slow."""
 
     may_miss = True  # a correct protocol can rule a situation out, as pre-vote does
 
     def only_clock(self, *peers: str) -> None:
-        """Only timers of these peers run out."""
+        """Lets the clocks of these peers run, and stops all others."""
         self.stop_clocks(*[peer for peer in self.cluster if peer.id not in peers])
         self.start_clocks(*peers)
 
     def on_the_way(self, sender: str, *receivers: str) -> list[InFlight]:
-        """The messages to these peers (default: all others) that are about to arrive."""
+        """Returns the messages from ``sender`` to these peers (default: all others) that are about to arrive."""
         world = run_of(self.cluster).world
         return [
-            one
-            for one in in_flight(world)
-            if one.src == sender != one.dst
-            and (not receivers or one.dst in receivers)
-            and one.arrival < world.now + HOP
+            message
+            for message in in_flight(world)
+            if message.src == sender
+            and message.dst != sender
+            and (not receivers or message.dst in receivers)
+            and message.arrival < world.now + HOP
         ]
 
     async def sends(self, sender: str, *receivers: str) -> None:
-        """Wait until a message is on its way."""
+        """Waits until a message from ``sender`` to one of these peers is on its way."""
         situation = f"{sender} sends a message to {' or '.join(receivers) or 'another peer'}"
         await self.reach(situation, lambda nodes: bool(self.on_the_way(sender, *receivers)))
 
     def lose(self, sender: str, *receivers: str) -> None:
-        """The messages on their way are lost."""
+        """Drops the messages that are on their way from ``sender`` to these peers."""
         for message in self.on_the_way(sender, *receivers):
             self.cluster.drop_message(message)
 
     def hold(self, sender: str, *receivers: str, until: float) -> None:
-        """The messages on their way arrive just after this time."""
+        """Delays the messages from ``sender`` to these peers, so that they arrive just after the time ``until``."""
         for message in self.on_the_way(sender, *receivers):
             self.cluster.delay_message(message, self._time_to(until))
 
     async def skip_to(self, time: float) -> None:
-        """Stop all clocks, and wait until the messages that are held are about to arrive."""
+        """Stops all clocks, and waits until ``time``, when the messages that are held are about to arrive."""
         self.only_clock()
         await self.wait(self._time_to(time))
 
     async def hops(self, count: int = 1) -> None:
-        """Wait until the messages on their way have arrived; with 2, the answers too."""
+        """Waits until the messages on their way have arrived. With a ``count`` of 2, their answers have too."""
         await self.wait(count * HOP)
 
     def _time_to(self, time: float) -> float:

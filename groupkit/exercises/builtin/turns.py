@@ -1,6 +1,10 @@
 """``Turns``: the base of generated runs, in which one peer acts at a time and messages arrive only on demand.
 
-Such a run counts messages and not seconds, so it comes into the same situations whatever timers a solution has.
+Such a run counts messages and not seconds, so it comes into the same situations whatever timers a solution has. All
+clocks are stopped, and all links are so slow that no message arrives by itself. A message is in one of two pools:
+
+- It is *new* when it has been sent. The run takes the new messages of a peer, and delivers those to some receivers.
+- The rest become *old*, and so do copies of some delivered ones. An old message may arrive in any later turn.
 """
 
 from __future__ import annotations
@@ -31,9 +35,9 @@ class Sent(NamedTuple):
 
 
 class Turns:
-    """A new cluster whose clocks are stopped. ``late`` is how probable it is that an old message arrives after all."""
+    """Plays turns in a new cluster. ``late`` is the probability that old messages arrive after all."""
 
-    twice = False  # each message that arrives leaves an old copy
+    twice = False  # whether each message that arrives leaves an old copy
 
     def __init__(self, run: Directed, peers: int, random: Random, late: float) -> None:
         self.run, self.random, self.late = run, random, late
@@ -41,86 +45,87 @@ class Turns:
         self.names = run.up()
         self.needed = peers // 2  # other peers for a majority
         self._world = run_of(self.cluster).world
-        self._seen = self._world.serial
+        self._last_number = self._world.serial  # of the last message that was put into a pool
         self._new: list[Sent] = []
         self._old: list[Sent] = []
         self.cluster.set_latency(NEVER)
         run.only_clock()
 
     def node(self, peer: str) -> Any:
-        """The node itself. A copy would cost more than a message."""
+        """Returns the node of a peer itself. A copy would cost more than a message."""
         return protocol_of(self.cluster).host(peer).node
 
     def chance(self, probability: float) -> bool:
-        """True with this probability."""
+        """Returns True with this probability."""
         return self.random.random() < probability
 
     def others(self, peer: str) -> list[str]:
-        """The other peers, in a random order."""
+        """Returns the other peers, in a random order."""
         return self.random.sample([name for name in self.names if name != peer], len(self.names) - 1)
 
-    def new(self, *senders: str) -> list[Sent]:
-        """What these peers have sent, and what is neither delivered nor old."""
+    def new_messages(self, *senders: str) -> list[Sent]:
+        """Returns the new messages of these peers."""
         rows = self._world.recorders[0].sent
-        self._new += [Sent(*row) for row in rows[bisect_right(rows, self._seen, key=itemgetter(0)) :]]
-        self._seen = self._world.serial
-        return [one for one in self._new if one.src in senders]
+        self._new += [Sent(*row) for row in rows[bisect_right(rows, self._last_number, key=itemgetter(0)) :]]
+        self._last_number = self._world.serial
+        return [sent for sent in self._new if sent.src in senders]
 
-    def take(self, *senders: str) -> list[Sent]:
-        """As ``new``; they are not new any more."""
-        taken = self.new(*senders)
-        self._new = [one for one in self._new if one.src not in senders]
+    def take_new(self, *senders: str) -> list[Sent]:
+        """Returns the new messages of these peers, and removes them from the pool."""
+        taken = self.new_messages(*senders)
+        self._new = [sent for sent in self._new if sent.src not in senders]
         return taken
 
     def keep_first(self, sender: str) -> None:
-        """Of this peer's new messages, all but the first to each receiver are lost."""
-        first = {one.dst: one for one in reversed(self.take(sender))}
+        """Drops the new messages of this peer, except the first one to each receiver."""
+        first = {sent.dst: sent for sent in reversed(self.take_new(sender))}
         self._new += first.values()
 
     async def sends(self, peer: str, within: float) -> bool:
-        """Whether the peer has a new message. If need be, its clock runs until it has."""
-        if not self.new(peer):
+        """Returns whether the peer has a new message. If it has none, its clock first runs for up to ``within``."""
+        if not self.new_messages(peer):
             self.run.start_clocks(peer)
-            await self.run.until(lambda nodes: bool(self.new(peer)), within)
+            await self.run.until(lambda nodes: bool(self.new_messages(peer)), within)
             self.run.stop_clocks(peer)
-        return bool(self.new(peer))
+        return bool(self.new_messages(peer))
 
     async def deliver(self, messages: Sequence[Sent], receivers: Sequence[str]) -> None:
-        """The messages to these peers arrive. The others become old, and so do some copies."""
-        self._old += [one for one in messages if one.dst not in receivers]
-        await self._arrive([one for name in receivers for one in messages if one.dst == name])
+        """Delivers those ``messages`` that go to these receivers. The others become old, and so do some copies."""
+        self._old += [sent for sent in messages if sent.dst not in receivers]
+        await self._arrive([sent for name in receivers for sent in messages if sent.dst == name])
 
     async def deliver_old(self, *receivers: str) -> None:
-        """Some old messages to these peers arrive, in any order."""
+        """Delivers, by chance, up to three old messages to each of these peers, in any order."""
         arriving: list[Sent] = []
         for name in receivers:
             if self.chance(self.late):
-                old = [one for one in self._old if one.dst == name]
+                old = [sent for sent in self._old if sent.dst == name]
                 arriving += self.random.sample(old, min(len(old), 3))
-        self._old = [one for one in self._old if one not in arriving]
+        self._old = [sent for sent in self._old if sent not in arriving]
         await self._arrive(arriving)
 
     async def repeat_old(self, senders: Sequence[str], receiver: str) -> None:
-        """A copy of each old message from these peers arrives."""
-        await self._arrive([self._copy(one) for one in self._old if one.src in senders and one.dst == receiver])
+        """Delivers a copy of each old message from these senders to the receiver."""
+        repeated = [sent for sent in self._old if sent.src in senders and sent.dst == receiver]
+        await self._arrive([self._copy(sent) for sent in repeated])
 
     async def exchange(self, peer: str, receivers: Sequence[str], answered: bool = True) -> None:
-        """The new messages of the peer reach the receivers, and their answers come back. Old messages come between."""
-        await self.deliver(self.take(peer), receivers)
+        """Delivers the new messages of the peer to the receivers, then some old messages, then the answers."""
+        await self.deliver(self.take_new(peer), receivers)
         await self.deliver_old(peer, *receivers)
-        await self.deliver(self.take(*receivers), [peer] if answered else [])
+        await self.deliver(self.take_new(*receivers), [peer] if answered else [])
 
-    def _copy(self, message: Sent) -> Sent:
-        self.new()
-        duplicate_message(self._world, message.number, 0.0)
-        self._seen = self._world.serial  # a copy does not count as new
-        return message._replace(number=self._seen)
+    def _copy(self, original: Sent) -> Sent:
+        self.new_messages()  # fills the pool up to now, so that only the copy is skipped below
+        duplicate_message(self._world, original.number, 0.0)
+        self._last_number = self._world.serial  # a copy does not count as new
+        return original._replace(number=self._last_number)
 
     async def _arrive(self, messages: Sequence[Sent]) -> None:
         world = self._world
-        for one in messages:
+        for sent in messages:
             if self.chance(self.late) or self.twice:
-                self._old.append(self._copy(one))
-            world.at(world.now + STEP, deliver_now, world, one.number)
+                self._old.append(self._copy(sent))
+            world.at(world.now + STEP, deliver_now, world, sent.number)
         if messages:
             await self.run.wait(STEP)

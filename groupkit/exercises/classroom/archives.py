@@ -26,7 +26,7 @@ def is_ignored(name: Sequence[str]) -> bool:
 
 
 def is_archive(path: Path) -> bool:
-    """Office documents are zip archives too, but nobody means them so."""
+    """Whether a file is a zip archive to unpack. Office documents are zip archives too, but do not count."""
     try:
         with zipfile.ZipFile(path) as opened:
             office = {"[Content_Types].xml", "mimetype"} & set(opened.namelist())
@@ -35,33 +35,36 @@ def is_archive(path: Path) -> bool:
     return not office and path.suffix.lower() not in (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".pages")
 
 
-def listed(folder: Path) -> dict[tuple[str, ...], Path]:
-    """The files in a folder, as ``unpack`` returns them."""
-    found = {}
-    for inside, folders, files in os.walk(folder, followlinks=True):
-        here = Path(inside)
-        folders[:] = [one for one in folders if not here.resolve().is_relative_to((here / one).resolve())]
-        for name in files or ([] if folders or here == folder else [""]):
-            found[(*here.relative_to(folder).parts, name)] = here / name
-    return found
+def list_files(folder: Path) -> dict[tuple[str, ...], Path]:
+    """Returns the files in a folder, in the form in which ``unpack`` returns them."""
+    paths = {}
+    for current, folders, files in os.walk(folder, followlinks=True):
+        here = Path(current)
+        # A link to a folder above this one would lead round in a circle.
+        folders[:] = [name for name in folders if not here.resolve().is_relative_to((here / name).resolve())]
+        is_empty = not files and not folders and here != folder
+        for name in [""] if is_empty else files:
+            paths[(*here.relative_to(folder).parts, name)] = here / name
+    return paths
 
 
 def unpack(archive: Path, folder: Path) -> dict[tuple[str, ...], Path]:
-    """Unpack a zip archive. Returns the files by their names in it; the name of an empty folder ends with "".
+    """Unpacks a zip archive. Returns the path of each file by its name in the archive, a tuple of folders and file.
 
-    In place of a file that is too large or damaged there is one that says so. Ignored files are only listed.
+    The name of an empty folder ends with "". In place of a file that is too large or damaged there is one that says so.
+    Ignored files are only listed.
     """
-    places = Places(folder)
-    found: dict[tuple[str, ...], Path] = {}
+    unique = UniquePaths(folder)
+    paths: dict[tuple[str, ...], Path] = {}
     with zipfile.ZipFile(archive) as opened:
         for member in opened.infolist():
-            name = tuple(_parts(member))
+            name = tuple(_name_parts(member))
             if not name[-1] or is_ignored(name):
-                found[name] = folder
+                paths[name] = folder
                 continue
-            while name in found:  # an archive can have a name twice
+            while name in paths:  # an archive can have a name twice
                 name = (*name[:-1], re.sub(r"(\.\w*)?$", r" (again)\g<0>", name[-1], count=1))
-            target = found[name] = places.of_file(name)
+            target = paths[name] = unique.new_path(name)
             if _too_large(target, member.file_size):
                 target.write_bytes(TOO_LARGE)
                 continue
@@ -70,12 +73,12 @@ def unpack(archive: Path, folder: Path) -> dict[tuple[str, ...], Path]:
                     shutil.copyfileobj(source, unpacked)
             except Exception:  # each method of compression has its own errors
                 target.write_bytes(NOT_UNPACKED)
-    filled = {name[:depth] for name in found for depth in range(len(name)) if name[depth]}
-    return {name: path for name, path in found.items() if name[-1] or name[:-1] not in filled}
+    not_empty = {name[:depth] for name in paths for depth in range(len(name)) if name[depth]}
+    return {name: path for name, path in paths.items() if name[-1] or name[:-1] not in not_empty}
 
 
 def copy(source: Path, target: Path) -> Path:
-    """Copy a file, with the limits of ``unpack``."""
+    """Copies a file, with the limits of ``unpack``. Returns ``target``."""
     try:
         if _too_large(target, source.stat().st_size):
             target.write_bytes(TOO_LARGE)
@@ -91,13 +94,13 @@ def _too_large(path: Path, size: int) -> bool:
 
 
 def with_long_paths(folder: Path) -> Path:
-    """The folder, written so that paths in it may have more than 260 characters on Windows."""
+    """Returns the folder, written so that paths in it may have more than 260 characters on Windows."""
     full = folder.resolve()
     return Path(rf"\\?\{full}") if re.fullmatch(r"\w:", full.drive) else folder
 
 
-def _parts(member: zipfile.ZipInfo) -> list[str]:
-    """The folders and the name of a file; the name is "" for a folder."""
+def _name_parts(member: zipfile.ZipInfo) -> list[str]:
+    """Returns the folders and the name of a file in an archive. For a folder, the name is ""."""
     name = member.filename
     if not member.flag_bits & 0x800:  # the name is said to be in an old encoding, but macOS writes UTF-8
         with suppress(UnicodeError):
@@ -107,13 +110,13 @@ def _parts(member: zipfile.ZipInfo) -> list[str]:
 
 
 def _portable(name: str) -> str:
-    """The name without what one of the systems refuses."""
+    """Returns a file name without what Windows, macOS or Linux would refuse."""
     name = re.sub(r'[<>:"|?*\x00-\x1f]', "_", name).encode(errors="replace")[-200:].decode(errors="ignore")
     name = name.rstrip(". ").lstrip(".")
     return f"_{name}" if not name or DEVICE.match(name) else name
 
 
-class Places:
+class UniquePaths:
     """Gives each file and folder of an archive a path of its own, also where ``Ann`` and ``ann`` are one name."""
 
     def __init__(self, root: Path) -> None:
@@ -121,17 +124,17 @@ class Places:
         self._folders: dict[tuple[Path, str], Path] = {}
         self._taken: set[str] = set()
 
-    def of_file(self, parts: Sequence[str]) -> Path:
-        """A new path. Its folder exists."""
+    def new_path(self, parts: Sequence[str]) -> Path:
+        """Returns an unused path for the file with these folders and this name. Makes its folder."""
         path = self._root
         for name in parts[:-1]:
             if (path, name) not in self._folders:
-                self._folders[path, name] = self._new(path, name)
+                self._folders[path, name] = self._unused_path(path, name)
             path = self._folders[path, name]
         path.mkdir(parents=True, exist_ok=True)
-        return self._new(path, parts[-1])
+        return self._unused_path(path, parts[-1])
 
-    def _new(self, folder: Path, name: str) -> Path:
+    def _unused_path(self, folder: Path, name: str) -> Path:
         path = first = folder / _portable(name)
         number = 1
         while (key := unicodedata.normalize("NFC", str(path)).casefold()) in self._taken:

@@ -17,35 +17,36 @@ from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grading.catalogue import Entry
 from groupkit.exercises.grading.file_formats import Unreadable, read
 from groupkit.exercises.grading.file_grading import LIMIT, grade_file
-from groupkit.exercises.grading.results import Result, ungraded
+from groupkit.exercises.grading.results import FileResult, ungraded
 from groupkit.experiments.processes import cores
 
-PATIENT: Final = 600.0 if os.name == "posix" else LIMIT  # seconds for one check. A busy computer must cost no points
-MOST_FILES: Final = 30  # with classes, of one student
-CODE: Final = (".py", ".ipynb")
+# Seconds of wall time for one file. A busy computer must cost no points, and on POSIX processor time is limited too.
+LIMIT_IN_CLASS: Final = 600.0 if os.name == "posix" else LIMIT
+MOST_FILES: Final = 30  # files with classes that are graded for one student
+CODE_SUFFIXES: Final = (".py", ".ipynb")
 
 
-class Wanted(NamedTuple):
-    """What the lecturer has stated: the exercise, the seed, a pattern for the name of the file, and the classes."""
+class GradingOptions(NamedTuple):
+    """The options that the lecturer has given on the command line."""
 
-    entry: Entry
+    entry: Entry  # the exercise
     seed: int = 1
-    file: str = "*"
-    names: str = ""
+    file: str = "*"  # a pattern for the names of the files to grade
+    names: str = ""  # the classes to grade, with commas between them
 
 
 class Mark(NamedTuple):
     """The result of one student, and what became of each file."""
 
-    result: Result
+    result: FileResult
     files: dict[str, str]
 
 
-def grade_all(wanted: Wanted, submissions: list[Submission]) -> list[Mark]:
-    """Grade all submissions, as many at a time as there are processors. Prints a line after each of them."""
+def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Mark]:
+    """Grades all submissions, as many at a time as there are processors. Prints a line after each of them."""
     pool = ThreadPoolExecutor(cores())
     try:
-        students = {pool.submit(grade_student, wanted, one): one.student for one in submissions}
+        students = {pool.submit(grade_student, options, submission): submission.student for submission in submissions}
         for count, done in enumerate(as_completed(students), 1):
             text = done.result().result.printed.splitlines()[0]
             print(f"[{count}/{len(students)}] {students[done]}: {text}", file=sys.stderr, flush=True)
@@ -54,78 +55,90 @@ def grade_all(wanted: Wanted, submissions: list[Submission]) -> list[Mark]:
     return [done.result() for done in students]
 
 
-def grade_student(wanted: Wanted, submission: Submission) -> Mark:
-    """Grade each file that may have a solution."""
-    exercise, files = wanted.entry.exercise, submission.files
-    results = {name: found for name, path in files.items() if (found := _without_running(wanted, name, path))}
-    code = [name for name in files if name not in results]
-    for name in code:
-        if len(code) > MOST_FILES:
-            results[name] = ungraded(exercise, f"{len(code)} files have classes: name one with --file")
+def grade_student(options: GradingOptions, submission: Submission) -> Mark:
+    """Grades each file of a student that may have a solution, and returns the result that counts."""
+    exercise, files = options.entry.exercise, submission.files
+    results = {name: result for name, path in files.items() if (result := _without_running(options, name, path))}
+    to_run = [name for name in files if name not in results]
+    for name in to_run:
+        if len(to_run) > MOST_FILES:
+            results[name] = ungraded(exercise, f"{len(to_run)} files have classes: name one with --file")
         else:
-            results[name] = grade_file(wanted.entry, str(files[name]), wanted.names, wanted.seed, PATIENT, name)
-    fates = {name: one.grade.get("error") or f"not counted: {_brief(one)}" for name, one in results.items()}
-    for user, name in permutations(code, 2):
-        if user in results and name in results and _builds_on(results[user], results[name], files[name]):
+            path = str(files[name])
+            results[name] = grade_file(options.entry, path, options.names, options.seed, LIMIT_IN_CLASS, name)
+    fates = {name: result.grade.get("error") or f"not counted: {_summary(result)}" for name, result in results.items()}
+    for importer, name in permutations(to_run, 2):
+        if importer in results and name in results and _builds_on(results[importer], results[name], files[name]):
             del results[name]
-            fates[name] = f"imported by {user}"
+            fates[name] = f"imported by {importer}"
     if not results:
         reasons = ", ".join(sorted(set(submission.aside.values()))) or "the folder is empty"
         return Mark(ungraded(exercise, f"there is no file to grade ({reasons})"), submission.aside)
-    result = _counting(exercise, sorted(results.values(), key=lambda one: not _is_code(one)))
-    if result.grade["score"] is not None:
-        fates[result.grade["file"]] = "graded"
-    return Mark(result, submission.aside | fates)
+    code_first = sorted(results.values(), key=lambda result: not _is_code(result))
+    counted = _result_that_counts(exercise, code_first)
+    if counted.grade["score"] is not None:
+        fates[counted.grade["file"]] = "graded"
+    return Mark(counted, submission.aside | fates)
 
 
-def _without_running(wanted: Wanted, name: str, path: Path) -> Result | None:
-    """The result of a file that need not be run."""
-    exercise, own = wanted.entry.exercise, wanted.entry.file
-    if not fnmatchcase(path.name.lower(), wanted.file.lower()):
-        return ungraded(exercise, f"{name} does not match --file {wanted.file}", name, "nothing")
+def _without_running(options: GradingOptions, name: str, path: Path) -> FileResult | None:
+    """Returns the result of a file that cannot have a solution, or None if the file has to be run."""
+    exercise, exercise_file = options.entry.exercise, options.entry.file
+    if not fnmatchcase(path.name.lower(), options.file.lower()):
+        return ungraded(exercise, f"{name} does not match --file {options.file}", name, "nothing")
     try:
         text = "\n".join([block.text for block in read(path, name)])
     except Unreadable as error:
         return ungraded(exercise, str(error), name, "unreadable" if path.stat().st_size > 4 else "nothing")
-    if own and path.name == own.name and "Exercise(" in text and _classes(path) <= _classes(own):
+    if exercise_file and _is_copy(path, text, exercise_file):
         return ungraded(exercise, f"{name} is a copy of the exercise", name, "nothing")
     if not re.search(r"class\s+\w+\s*\(", text):
         return ungraded(exercise, f"{name} defines no class that inherits from Node", name, "nothing")
     return None
 
 
-def _classes(path: Path) -> Counter[str]:
-    """How often the text of a file defines each class. A student may add a solution to the file of the exercise."""
+def _is_copy(path: Path, text: str, exercise_file: Path) -> bool:
+    """Whether this is the lecturer's file without a further class. A student may add a solution to that file."""
+    if path.name != exercise_file.name or "Exercise(" not in text:
+        return False
+    return _class_counts(path) <= _class_counts(exercise_file)
+
+
+def _class_counts(path: Path) -> Counter[str]:
+    """Returns how often the text of a file defines each class."""
     return Counter([name for block in read(path) for name in re.findall(r"class\s+(\w+)\s*\(", block.text)])
 
 
-def _builds_on(user: Result, module: Result, path: Path) -> bool:
-    """Whether a solution imports this file. An experiment that imports the solution must not take its place."""
-    return (
-        user.found == "solution" and path.name in user.imports and (module.grade["score"] or 0) <= user.grade["score"]
-    )
+def _builds_on(importer: FileResult, module: FileResult, path: Path) -> bool:
+    """Whether a solution imports the file ``path``, and is at least as good as that file.
+
+    The second condition keeps an experiment that imports the solution from taking its place.
+    """
+    if importer.content != "solution" or path.name not in importer.imports:
+        return False
+    return bool((module.grade["score"] or 0) <= importer.grade["score"])
 
 
-def _counting(exercise: Exercise, results: list[Result]) -> Result:
-    """The result that counts. There are points only if no other file could give a different mark."""
-    solutions = [one for one in results if one.found == "solution"]
-    if len({one.grade["score"] for one in solutions}) > 1:
-        both = "; ".join([f"{one.grade['file']}: {_brief(one)}" for one in solutions])
-        return ungraded(exercise, f"several files have a solution ({both}). Name one with --file")
+def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileResult:
+    """Returns the result that counts. There are points only if no other file could give a different mark."""
+    solutions = [result for result in results if result.content == "solution"]
+    if len({result.grade["score"] for result in solutions}) > 1:
+        listing = "; ".join([f"{result.grade['file']}: {_summary(result)}" for result in solutions])
+        return ungraded(exercise, f"several files have a solution ({listing}). Name one with --file")
     if not solutions:  # beside an untouched template, the work may be in a file that cannot be read
-        return min(results, key=lambda one: ("unclear", "unreadable", "template", "nothing").index(one.found))
+        return min(results, key=lambda result: ("unclear", "unreadable", "template", "nothing").index(result.content))
     first = solutions[0]
-    doubts = [one for one in results if one.found in ("unclear", "unreadable") and _is_code(one)]
+    doubts = [result for result in results if result.content in ("unclear", "unreadable") and _is_code(result)]
     if doubts and not first.grade["passed"]:
-        why = f"{first.grade['file']}: {_brief(first)}, but {doubts[0].grade['error']}. Name one file with --file"
+        why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}. Name one file with --file"
         return ungraded(exercise, why)
     return first
 
 
-def _is_code(result: Result) -> bool:
-    return str(result.grade["file"]).lower().endswith(CODE)
+def _is_code(result: FileResult) -> bool:
+    return str(result.grade["file"]).lower().endswith(CODE_SUFFIXES)
 
 
-def _brief(result: Result) -> str:
-    outcome = "is not written yet" if result.found == "template" else f"would get {result.grade['score']:.0%}"
+def _summary(result: FileResult) -> str:
+    outcome = "is not written yet" if result.content == "template" else f"would get {result.grade['score']:.0%}"
     return f"{', '.join(result.grade['classes'])} {outcome}"

@@ -11,8 +11,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from groupkit.exercises.classroom.archives import Places, copy, is_archive, is_ignored, listed, unpack, with_long_paths
-from groupkit.exercises.classroom.layouts import Name, UnclearLayout, owners
+from groupkit.exercises.classroom.archives import (
+    UniquePaths,
+    copy,
+    is_archive,
+    is_ignored,
+    list_files,
+    unpack,
+    with_long_paths,
+)
+from groupkit.exercises.classroom.layouts import Name, Owner, UnclearLayout, owners
 
 DEEPEST: Final = 3  # archives in archives
 OF_THE_SYSTEM: Final = "a hidden file, or one of the system"
@@ -20,17 +28,16 @@ OF_THE_SYSTEM: Final = "a hidden file, or one of the system"
 
 @dataclass
 class Submission:
-    """What one student has handed in. ``files`` has the copy of each file, by its name in the archive. ``aside`` has
-    the files that are not graded, with the reason."""
+    """The files that one student has handed in."""
 
-    student: str
-    id: str
-    files: dict[str, Path] = field(default_factory=dict)
-    aside: dict[str, str] = field(default_factory=dict)
+    student: str  # the name, followed by the id if several students have this name
+    id: str  # on the learning platform, or ""
+    files: dict[str, Path] = field(default_factory=dict)  # the copy of each file, by its name in the archive
+    aside: dict[str, str] = field(default_factory=dict)  # the files that are not graded, with the reason
 
     @property
     def name(self) -> str:
-        """``student`` without the id that tells namesakes apart."""
+        """The name of the student, without the id."""
         return self.student.removesuffix(f" ({self.id})")
 
 
@@ -43,57 +50,73 @@ class Course(NamedTuple):
 
 
 def find(source: Path, folder: Path, exercise: str, layout: str = "", assignment: str = "") -> Course:
-    """The submissions in a folder or archive, sorted by name. They are copied into ``folder``."""
+    """Returns the submissions in a folder or archive, sorted by name. Their files are copied into ``folder``.
+
+    Raises ``UnclearLayout`` if it is not clear which files belong to which student.
+    """
     folder = with_long_paths(folder)
-    everything = unpack(source, folder / "all") if source.is_file() else listed(source)
+    everything = unpack(source, folder / "all") if source.is_file() else list_files(source)
     files = {name: path for name, path in everything.items() if not is_ignored(name)}
     if not files:
         raise UnclearLayout(f"there are no files in {str(source)!r}")
     for name in everything.keys() - files.keys():  # a student whose folder has only hidden files gets a row, too
         parent = next(name[:depth] for depth in range(len(name)) if is_ignored(name[depth : depth + 1]))
-        if parent and not any(one[: len(parent)] == parent for one in files):
+        if parent and not any(other[: len(parent)] == parent for other in files):
             files[(*parent, "")] = folder
-    layout, owned = owners(files, exercise, layout, assignment)
-    keys = sorted({(one.student, one.id) for one in owned.values()})
-    namesakes = Counter([student for student, _ in keys])
-    found = {(name, id): Submission(name if namesakes[name] == 1 else f"{name} ({id})", id) for name, id in keys}
-    places = {key: Places(folder / str(number)) for number, key in enumerate(keys)}
-    for name, (student, id, file, aside) in sorted(owned.items()):
-        if name[-1] and aside:
-            found[student, id].aside["/".join(name)] = aside
-        elif name[-1]:
-            _add(found[student, id], places[student, id], "/".join(name), file or name[-1:], files[name])
+    layout, owner_of = owners(files, exercise, layout, assignment)
+    submissions = _copy_by_student(files, owner_of, folder)
     if layout == "canvas":
-        for submission in found.values():
-            _restore_modules(submission)
+        for submission in submissions:
+            _restore_module_names(submission)
     others = {
         "/".join(name): OF_THE_SYSTEM if is_ignored(name) else "belongs to no student"
         for name in sorted(everything)
-        if name not in owned and name[-1]
+        if name not in owner_of and name[-1]
     }
-    return Course(layout, list(found.values()), others)
+    return Course(layout, submissions, others)
 
 
-def _add(submission: Submission, places: Places, shown: str, name: Name, source: Path, depth: int = 1) -> None:
-    """Copy a file into the student's folder. An archive is unpacked there."""
-    inner: dict[Name, Path] = {}
+def _copy_by_student(files: dict[Name, Path], owner_of: dict[Name, Owner], folder: Path) -> list[Submission]:
+    """Copies the files into one folder for each student, and returns the submissions."""
+    students = sorted({(owner.student, owner.id) for owner in owner_of.values()})
+    namesakes = Counter([student for student, _ in students])
+    submissions = {
+        (student, id): Submission(student if namesakes[student] == 1 else f"{student} ({id})", id)
+        for student, id in students
+    }
+    paths = {key: UniquePaths(folder / str(number)) for number, key in enumerate(students)}
+    for name, (student, id, file, aside) in sorted(owner_of.items()):
+        if not name[-1]:  # an empty folder
+            continue
+        submission, shown = submissions[student, id], "/".join(name)
+        if aside:
+            submission.aside[shown] = aside
+        else:
+            _add_file(submission, paths[student, id], shown, file or name[-1:], files[name])
+    return list(submissions.values())
+
+
+def _add_file(submission: Submission, paths: UniquePaths, shown: str, name: Name, source: Path, depth: int = 1) -> None:
+    """Copies a file into the student's folder as ``name``, or unpacks it there. Tables call it ``shown``."""
+    members: dict[Name, Path] = {}
     if depth <= DEEPEST and is_archive(source):
         with suppress(zipfile.BadZipFile, OSError, RuntimeError, NotImplementedError):  # damaged
-            inner = {one: path for one, path in unpack(source, places.of_file(["unpacked"])).items() if one[-1]}
-    for one, path in sorted(inner.items()):
-        if is_ignored(one):
-            submission.aside["/".join((shown, *one))] = OF_THE_SYSTEM
+            unpacked = unpack(source, paths.new_path(["unpacked"]))
+            members = {member: path for member, path in unpacked.items() if member[-1]}
+    for member, path in sorted(members.items()):
+        if is_ignored(member):
+            submission.aside["/".join((shown, *member))] = OF_THE_SYSTEM
         else:
-            _add(submission, places, "/".join((shown, *one)), (*name, *one), path, depth + 1)
-    if inner:
+            _add_file(submission, paths, "/".join((shown, *member)), (*name, *member), path, depth + 1)
+    if members:
         submission.aside[shown] = "unpacked"
     else:
-        submission.files[shown] = copy(source, places.of_file(name))
+        submission.files[shown] = copy(source, paths.new_path(name))
 
 
-def _restore_modules(submission: Submission) -> None:
-    """Canvas calls the second upload of ``helper.py`` ``helper-1.py``."""
+def _restore_module_names(submission: Submission) -> None:
+    """Renames ``helper-1.py`` to ``helper.py``, so that it can be imported: Canvas numbers a second upload."""
     for shown, path in submission.files.items():
-        first = path.with_name(re.sub(r"(-\d+)+\.py$", ".py", path.name))
-        if not first.exists() and len(list(path.parent.glob(f"{glob.escape(first.stem)}-*.py"))) == 1:
-            submission.files[shown] = path.rename(first)
+        original = path.with_name(re.sub(r"(-\d+)+\.py$", ".py", path.name))
+        if not original.exists() and len(list(path.parent.glob(f"{glob.escape(original.stem)}-*.py"))) == 1:
+            submission.files[shown] = path.rename(original)

@@ -12,41 +12,40 @@ from pathlib import Path
 
 from groupkit.exercises.classroom.class_grading import Mark
 from groupkit.exercises.classroom.submissions import Course
-from groupkit.exercises.grading.results import Result
+from groupkit.exercises.grading.results import FileResult
 from groupkit.whole_files import replacing
 
 Rows = list[list[str]]
-ERRORS = "backslashreplace"  # for the names of files that are no Unicode
+ERRORS = "backslashreplace"  # for file names that are not valid Unicode
 
 
 def grades(course: Course, marks: list[Mark], points: float) -> Rows:
-    """A row for each student. Without a grade, the points are empty."""
+    """Returns the table with a row for each student. Without a grade, the points are empty."""
     rows = [["student", "points", "first mistake", "taken from the textbook", "file", "class", "id", "notes"]]
-    for one, (result, _) in zip(course.submissions, marks):
+    for submission, (result, _) in zip(course.submissions, marks):
         taken, classes = (", ".join(result.grade.get(key, ())) for key in ("taken", "classes"))
         file, notes = result.grade["file"], "; ".join(result.grade["notes"])
-        rows.append(
-            [one.student, points_of(result, points), first_mistake(result), taken, file, classes, one.id, notes]
-        )
+        earned, mistake = points_of(result, points), first_mistake(result)
+        rows.append([submission.student, earned, mistake, taken, file, classes, submission.id, notes])
     return rows
 
 
 def files(course: Course, marks: list[Mark]) -> Rows:
-    """A row for each file."""
+    """Returns the table with a row for each file, which says whether it was graded, or why not."""
     rows = [[file, "", fate] for file, fate in course.others.items()]
-    for one, mark in zip(course.submissions, marks):
-        rows += [[file, one.student, fate.removeprefix(f"{file} ")] for file, fate in mark.files.items()]
+    for submission, mark in zip(course.submissions, marks):
+        rows += [[file, submission.student, fate.removeprefix(f"{file} ")] for file, fate in mark.files.items()]
     return [["file", "student", "result"], *sorted(rows)]
 
 
-def points_of(result: Result, points: float) -> str:
-    """The points as text; "" if there is no grade."""
+def points_of(result: FileResult, points: float) -> str:
+    """Returns the share of ``points`` that a result earns, as text, or "" if there is no grade."""
     score = result.grade["score"]
     return "" if score is None else f"{float(f'{points * score:.4g}'):g}"
 
 
-def first_mistake(result: Result) -> str:
-    """The first part that failed and why, or why nothing was graded."""
+def first_mistake(result: FileResult) -> str:
+    """Returns the first part that failed and why, or why nothing was graded."""
     if "error" in result.grade:
         return str(result.grade["error"])
     failed = next((part for part in result.grade["parts"] if not part["passed"]), None)
@@ -54,9 +53,10 @@ def first_mistake(result: Result) -> str:
 
 
 def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
-    """Write the table, to a new file if ``path`` cannot be written: Excel locks what it shows. Returns the file.
+    """Writes a table, and returns its file. If ``path`` cannot be written, it is a new file: Excel locks what it shows.
 
-    ``OSError`` if no file can be written."""
+    Raises ``OSError`` if no file can be written.
+    """
     try:
         _write(path, rows, encoding)
         return path
@@ -64,7 +64,7 @@ def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
         hint = "" if error.errno == errno.ENOSPC else " Is it open in another program?"
         print(f"{path} cannot be written ({error.strerror}), and stays as it was.{hint}", file=sys.stderr)
     numbered = (path.with_stem(f"{path.stem}-{number}") for number in itertools.count(2))
-    other = next(one for one in numbered if not os.path.lexists(one))
+    other = next(candidate for candidate in numbered if not os.path.lexists(candidate))
     try:
         _write(other, rows, encoding)
     except OSError:  # the whole folder cannot be written
@@ -84,6 +84,6 @@ def _write(path: Path, rows: Rows, encoding: str) -> None:
 
 
 def as_text(value: str) -> str:
-    """A spreadsheet would compute ``=1+1``. After an apostrophe it is text."""
+    """Returns a cell on one line, and with an apostrophe before it if a spreadsheet would compute it, as ``=1+1``."""
     value = " ".join(value.split())
     return f"'{value}" if value.startswith(("=", "+", "-", "@")) else value

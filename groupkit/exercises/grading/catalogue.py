@@ -1,4 +1,4 @@
-"""Finds the exercise that a command names: one of ours, such as ``vote``, or a lecturer's, such as ``my.py:lock``."""
+"""Finds the exercise that a command names: a built-in one, such as ``vote``, or a lecturer's, as ``my.py:lock``."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from groupkit import exercises
 from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.exercise import Exercise
 
-ALL: Final = {name: one for name in exercises.__all__ if isinstance(one := getattr(exercises, name), Exercise)}
+# The built-in exercises, by their names.
+ALL: Final = {name: value for name in exercises.__all__ if isinstance(value := getattr(exercises, name), Exercise)}
 
 
 class Entry(NamedTuple):
-    """An exercise, the name of its variable, and the lecturer's file if it is not ours."""
+    """An exercise, the name of its variable, and the lecturer's file if it is not built in."""
 
     exercise: Exercise
     variable: str
@@ -24,12 +25,12 @@ class Entry(NamedTuple):
 
     @property
     def address(self) -> str:
-        """What ``look_up`` takes in another process."""
+        """The text with which ``look_up`` finds this exercise in another process."""
         return f"{self.file}:{self.variable}" if self.file else self.variable
 
 
 def look_up(address: str) -> Entry:
-    """The exercise with this name. ``LookupError`` says why there is none."""
+    """Returns the exercise that ``address`` names. Raises ``LookupError`` with the reason if there is none."""
     if address in ALL:
         return Entry(ALL[address], address)
     file, _, variable = (address, "", "") if address.endswith(".py") else address.rpartition(":")
@@ -38,20 +39,21 @@ def look_up(address: str) -> Entry:
     path = Path(file).resolve()
     if not path.is_file():
         raise LookupError(f"there is no file {file!r}")
-    found = {name: one for name, one in vars(_imported(path)).items() if isinstance(one, Exercise)}
-    if not found:
+    in_file = {name: value for name, value in vars(_imported(path)).items() if isinstance(value, Exercise)}
+    if not in_file:
         raise LookupError(f"{file} has no exercise: write lock = Exercise(...) in it")
-    if variable not in found:
-        raise LookupError(f"{address!r} names no exercise: write {' or '.join([f'{file}:{one}' for one in found])}")
-    return Entry(found[variable], variable, path)
+    if variable not in in_file:
+        addresses = " or ".join([f"{file}:{name}" for name in in_file])
+        raise LookupError(f"{address!r} names no exercise: write {addresses}")
+    return Entry(in_file[variable], variable, path)
 
 
 def _imported(path: Path) -> ModuleType:
-    """The file as a module. A student's ``import`` gets this one, and not a copy that was handed in."""
-    known = sys.modules.get(path.stem)
-    if known is not None and getattr(known, "__file__", "") == str(path):
-        return known
-    if known is not None or path.stem in sys.stdlib_module_names or not path.stem.isidentifier():
+    """Imports the lecturer's file. A student's ``import`` then gets this module, and not a copy that was handed in."""
+    loaded = sys.modules.get(path.stem)
+    if loaded is not None and getattr(loaded, "__file__", "") == str(path):
+        return loaded
+    if loaded is not None or path.stem in sys.stdlib_module_names or not path.stem.isidentifier():
         raise LookupError(f"students could not import {path.name}: give it another name, such as my_exercises.py")
     spec = spec_from_file_location(path.stem, path)
     assert spec is not None and spec.loader is not None

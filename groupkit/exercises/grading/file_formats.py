@@ -17,9 +17,10 @@ class Unreadable(ValueError):
 
 
 class Block(NamedTuple):
-    """Code that stands together: a cell of a notebook, or a whole file. ``name`` is shown in errors.
+    """One cell of a notebook, or a whole file. ``name`` is shown in errors.
 
-    ``writes`` has the arguments of ``%%writefile``, if the cell begins with that."""
+    ``writes`` has the arguments of ``%%writefile``, if the cell begins with that.
+    """
 
     name: str
     text: str
@@ -27,10 +28,11 @@ class Block(NamedTuple):
 
 
 ADVICE: Final = "hand in the notebook (.ipynb) or a Python file (.py)"
-NOT_UNPACKED: Final = b"\0not unpacked"  # the content of a file that could not be read from its archive
+# ``classroom/archives.py`` writes one of these in place of a file that it cannot unpack or copy.
+NOT_UNPACKED: Final = b"\0not unpacked"
 NOT_READ: Final = b"\0not read"
 TOO_LARGE: Final = b"\0too large"
-KINDS: Final = {  # how a file begins, and what it is
+NOT_CODE: Final = {  # how a file begins, and what it is
     NOT_READ: "locked, or may not be read",
     TOO_LARGE: "too large (the limit is 20 MB; for notebooks and archives 200 MB)",
     NOT_UNPACKED: "damaged in its archive, or needs a password",
@@ -45,7 +47,7 @@ KINDS: Final = {  # how a file begins, and what it is
     b"\x89PNG": "a picture",
     b"\xff\xd8\xff": "a picture",
 }
-MARKS: Final = {  # byte-order marks. The first one that fits counts
+BYTE_ORDER_MARKS: Final = {  # the first one that fits counts
     codecs.BOM_UTF8: "utf-8-sig",
     codecs.BOM_UTF32_LE: "utf-32",
     codecs.BOM_UTF32_BE: "utf-32",
@@ -55,12 +57,12 @@ MARKS: Final = {  # byte-order marks. The first one that fits counts
 
 
 def read(path: str | Path, shown: str = "") -> list[Block]:
-    """The code in a file. ``Unreadable`` if it has none; its text calls the file ``shown``."""
+    """Returns the code in a file. Raises ``Unreadable`` if it has none. The error calls the file ``shown``."""
     path, shown = Path(path), shown or str(path)
     if path.is_dir():
         raise Unreadable(f"{shown} is a folder: name a file in it, or grade all of them with 'class'")
     data = path.read_bytes()
-    kind = next((kind for begin, kind in KINDS.items() if data.startswith(begin)), "")
+    kind = next((kind for begin, kind in NOT_CODE.items() if data.startswith(begin)), "")
     if kind:
         raise Unreadable(f"{shown} is {kind}: {ADVICE}")
     text = decoded(data)
@@ -68,7 +70,7 @@ def read(path: str | Path, shown: str = "") -> list[Block]:
         raise Unreadable(f"{shown} contains control characters, so it is no text: {ADVICE}")
     if re.match(r"\s*<(!doctype|html|p|div)\b", text, re.IGNORECASE):
         raise Unreadable(f"{shown} is a web page: {ADVICE}")
-    cells = _cells(text, path, shown)
+    cells = _code_cells(text, path, shown)
     blocks = [Block(path.name, text)] if cells is None else cells
     if not any(block.text.strip() for block in blocks):
         raise Unreadable(f"{shown} {'is empty' if cells is None else 'has no code cell with text'}")
@@ -76,8 +78,8 @@ def read(path: str | Path, shown: str = "") -> list[Block]:
 
 
 def decoded(data: bytes) -> str:
-    """The text of a file in the encoding that it names, or else in UTF-8, UTF-16 or Windows-1252."""
-    encoding = next((name for mark, name in MARKS.items() if data.startswith(mark)), "")
+    """Returns the text of a file, in the encoding that it names, or else in UTF-8, UTF-16 or Windows-1252."""
+    encoding = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
     if not encoding and b"\0" in data[:200]:  # Python code begins with ASCII, of which UTF-16 fills every other byte
         encoding = "utf-16-le" if data[1:2] == b"\0" else "utf-16-be"
     if not encoding:
@@ -91,15 +93,15 @@ def decoded(data: bytes) -> str:
     return re.sub("[\u200b\ufeff]", "", text.replace("\u00a0", " "))  # copied from a web page
 
 
-def _cells(text: str, path: Path, shown: str) -> list[Block] | None:
-    """The code cells of a notebook; None if the text is no notebook."""
+def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
+    """Returns the code cells of a notebook, or None if the text is not a notebook."""
     if path.suffix != ".ipynb" and not re.match(r'\s*\{\s*"', text):
         return None
     try:
         notebook: Any = json.loads(text)
         cells = notebook["cells"] if "cells" in notebook else notebook["worksheets"][0]["cells"]
         return [
-            Block(f"{path.name}, cell {number}", _text(cell.get("source", cell.get("input", ""))))
+            Block(f"{path.name}, cell {number}", _joined(cell.get("source", cell.get("input", ""))))
             for number, cell in enumerate(cells, 1)
             if cell.get("cell_type") == "code"
         ]
@@ -111,13 +113,13 @@ def _cells(text: str, path: Path, shown: str) -> list[Block] | None:
         raise Unreadable(f"{shown} is {'no complete notebook' if text.strip() else 'empty'}: save it again") from None
 
 
-def _text(source: str | list[str]) -> str:
+def _joined(source: str | list[str]) -> str:
     return source if isinstance(source, str) else "".join(source)
 
 
 # -- what only a notebook understands
 
-TRANSPARENT: Final = ("time", "timeit", "capture", "prun")  # cell magics that run the cell
+RUNNING_MAGICS: Final = ("time", "timeit", "capture", "prun")  # cell magics that run the cell
 MAGICS: Final = (
     (re.compile(r"^(\s*[\w.,\s]+=\s*)[%!].*$", re.MULTILINE), r"\1None"),  # files = !ls
     (re.compile(r"^([ \t]*)([%!?].*|[\w.]+\?{1,2}[ \t]*)$", re.MULTILINE), r"\1pass"),  # %matplotlib inline, len?
@@ -125,24 +127,23 @@ MAGICS: Final = (
 
 
 def as_code(name: str, text: str) -> Block:
-    """A cell as Python."""
-    written = re.match(r"\s*%%(?:writefile|file)[ \t]+(.+)", text)
-    if written and re.search(r"\.py\b", written[1]):
-        return Block(name, text[written.end() :], written[1])
+    """Returns a cell as a block of plain Python."""
+    magic = re.match(r"\s*%%(?:writefile|file)[ \t]+(?P<arguments>.+)", text)
+    if magic and re.search(r"\.py\b", magic["arguments"]):
+        return Block(name, text[magic.end() :], magic["arguments"])
     return Block(name, without_magics(text))
 
 
 def without_magics(text: str) -> str:
-    """The code without IPython's magics. Lines keep their numbers."""
+    """Returns the code without IPython's magics. Lines keep their numbers."""
     if parses(text):
         return text
-    cell = re.match(r"\s*%%(\w+).*", text)
-    if cell:
-        text = text[: cell.start(0)] + "\n" * cell[0].count("\n") + text[cell.end(0) :]
-        if cell[1] not in TRANSPARENT:
+    if cell_magic := re.match(r"\s*%%(?P<name>\w+).*", text):
+        if cell_magic["name"] not in RUNNING_MAGICS:
             return ""
-    for pattern, instead in MAGICS:
-        text = pattern.sub(instead, text)
+        text = "\n" * cell_magic.group().count("\n") + text[cell_magic.end() :]
+    for pattern, replacement in MAGICS:
+        text = pattern.sub(replacement, text)
     return text
 
 

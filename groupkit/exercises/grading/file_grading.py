@@ -1,4 +1,13 @@
-"""Grades a file in a process of its own, which can be stopped whatever the solution does."""
+"""Grades a file in a process of its own, which can be stopped whatever the solution does.
+
+The process (``grading_process.py``) appends a line of JSON to the file ``steps`` before each step. When it has ended or
+was stopped, the last line shows how far it came:
+
+- ``result``: it has finished.
+- ``classes``: it was stopped while it checked these classes. The solution fails every part.
+- ``statement``: it was stopped while it loaded this statement. A new process tries again without the statement.
+- Anything else: the file is not graded.
+"""
 
 from __future__ import annotations
 
@@ -18,33 +27,37 @@ import psutil
 
 from groupkit.exercises.grading.catalogue import Entry
 from groupkit.exercises.grading.file_formats import Unreadable, read
-from groupkit.exercises.grading.grading_process import BUSY, MEMORY, Job
-from groupkit.exercises.grading.results import Result, as_result, ungraded
+from groupkit.exercises.grading.grading_process import CPU_SECONDS, MEMORY, Job
+from groupkit.exercises.grading.results import FileResult, as_result, ungraded
 
 LIMIT: Final = 60.0  # seconds of wall time for one file
-MOST_SKIPPED: Final = 4  # statements that do not end
-WORK: Final = "from groupkit.exercises.grading.grading_process import work; work()"
+MOST_SKIPPED: Final = 4  # statements that are left out because they do not end
+PROCESS_CODE: Final = "from groupkit.exercises.grading.grading_process import work; work()"
 
 
 def grade_file(
     entry: Entry, path: str, names: str = "", seed: int = 1, limit: float = LIMIT, shown: str = ""
-) -> Result:
-    """Grade a file, which texts call ``shown``. If a statement stops the process, a new one leaves it out."""
+) -> FileResult:
+    """Grades one file, and takes at most ``limit`` seconds for each attempt.
+
+    ``names`` are the classes to grade, with commas between them; by default they are chosen. Texts call the file
+    ``shown``.
+    """
     exercise, shown = entry.exercise, shown or path
     try:
         read(path, shown)
     except (Unreadable, OSError) as error:
         return ungraded(exercise, str(error), shown, "unreadable")
-    skipped: dict[str, str] = {}
+    skipped: dict[str, str] = {}  # the place of a statement -> why it was stopped
     while True:
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             job = Job(entry.address, os.path.abspath(path), shown, names, seed, folder, [*skipped])
-            why = _run([sys.executable, "-c", WORK, json.dumps(job)], limit)
+            why = _run([sys.executable, "-c", PROCESS_CODE, json.dumps(job)], limit)
             step = _last_step(Path(folder, "steps"))
         why = step.get("why", why)
         if "result" in step:
-            result = Result(*step["result"])
-            if result.found != "nothing" or not skipped:
+            result = FileResult(*step["result"])
+            if result.content != "nothing" or not skipped:
                 return result
             return ungraded(exercise, f"{shown} cannot be loaded. {min(skipped.values())}", shown)
         if "classes" in step:
@@ -61,7 +74,7 @@ def _last_step(file: Path) -> dict[str, Any]:
 
 
 def _run(command: list[str], limit: float) -> str:
-    """Run a command until it ends or must be stopped. Returns why it has no result, if that is so."""
+    """Runs a command until it ends or must be stopped. Returns the reason to give if it has left no result."""
     env = {**os.environ, "PYTHONHASHSEED": "0", "MPLBACKEND": "Agg", "OPENBLAS_NUM_THREADS": "1"}
     env.update(PYTHONUTF8="1", PYTHONIOENCODING="utf-8:replace")  # a grade must not depend on the system's encoding
     silent: Any = subprocess.DEVNULL
@@ -76,12 +89,12 @@ def _run(command: list[str], limit: float) -> str:
         return why
     status = process.returncode
     if sys.platform != "win32" and status == -signal.SIGXCPU:
-        return f"The check was stopped after {BUSY} s of work. Is there a loop in your code that never ends?"
+        return f"The check was stopped after {CPU_SECONDS} s of work. Is there a loop in your code that never ends?"
     return f"The check ended without a result (exit status {status}). Does your code end the process?"
 
 
 def _wait(process: subprocess.Popen[bytes], limit: float) -> str:
-    """Wait until the process ends (""), or until it must be stopped (why).
+    """Waits until the process ends, and returns "". If it must be stopped before that, returns the reason.
 
     Memory is measured from here, because only Linux enforces the limit that the process sets for itself.
     """
@@ -91,13 +104,13 @@ def _wait(process: subprocess.Popen[bytes], limit: float) -> str:
             process.wait(0.2)
             return ""
         with suppress(psutil.Error):
-            if sum(one.memory_info().rss for one in _with_children(process)) > MEMORY:
+            if sum(member.memory_info().rss for member in _with_children(process)) > MEMORY:
                 return f"Your code has used more than {MEMORY >> 20} MB of memory. Does a list keep growing?"
     return f"The check was stopped after {limit:g} s. Is there a loop in your code that never ends?"
 
 
 def _with_children(process: subprocess.Popen[bytes]) -> list[psutil.Process]:
-    """The process and all that it has started. On Windows, the Python of an environment starts the real one."""
+    """Returns the process and all that it has started. On Windows, an environment's Python starts the real one."""
     try:
         first = psutil.Process(process.pid)
         return [first, *first.children(recursive=True)]
@@ -106,7 +119,7 @@ def _with_children(process: subprocess.Popen[bytes]) -> list[psutil.Process]:
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
-    """Stop the process and all that it has started."""
+    """Stops the process and all that it has started."""
     with suppress(OSError):
         if sys.platform == "win32":
             for child in _with_children(process)[1:]:

@@ -1,4 +1,17 @@
-"""Decides which class of a file is the solution of an exercise, or says why that is not clear."""
+"""Decides which class of a file is the solution of an exercise, or says why that is not clear.
+
+A student may hand in a whole lesson, with its examples, the templates of other exercises, and several attempts. Unless
+the lecturer names the class, it is chosen in these steps:
+
+1. Drop the classes that are no attempt at this exercise, such as the examples of a lesson (``_why_not``).
+2. Drop those that are still the template (``_unwritten``). If no class is left, the template gets 0 points.
+3. Prefer the newest class with an expected name, such as that of the template. Otherwise prefer the classes that the
+   file itself passes to ``check``.
+4. If classes with different names are still left, raise ``Unclear``. Otherwise the newest one is the solution.
+5. If the exercise takes several classes, add the others (``_with_partners``).
+
+The other attempts are returned too, so that ``grading_process.py`` can refuse a grade if one of them is better.
+"""
 
 from __future__ import annotations
 
@@ -9,12 +22,12 @@ from typing import NamedTuple
 
 from groupkit.exercises.empty_or_copied import owner
 from groupkit.exercises.exercise import Exercise
-from groupkit.exercises.grading.handed_out import SCAFFOLDS, classes_in, of_lessons
-from groupkit.exercises.grading.loading import Defined, Loaded
+from groupkit.exercises.grading.handed_out import SCAFFOLDS, classes_in, lesson_classes
+from groupkit.exercises.grading.loading import ClassDefinition, LoadedFile
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
 
-Solution = tuple[Defined, ...]
+Solution = tuple[ClassDefinition, ...]  # one class for each name in the ``takes`` of the exercise
 
 
 class Unclear(Exception):
@@ -26,146 +39,183 @@ class NoSolution(Unclear):
 
 
 class Choice(NamedTuple):
-    """The classes to grade, and ``others`` that the student may have meant. ``unwritten``: why it is no attempt."""
+    """The classes that were chosen for grading."""
 
     solution: Solution
-    others: tuple[Solution, ...] = ()
-    unwritten: str = ""
+    others: tuple[Solution, ...] = ()  # other attempts that the student may have meant
+    unwritten: str = ""  # why the solution is still the template, or ""
 
 
-def choose(exercise: Exercise, loaded: Loaded, names: str = "") -> Choice:
-    """The solution in a file. ``names`` are those that the lecturer has stated."""
-    classes = _Classes(exercise, loaded)
-    return classes.named(names.split(",")) if names else classes.meant()
+def choose(exercise: Exercise, loaded: LoadedFile, names: str = "") -> Choice:
+    """Returns the solution in a file, or raises ``Unclear``. ``names`` are the classes that the lecturer has stated."""
+    candidates = _Candidates(exercise, loaded)
+    return candidates.named(names.split(",")) if names else candidates.meant()
 
 
-class _Classes:
+class _Candidates:
     """The classes of one file, as candidates for one exercise."""
 
-    def __init__(self, exercise: Exercise, loaded: Loaded) -> None:
+    def __init__(self, exercise: Exercise, loaded: LoadedFile) -> None:
         self.exercise, self.loaded = exercise, loaded
-        self.template = classes_in(exercise.begin)
+        self.template = classes_in(exercise.begin)  # the name and the fingerprint of each class
         main = exercise.takes[:1] if len(exercise.takes) > 1 else [name for name, _ in self.template[-1:]]
-        self.expected = [*exercise.names, *main]
-        self.latest = {one.name: one for one in loaded.defined if one.name not in loaded.broken}
-        self.examples = {one.cls for one in loaded.defined if self._is_example(one)}
+        self.expected = [*exercise.names, *main]  # the usual names of the solution's first class
+        self.latest = {  # the last definition of each name
+            definition.name: definition for definition in loaded.defined if definition.name not in loaded.broken
+        }
+        self.examples = {definition.cls for definition in loaded.defined if self._is_example(definition)}
         self.answers = {  # examples that a solution must not inherit from
-            one.cls
-            for one in loaded.defined
-            if (one.name, one.fingerprint) in of_lessons()
-            and one.name not in SCAFFOLDS
-            and not one.name.startswith("My")
+            cls
+            for name, cls, _, fingerprint in loaded.defined
+            if (name, fingerprint) in lesson_classes() and name not in SCAFFOLDS and not name.startswith("My")
         }
 
     def named(self, names: list[str]) -> Choice:
+        """Returns the last definitions of these names as the solution."""
         self._check_loaded(names)
         if len(names) != len(self.exercise.takes) or not set(names) <= set(self.latest):
-            raise NoSolution(
-                self._question([*self.latest]) if self.latest else "defines no class that inherits from Node"
-            )
-        return Choice(tuple([self.latest[name] for name in names]), (), self._unwritten(self.latest[names[0]]))
+            if not self.latest:
+                raise NoSolution("defines no class that inherits from Node")
+            raise NoSolution(self._request_for_name([*self.latest]))
+        solution = tuple([self.latest[name] for name in names])
+        return Choice(solution, (), self._unwritten(solution[0]))
 
     def meant(self) -> Choice:
+        """Returns the solution that the student has most likely meant."""
         self._check_loaded([*self.expected, *self.exercise.takes[1:]])
-        fitting = [one for one in reversed(self.loaded.defined) if not self._why_not(one)]
-        written = [one for one in fitting if not self._unwritten(one)]
-        if not written:
-            self._check_loaded([name for name in self.loaded.broken if name not in dict(of_lessons())])
-            if not fitting:
-                raise self._nothing()
-            first = min(fitting, key=lambda one: one.name not in self.expected)
-            return Choice((first,), (), self._unwritten(first))
-        checked = [one for one in written if any(one.cls is classes[0] for classes in self._checks())]
-        best = [one for one in written if one.name in self.expected][:1] or checked or written
-        if len({one.name for one in best}) > 1:
-            raise Unclear(self._question([one.name for one in reversed(written)]))
-        solution, *others = self._completed(best[0])
-        for one in written:
-            with suppress(Unclear):
-                others += self._completed(one)[:1] if one is not best[0] else []
+        fitting = [definition for definition in reversed(self.loaded.defined) if not self._why_not(definition)]
+        attempts = [definition for definition in fitting if not self._unwritten(definition)]  # the newest first
+        if not attempts:
+            return self._untouched_template(fitting)
+        with_expected_name = [attempt for attempt in attempts if attempt.name in self.expected]
+        checked = [attempt for attempt in attempts if self._checked_partners(attempt)]
+        best = with_expected_name[:1] or checked or attempts
+        if len({attempt.name for attempt in best}) > 1:
+            raise Unclear(self._request_for_name([attempt.name for attempt in reversed(attempts)]))
+        solution, *others = self._with_partners(best[0])
+        for attempt in attempts:
+            if attempt is not best[0]:
+                with suppress(Unclear):
+                    others += self._with_partners(attempt)[:1]
         return Choice(solution, tuple(others))
 
-    def _checks(self) -> list[tuple[type, ...]]:
-        """What the file itself passes to ``check``."""
-        return [one for which, one in self.loaded.checked if which is self.exercise and len(one) == len(which.takes)]
+    def _untouched_template(self, fitting: list[ClassDefinition]) -> Choice:
+        """Returns the choice for a file without an attempt. Raises if the attempt may be a class that has failed."""
+        self._check_loaded([name for name in self.loaded.broken if name not in dict(lesson_classes())])
+        if not fitting:
+            raise self._no_solution()
+        template = next((definition for definition in fitting if definition.name in self.expected), fitting[0])
+        return Choice((template,), (), self._unwritten(template))
 
-    def _completed(self, first: Defined) -> list[Solution]:
-        """The solution with this first class, and then those with earlier definitions of its other classes."""
-        roles = self.exercise.takes[1:]
-        names = {one.cls: one.name for one in self.loaded.defined}
-        checked = {tuple([names.get(cls, "") for cls in one[1:]]) for one in self._checks() if one[0] is first.cls}
-        rest = [name for name, one in self.latest.items() if not issubclass(first.cls, one.cls) and name != first.name]
-        if len(checked) == 1:
-            (roles,) = checked
-        elif len(roles) == len(rest) == 1:
-            roles = (rest[0],)
-        if not set(roles) <= set(self.latest):
-            raise Unclear(self._question([*self.latest]))
+    def _checked_in_file(self) -> list[tuple[type, ...]]:
+        """Returns the classes of each call in which the file itself checks this exercise."""
         return [
-            (first, *partners)
-            for teams in dict.fromkeys([roles, *sorted(checked)])
-            for partners in itertools.product(*map(self._versions, teams))
+            classes
+            for exercise, classes in self.loaded.checked
+            if exercise is self.exercise and len(classes) == len(exercise.takes)
         ]
 
-    def _versions(self, name: str) -> list[Defined]:
-        """The classes of this name: the newest first, and an untouched template last."""
-        found = [one for one in reversed(self.loaded.defined) if one.name == name]
-        return sorted(found, key=lambda one: (one.name, one.fingerprint) in self.template)
+    def _checked_partners(self, first: ClassDefinition) -> list[tuple[type, ...]]:
+        """Returns the further classes of each such call that begins with this class."""
+        return [classes[1:] for classes in self._checked_in_file() if classes[0] is first.cls]
 
-    def _is_example(self, one: Defined) -> bool:
-        """In a lesson, an example stays one if the student has played with it, but not if it is written anew."""
-        if one.name in self.exercise.names:
+    def _with_partners(self, first: ClassDefinition) -> list[Solution]:
+        """Returns the solutions that begin with this class: the likeliest first, then those with earlier partners.
+
+        The partners are the classes with which the file checks it, or else the only other class, or else the classes
+        with the names in ``takes``.
+        """
+        name_of = {definition.cls: definition.name for definition in self.loaded.defined}
+        checked = {tuple([name_of.get(cls, "") for cls in partners]) for partners in self._checked_partners(first)}
+        unrelated = [
+            name
+            for name, definition in self.latest.items()
+            if not issubclass(first.cls, definition.cls) and name != first.name
+        ]
+        partner_names = self.exercise.takes[1:]
+        if len(checked) == 1:
+            (partner_names,) = checked
+        elif len(partner_names) == len(unrelated) == 1:
+            partner_names = (unrelated[0],)
+        if not set(partner_names) <= set(self.latest):
+            raise Unclear(self._request_for_name([*self.latest]))
+        return [
+            (first, *partners)
+            for names in dict.fromkeys([partner_names, *sorted(checked)])
+            for partners in itertools.product(*map(self._versions, names))
+        ]
+
+    def _versions(self, name: str) -> list[ClassDefinition]:
+        """Returns the definitions of this name: the newest first, and an untouched template last."""
+        versions = [definition for definition in reversed(self.loaded.defined) if definition.name == name]
+        return sorted(versions, key=lambda definition: (definition.name, definition.fingerprint) in self.template)
+
+    def _is_example(self, definition: ClassDefinition) -> bool:
+        """Whether this class is an example of a lesson.
+
+        In a lesson, an example stays one if the student has changed it, but not if it is written from scratch.
+        """
+        name, cls, _, fingerprint = definition
+        if name in self.exercise.names:
             return False
-        in_lesson = any(name in self.latest for name in self.exercise.names)
-        anew = one.cls.__bases__ == (Node,) and (one.name in self.expected or (one.cls,) in self._checks())
-        return (one.name, one.fingerprint) in of_lessons() or (
-            in_lesson and not anew and one.name in dict(of_lessons())
-        )
+        if (name, fingerprint) in lesson_classes():
+            return True
+        file_is_lesson = any(usual in self.latest for usual in self.exercise.names)
+        from_scratch = cls.__bases__ == (Node,) and (name in self.expected or (cls,) in self._checked_in_file())
+        return file_is_lesson and not from_scratch and name in dict(lesson_classes())
 
-    def _why_not(self, one: Defined) -> str:
-        """Why this class is no attempt at the exercise; "" if it is one."""
-        exercise, cls = self.exercise, one.cls
+    def _why_not(self, definition: ClassDefinition) -> str:
+        """Returns why this class is no attempt at the exercise, or "" if it is one."""
+        exercise, cls = self.exercise, definition.cls
         start = getattr(exercise, "Start", None)
         if cls in self.examples:
-            return f"{one.name} belongs to another part of a lesson"
-        for base in [owner(cls, name) for name in exercise.own] if start else cls.__mro__:
+            return f"{definition.name} belongs to another part of a lesson"
+        bases = [owner(cls, name) for name in exercise.own] if start else cls.__mro__
+        for base in bases:
             if base in self.answers:
-                return f"{one.name} inherits from {base.__name__} of a lesson"
+                return f"{definition.name} inherits from {base.__name__} of a lesson"
         if inherited := exercise.inherited(cls):
-            return f"{one.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
+            return f"{definition.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
         if start is not None:
             fits = issubclass(cls, start) or (issubclass(cls, Raft) and issubclass(start, Raft))
             return "" if fits else exercise.unwritten(cls).rstrip(".")
-        lacking = [name for name in (*exercise.methods, *exercise.attributes) if not _mentions(cls, name)]
-        return f"{one.name} has no {lacking[0]}" if lacking else ""
+        lacking = [name for name in (*exercise.methods, *exercise.attributes) if not _may_have(cls, name)]
+        return f"{definition.name} has no {lacking[0]}" if lacking else ""
 
-    def _unwritten(self, one: Defined) -> str:
-        """Why this class is still the template; "" if it is more."""
-        templates = [*self.template, *[given for given in of_lessons() if given[0] in self.exercise.names]]
-        bases = set(one.cls.__bases__)
-        own_bases = bases & {base.cls for base in self.loaded.defined} - self.examples
-        same = one.fingerprint in [mark for _, mark in templates] and len(bases) == 1 and not own_bases
-        return self.exercise.unwritten(one.cls) or (f"{one.name} is not written yet." if same else "")
+    def _unwritten(self, definition: ClassDefinition) -> str:
+        """Returns why this class is still the template, or "" if the student has written something."""
+        if why := self.exercise.unwritten(definition.cls):
+            return why
+        templates = {fingerprint for _, fingerprint in self.template}
+        templates |= {fingerprint for name, fingerprint in lesson_classes() if name in self.exercise.names}
+        # The work may be in a base class, although the body is that of the template.
+        bases = set(definition.cls.__bases__)
+        student_classes = {other.cls for other in self.loaded.defined} - self.examples
+        if definition.fingerprint in templates and len(bases) == 1 and not bases & student_classes:
+            return f"{definition.name} is not written yet."
+        return ""
 
     def _check_loaded(self, names: list[str]) -> None:
+        """Raises ``Unclear`` if the last definition of one of these classes has failed."""
         for name in names:
             if name in self.loaded.broken:
                 raise Unclear(f"cannot be loaded: {self.loaded.broken[name]}")
 
-    def _nothing(self) -> Unclear:
+    def _no_solution(self) -> Unclear:
         if not self.latest:
             error = self.loaded.error
             return NoSolution(f"cannot be loaded: {error}" if error else "defines no class that inherits from Node")
-        reasons = "; ".join([self._why_not(one) for one in self.latest.values()][-4:])
+        reasons = "; ".join([self._why_not(definition) for definition in self.latest.values()][-4:])
         return NoSolution(f"has no solution of {self.exercise.name}: {reasons}")
 
-    def _question(self, names: list[str]) -> str:
+    def _request_for_name(self, names: list[str]) -> str:
+        """Returns the text that lists these classes, and asks the lecturer to name one."""
         example = ",".join(["Name"] * len(self.exercise.takes))
         file = Path(self.loaded.path).name
         return f"defines {', '.join(dict.fromkeys(names))}. Name what is to be graded: {file}:{example}"
 
 
-def _mentions(cls: type, name: str) -> bool:
+def _may_have(cls: type, name: str) -> bool:
     """Whether objects of the class may have this attribute."""
     with suppress(Exception):
         if hasattr(cls, name) or hasattr(cls(), name):

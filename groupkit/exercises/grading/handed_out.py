@@ -1,4 +1,7 @@
-"""Recognises the classes that students are given: templates, and the examples of the lessons."""
+"""Recognises the classes that students are given: templates, and the examples of the lessons.
+
+A class is recognised by its name and its fingerprint. ``RELEASED`` holds fingerprints, so their calculation must stay.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +12,13 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
+import groupkit
 from groupkit.exercises.grading.file_formats import parses, read
 from groupkit.lessons import PACKAGED
 
 SCAFFOLDS: Final = ("Phase1", "Proposer")  # examples that a solution may inherit from
-# The classes in the lessons of earlier releases, which students have saved. Those of this release are read.
+# The classes in the lessons of earlier releases, which students have saved. Those of this release are read
+# from its notebooks.
 RELEASED: Final = {
     ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Coordinator", "272d7ef06c"), ("Coordinator", "50ea5b0e9c"),
     ("Detector", "a0095db95e"), ("Detector", "fea41c6343"), ("FencedStore", "10b5978c01"), ("FirstOnly", "dbe14c4e54"),
@@ -29,36 +34,36 @@ RELEASED: Final = {
 
 
 def fingerprint(definition: ast.ClassDef) -> str:
-    """The same for two classes whose bodies differ only in comments, docstrings and layout."""
-    return hashlib.sha256(ascii([*_words(definition.body)]).encode()).hexdigest()[:10]
+    """Returns a short hash of a class's body. It does not depend on comments, docstrings and layout."""
+    return hashlib.sha256(ascii([*_syntax_of(definition.body)]).encode()).hexdigest()[:10]
 
 
-def _words(node: Any) -> Iterator[Any]:
-    """Not ``ast.dump``, which differs between versions of Python."""
+def _syntax_of(node: Any) -> Iterator[Any]:
+    """Yields the syntax tree as plain values. ``ast.dump`` would differ between versions of Python."""
     if isinstance(node, list):
-        for one in node:
-            yield from _words(one)
+        for child in node:
+            yield from _syntax_of(child)
     elif isinstance(node, ast.Pass) or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
         return
     elif isinstance(node, ast.AST):
         yield type(node).__name__
         for name, value in ast.iter_fields(node):
-            if words := [*_words(value)]:
-                yield name, words
+            if parts := [*_syntax_of(value)]:
+                yield name, parts
     elif node is not None:
         yield node
 
 
 def classes_in(code: str) -> list[tuple[str, str]]:
-    """The name and the fingerprint of each class."""
+    """Returns the name and the fingerprint of each class at the top level of this code."""
     body = ast.parse(code).body if parses(code) else []
-    return [(one.name, fingerprint(one)) for one in body if isinstance(one, ast.ClassDef)]
+    return [(statement.name, fingerprint(statement)) for statement in body if isinstance(statement, ast.ClassDef)]
 
 
 @cache
-def of_lessons() -> frozenset[tuple[str, str]]:
-    """The classes in the code cells of all lessons."""
-    package = Path(__file__).resolve().parents[2]
+def lesson_classes() -> frozenset[tuple[str, str]]:
+    """Returns the name and the fingerprint of each class in the lessons of this release and of earlier ones."""
+    package = Path(groupkit.__file__).resolve().parent
     root = package / PACKAGED if (package / PACKAGED).is_dir() else package.parent
     cells = [cell.text for path in root.glob("notebooks/*.ipynb") for cell in read(path)]
-    return frozenset([*RELEASED, *[one for cell in cells if "class " in cell for one in classes_in(cell)]])
+    return frozenset(RELEASED).union(*[classes_in(cell) for cell in cells if "class " in cell])

@@ -1,6 +1,11 @@
 """Runs the code that a student handed in, and collects its classes.
 
-Statements run one by one. Those that define nothing may fail: a cell that draws a picture does no harm.
+A notebook is full of cells that have nothing to do with the solution. So:
+
+- Statements run one by one, and the next one runs even if one fails. The error is kept for the names that the statement
+  should have defined. It matters only if the solution needs such a name.
+- Statements with ``await`` are left out. ``check`` only notes its arguments, experiments raise an error, and
+  ``time.sleep`` returns at once.
 """
 
 from __future__ import annotations
@@ -36,100 +41,105 @@ DEFINES: Final = (ast.ClassDef, ast.FunctionDef, ast.Import, ast.ImportFrom)
 EXPERIMENTS: Final = ("explore", "storm", "sweep", "run", "run_sync")  # they take long, and define no class
 
 
-def nothing(*arguments: Any, **named: Any) -> None:
-    """For what only shows something."""
+def do_nothing(*arguments: Any, **named: Any) -> None:
+    """Stands in for a function that only shows or reports something."""
 
 
-class Defined(NamedTuple):
-    """One definition of a class. ``place`` is its cell and line."""
+class ClassDefinition(NamedTuple):
+    """One definition of a ``Node`` class in a file. A file may define the same name several times."""
 
     name: str
     cls: type[Node]
-    place: str
-    fingerprint: str
+    place: str  # the file or cell, and the line
+    fingerprint: str  # of its body; "" if a later statement has changed the class, or its source is not known
 
 
-class Loaded:
-    """The ``Node`` classes of a file, in the order of their definitions.
+class LoadedFile:
+    """The ``Node`` classes of a file, in the order of their definitions. ``load`` runs the file.
 
-    ``%%writefile`` writes into ``folder``. ``report`` is called before each statement; ``skipped`` ones do not run."""
+    ``%%writefile`` writes into ``folder``. The statements at the places in ``skipped`` do not run. ``report`` is called
+    before each statement.
+    """
 
     def __init__(
-        self, path: str | Path, folder: Path, skipped: Sequence[str] = (), report: Callable[..., None] = nothing
+        self, path: str | Path, folder: Path, skipped: Sequence[str] = (), report: Callable[..., None] = do_nothing
     ) -> None:
         self.path, self.skipped = path, skipped
-        self.defined: list[Defined] = []
+        self.defined: list[ClassDefinition] = []
         self.checked: list[tuple[Exercise, tuple[type, ...]]] = []  # the file's own calls of ``check``
         self.broken: dict[str, str] = {}  # classes whose last definition failed, and why
-        self.undefined: dict[str, str] = {}  # the same for other names
-        self.error = ""  # the first one
+        self.undefined: dict[str, str] = {}  # all names whose definition failed, and why
+        self.error = ""  # the first error in the file
         self._folder, self._report = folder, report
-        self._seen: dict[type, dict[str, Any]] = {}  # with the attributes that each class had at first
-        self._given = set(sys.modules) - {MODULE}  # groupkit, and the lecturer's file
+        self._first_attributes: dict[type, dict[str, Any]] = {}  # of each class, when it was first seen
+        self._modules_before = set(sys.modules) - {MODULE}  # groupkit, and the lecturer's file
         self._flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
         spec = ModuleSpec(MODULE, Loader())  # Python 3.15 warns about a module without a loader
         self._module = sys.modules[MODULE] = module_from_spec(spec)
-        self._names = vars(self._module)
-        self._names.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=nothing)
-        self._own_folders = str(folder), str(Path(path).resolve().parent)
-        sys.path[:0] = self._own_folders
+        self._namespace = vars(self._module)
+        self._namespace.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=do_nothing)
+        self._student_folders = str(folder), str(Path(path).resolve().parent)
+        sys.path[:0] = self._student_folders
 
     def load(self, blocks: list[Block]) -> Self:
-        """Run the code, without the student's own checks, experiments and pauses."""
+        """Runs the code, without the student's own checks, experiments and pauses. Returns this object."""
 
         def check(exercise: Exercise, *solution: type, seed: int = 1) -> Grade:
             self.checked.append((exercise, solution))
             return exercise.failed("not checked")
 
-        skipped: dict[str, Any] = dict.fromkeys(EXPERIMENTS, _skip)
+        experiments: dict[str, Any] = dict.fromkeys(EXPERIMENTS, _refuse_experiment)
         with (
             patch.object(Exercise, "check", check),
-            patch.multiple(groupkit, **skipped),
+            patch.multiple(groupkit, **experiments),
             _without_pauses(),
         ):
             for block in blocks:
                 self.run(block)
-        self.defined = [one._replace(fingerprint="") if self._changed(one.cls) else one for one in self.defined]
+        self.defined = [
+            definition._replace(fingerprint="") if self._was_changed_later(definition.cls) else definition
+            for definition in self.defined
+        ]
         return self
 
-    def _changed(self, cls: type) -> bool:
+    def _was_changed_later(self, cls: type) -> bool:
         """Whether a later statement has completed a class: ``Mine.durable = ...``."""
-        return any(vars(cls).get(name) is not value for name, value in self._seen[cls].items())
+        return any(vars(cls).get(name) is not value for name, value in self._first_attributes[cls].items())
 
     def imports(self) -> list[str]:
-        """The names of the student's other files that were imported."""
+        """Returns the names of the student's other files that were imported."""
         files = [
             str(getattr(sys.modules[name], "__file__", ""))
-            for name in sorted(sys.modules.keys() - self._given - {MODULE})
+            for name in sorted(sys.modules.keys() - self._modules_before - {MODULE})
         ]
-        return [Path(file).name for file in files if file.startswith(self._own_folders)]
+        return [Path(file).name for file in files if file.startswith(self._student_folders)]
 
     def run(self, block: Block) -> None:
-        """Run the statements of one cell or file."""
+        """Runs the statements of one cell or file."""
         try:
-            text = self._write(block) if block.writes else block.text
+            text = self._write_file(block) if block.writes else block.text
             tree = compile(text, block.name, "exec", ast.PyCF_ONLY_AST | self._flags, dont_inherit=True)
         except (SyntaxError, ValueError, RecursionError, OSError) as error:
-            self._failed(error, re.findall(r"^\s*class\s+(\w+)\s*\(", block.text, re.MULTILINE), [])
+            self._note_error(error, re.findall(r"^\s*class\s+(\w+)\s*\(", block.text, re.MULTILINE), [])
             return
         for statement in tree.body:
-            self._flags |= _future(statement)
+            self._flags |= _future_flags(statement)
             place = f"{block.name}, line {statement.lineno}"
-            inside = [] if isinstance(statement, ast.FunctionDef) else list(ast.walk(statement))
-            classes = {one.name: one for one in inside if isinstance(one, ast.ClassDef)}
-            self._report(statement=place, scratch=not any(isinstance(one, DEFINES) for one in inside))
+            nodes = [] if isinstance(statement, ast.FunctionDef) else list(ast.walk(statement))
+            classes = {node.name: node for node in nodes if isinstance(node, ast.ClassDef)}
+            self._report(statement=place, scratch=not any(isinstance(node, DEFINES) for node in nodes))
             try:
                 if place in self.skipped:
                     raise TimeoutError(f"{place} does not end")
                 code = compile(ast.Module([statement], []), block.name, "exec", self._flags, dont_inherit=True)
-                if not code.co_flags & inspect.CO_COROUTINE:  # what awaits defines no class
-                    exec(code, self._names)
+                if not code.co_flags & inspect.CO_COROUTINE:  # a statement that awaits defines no class
+                    exec(code, self._namespace)
             except BaseException as error:  # SystemExit, too
-                self._failed(error, [*classes], inside)
-            self._find(place, classes)
+                self._note_error(error, [*classes], nodes)
+            self._collect_classes(place, classes)
 
-    def _write(self, block: Block) -> str:
-        """Do ``%%writefile``, so that later cells can import the file. Returns its text."""
+    def _write_file(self, block: Block) -> str:
+        """Does what ``%%writefile`` does, so that later cells can import the file. Returns the text of the file."""
         name = re.sub(r"(^|\s)(-a|--append)\b", "", block.writes)
         parts = [part for part in re.split(r"[/\\:]", name.strip(" '\"")) if part.strip(". ")]
         path = self._folder.joinpath(*parts)
@@ -139,46 +149,49 @@ class Loaded:
         importlib.invalidate_caches()
         return path.read_text(encoding="utf-8")
 
-    def _failed(self, error: BaseException, classes: list[str], nodes: list[ast.AST]) -> None:
+    def _note_error(self, error: BaseException, classes: list[str], nodes: list[ast.AST]) -> None:
+        """Keeps an error as the reason why these classes, and the names that these syntax nodes bind, are missing."""
         text = f"{type(error).__name__}: {error}{line_of(error)}"
-        if isinstance(error, NameError):
+        if isinstance(error, NameError):  # if an earlier error has caused this one, that says more
             text = self.undefined.get(str(error.name), text)
         self.error = self.error or text
         for name in classes:  # an earlier class of this name is not what the student means
             self.broken[name] = self.undefined[name] = text
-            self._names.pop(name, None)
-        for one in nodes:
-            if isinstance(one, ast.alias):
-                self.undefined[one.asname or one.name.partition(".")[0]] = text
-            elif isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store) and not classes:
-                self.undefined[one.id] = text
+            self._namespace.pop(name, None)
+        for node in nodes:
+            if isinstance(node, ast.alias):
+                self.undefined[node.asname or node.name.partition(".")[0]] = text
+            elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store) and not classes:
+                self.undefined[node.id] = text
 
-    def _find(self, place: str, classes: dict[str, ast.ClassDef]) -> None:
-        for name, one in list(self._names.items()):
-            if not isinstance(one, type) or not issubclass(one, Node) or one in self._seen:
+    def _collect_classes(self, place: str, classes: dict[str, ast.ClassDef]) -> None:
+        """Adds the student's new ``Node`` classes. ``classes`` are the definitions in the statement that has run."""
+        for name, value in list(self._namespace.items()):
+            if not isinstance(value, type) or not issubclass(value, Node) or value in self._first_attributes:
                 continue
-            self._seen[one] = dict(vars(one))
-            if one.__module__ not in self._given and not str(one.__module__).startswith("groupkit."):
-                mark = fingerprint(classes[name]) if name in classes else _fingerprint_of(one)
+            self._first_attributes[value] = dict(vars(value))
+            if value.__module__ not in self._modules_before and not str(value.__module__).startswith("groupkit."):
+                body_hash = fingerprint(classes[name]) if name in classes else _fingerprint_of(value)
                 self.broken.pop(name, None)
                 if name not in classes:  # imported from what %%writefile has written
-                    self.defined = [old for old in self.defined if (old.name, old.fingerprint) != (name, mark)]
-                self.defined.append(Defined(name, one, place, mark))
+                    self.defined = [old for old in self.defined if (old.name, old.fingerprint) != (name, body_hash)]
+                self.defined.append(ClassDefinition(name, value, place, body_hash))
 
 
 def _fingerprint_of(imported: type) -> str:
     with suppress(OSError, TypeError, SyntaxError, IndexError):
-        return classes_in(dedent(inspect.getsource(imported)))[0][1]
+        _, body_hash = classes_in(dedent(inspect.getsource(imported)))[0]
+        return body_hash
     return ""
 
 
-def _skip(*arguments: Any, **named: Any) -> NoReturn:
+def _refuse_experiment(*arguments: Any, **named: Any) -> NoReturn:
     raise RuntimeError("experiments do not run while a file is graded")
 
 
 @contextmanager
 def _without_pauses() -> Iterator[None]:
-    """``time.sleep`` returns at once, and ends a loop that calls it again and again."""
+    """Makes ``time.sleep`` return at once. Every 1000th call raises, to end a loop that calls it for ever."""
     calls, real = itertools.count(1), time.sleep
 
     def sleep(seconds: float) -> None:
@@ -191,23 +204,22 @@ def _without_pauses() -> Iterator[None]:
         yield
 
 
-def _future(statement: ast.stmt) -> int:
-    """The compiler's flags for ``from __future__ import ...``."""
+def _future_flags(statement: ast.stmt) -> int:
+    """Returns the compiler's flags for ``from __future__ import ...``, and 0 for any other statement."""
     if not isinstance(statement, ast.ImportFrom) or statement.module != "__future__":
         return 0
-    return sum(
-        {getattr(__future__, one.name).compiler_flag for one in statement.names if hasattr(__future__, one.name)}
-    )
+    features = [getattr(__future__, alias.name) for alias in statement.names if hasattr(__future__, alias.name)]
+    return sum({feature.compiler_flag for feature in features})
 
 
 class _IPython:
-    """Stands in for IPython in a script that was exported from a notebook. It only runs cells such as ``%%time``."""
+    """Stands in for IPython in a script that was exported from a notebook. It runs only cells such as ``%%time``."""
 
-    def __init__(self, loaded: Loaded) -> None:
+    def __init__(self, loaded: LoadedFile) -> None:
         self._loaded = loaded
 
     def run_cell_magic(self, magic: str, line: str, cell: str) -> None:
         self._loaded.run(as_code(f"%%{magic}", f"%%{magic} {line}\n{cell}"))
 
     def __getattr__(self, name: str) -> Any:
-        return nothing
+        return do_nothing

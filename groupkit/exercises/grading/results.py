@@ -1,4 +1,4 @@
-"""``Result``: the grade of a file, or why it has none."""
+"""``FileResult``: the grade of a file, or why it has none."""
 
 from __future__ import annotations
 
@@ -8,34 +8,39 @@ from typing import Any, Literal, NamedTuple
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grade import Grade
 
-FAILED, NOT_GRADED = 1, 2
-Found = Literal["solution", "template", "unclear", "unreadable", "nothing"]
+FAILED, NOT_GRADED = 1, 2  # exit statuses
+Content = Literal[
+    "solution",  # an attempt that was graded
+    "template",  # a class for the exercise that is not written yet
+    "unclear",  # it may have a solution, but that cannot be graded
+    "unreadable",  # it cannot be read as code
+    "nothing",  # it has no class for the exercise
+]
 
 
-class Result(NamedTuple):
-    """``status``: the exit status. ``printed``: for a person. ``grade``: as JSON. ``found``: what the file has.
-    ``imports``: the student's other modules that it uses."""
+class FileResult(NamedTuple):
+    """The outcome of grading one file. It is plain data, since it passes between processes as JSON."""
 
-    status: int
-    printed: str
-    grade: dict[str, Any]
-    found: Found
-    imports: Sequence[str] = ()
+    status: int  # the exit status of the command
+    printed: str  # the grade as text
+    grade: dict[str, Any]  # the grade as JSON. Its "score" is None if the file was not graded
+    content: Content  # what the file has
+    imports: Sequence[str] = ()  # the student's other files that it imports
 
 
-def as_result(grade: Grade, file: str, notes: Sequence[str] = (), found: Found = "solution") -> Result:
-    """The result that belongs to a grade."""
+def as_result(grade: Grade, file: str, notes: Sequence[str] = (), content: Content = "solution") -> FileResult:
+    """Returns the result of a file that has got this grade."""
     parts = [{"name": part.name, "passed": part.passed, "text": part.text} for part in grade.parts]
     data = {"exercise": grade.exercise, "passed": bool(grade), "score": grade.score, "parts": parts}
-    missed = [f"Not reached: {one}" for part in grade.parts for one in part.missed]
+    missed = [f"Not reached: {situation}" for part in grade.parts for situation in part.missed]
     data.update(file=file, classes=list(grade.classes), notes=[*missed, *notes])
     if grade.taken:
         data["taken"] = list(grade.taken)
-    return Result(0 if grade else FAILED, "\n".join([str(grade), f"File: {file}", *notes]), data, found)
+    return FileResult(0 if grade else FAILED, "\n".join([str(grade), f"File: {file}", *notes]), data, content)
 
 
-def ungraded(exercise: Exercise, why: str, file: str = "", found: Found = "unclear") -> Result:
-    """The result of a file that cannot be graded: no points, which are not 0 points."""
+def ungraded(exercise: Exercise, why: str, file: str = "", content: Content = "unclear") -> FileResult:
+    """Returns the result of a file that cannot be graded. It has no score, which differs from a score of 0."""
     data: dict[str, Any] = {"exercise": exercise.name, "passed": False, "score": None, "parts": [], "error": why}
     data.update(file=file, classes=[], notes=[])
-    return Result(NOT_GRADED, f"Not graded: {why}{'' if why.endswith(('.', '?')) else '.'}", data, found)
+    return FileResult(NOT_GRADED, f"Not graded: {why}{'' if why.endswith(('.', '?')) else '.'}", data, content)

@@ -30,7 +30,7 @@ ROWS_A_PIECE = 4000  # in one message: between two of them the cluster goes on
 ROWS_BEFORE = 2000  # so many more than were asked for, since users look back step by step
 MESSAGES_A_PIECE = 2000
 ROWS_AROUND = 1000  # on either side of the time whose ballots are asked for
-MESSAGES_AROUND = 5000  # likewise: so many are searched for answers to candidates
+MESSAGES_AROUND = 5000  # on either side of that time, so many are searched for answers to candidates
 SECONDS_BEFORE = 2.0  # virtual seconds of messages before the time that is looked at
 ROUNDING = 5e-7  # seconds by which a time from a page may be too early
 

@@ -48,9 +48,9 @@ if TYPE_CHECKING:
 
 ROWS_AT_ONCE = 1500  # for more new rows than that, a full frame is cheaper
 ROWS_AT_START = 4000  # in a full frame
-TIMERS_AT_START = 4000  # likewise
-MESSAGES_AT_ONCE = 200  # the newest ones, in any frame
-SENTENCES_AT_START = 150
+TIMERS_AT_START = 4000  # in a full frame
+MESSAGES_AT_ONCE = 200  # of more new messages, a frame has only the newest
+SENTENCES_AT_START = 150  # in a full frame
 LIVE_KINDS = ("timer", "ballot", "progress", "machine")  # rows that are made from the present state of a peer
 FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle")  # a change of one is news
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from groupkit.exercises.builtin.paxos import generated_runs as turns
+from groupkit.exercises.builtin.paxos import generated_runs as generated
 from groupkit.exercises.builtin.paxos import written_runs as runs
 from groupkit.exercises.builtin.paxos.steps import Peers
 from groupkit.exercises.exercise import Exercise, Section
@@ -62,11 +62,11 @@ paxos = Exercise(
                 runs.mixed_acceptances,
                 runs.chosen_without_proposer,
                 runs.late_value,
-                turns.four_turns,
-                turns.three_turns,
-                turns.repeated_turns,
-                turns.disturbed_turns,
-                turns.take_turns,
+                generated.four_turns,
+                generated.three_turns,
+                generated.repeated_turns,
+                generated.disturbed_turns,
+                generated.take_turns,
             ),
         ),
         Section(
@@ -76,15 +76,15 @@ paxos = Exercise(
                 runs.restarts,
                 runs.restarted_proposer,
                 runs.forgotten_promise,
-                turns.turns_of_two_lives,
-                turns.answers_of_a_former_life,
-                turns.turns_and_restarts,
+                generated.turns_of_two_lives,
+                generated.answers_of_a_former_life,
+                generated.turns_and_restarts,
             ),
         ),
         Section(
             "storms",
             "Paxos Made Simple, section 2",
-            (runs.slow_links, runs.storm, turns.turns_and_clients),
+            (runs.slow_links, runs.storm, generated.turns_and_clients),
         ),
     ),
     attributes=("chosen", "on_client_request"),

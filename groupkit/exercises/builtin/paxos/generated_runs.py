@@ -1,7 +1,10 @@
-"""Generated runs on Paxos: who proposes, who hears each phase, who restarts, and which old messages arrive.
+"""Generated runs on Paxos: who proposes, whom each phase reaches, who restarts, and which old messages arrive.
 
 Two values can only be chosen in one way: some proposals stay incomplete, one is completed, some more stay incomplete,
-and another one is completed. All runs have this form.
+and another one is completed. All runs have this form. Some list their turns (``_play_each``), and the others draw them
+at random (``_play_random``).
+
+Peers have names of one letter, so a string such as ``b + c`` is a list of peers.
 """
 
 from __future__ import annotations
@@ -14,37 +17,40 @@ from typing import Final, NamedTuple
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.exercises.builtin.paxos.steps import Peers
 from groupkit.exercises.builtin.turns import Turns
-from groupkit.exercises.trial import PATIENCE, Mistake, NotReached
+from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 
 GOAL: Final = "a proposer and a bare majority choose a value"
 ATTEMPTS: Final = 8  # of a proposer in one turn, until its number is high enough
 
 
 class Turn(NamedTuple):
-    """Phase 1 of the peer reaches those in ``asks``, and phase 2 those in ``tells``. None: the promises are slow.
-
-    Phase 1 of a ``rival`` reaches the peer before its promises do, and so do the old messages of the peer ``slow``.
-    ``restarted``: the peer restarts first. ``answered``: the answers to phase 2 arrive."""
+    """One proposal of one peer, and how far its messages get."""
 
     peer: str
-    asks: Sequence[str]
-    tells: Sequence[str] | None
-    rival: str = ""
-    slow: str = ""
-    restarted: bool = False
-    answered: bool = True
+    phase_1: Sequence[str]  # the peers that phase 1 reaches
+    phase_2: Sequence[str] | None  # the peers that phase 2 reaches. None: the promises are slow, so it does not begin
+    rival: str = ""  # a peer whose phase 1 reaches this one before the promises do
+    slow: str = ""  # a peer whose old messages reach this one before the promises do
+    restarted: bool = False  # whether the peer restarts first
+    answered: bool = True  # whether the answers to phase 2 arrive
 
     def __str__(self) -> str:
-        first = f"phase 1 of {self.peer} reaches {' and '.join(self.asks) or 'no other peer'}"
+        text = f"phase 1 of {self.peer} reaches {' and '.join(self.phase_1) or 'no other peer'}"
         if self.rival:
-            first += f", while phase 1 of {self.rival} reaches {self.peer}"
+            text += f", while phase 1 of {self.rival} reaches {self.peer}"
         if self.slow:
-            first += f", while old messages of {self.slow} arrive"
-        return first if self.tells is None else f"{first}, phase 2 {' and '.join(self.tells) or 'no other peer'}"
+            text += f", while old messages of {self.slow} arrive"
+        if self.phase_2 is not None:
+            text += f", phase 2 {' and '.join(self.phase_2) or 'no other peer'}"
+        return text
 
 
 class Proposals(Turns):
-    """``restarts`` is how probable a peer's restart is after a turn. ``crowded``: clients ask where others wait."""
+    """Plays turns of Paxos in a new cluster.
+
+    ``restarts`` is the probability that a peer restarts after a turn. With ``crowded``, clients also ask peers at which
+    another client still waits.
+    """
 
     run: Peers
 
@@ -57,72 +63,75 @@ class Proposals(Turns):
         self.steps: list[str] = []
         self.asked: set[str] = set()  # peers at which a client waits
 
-    def drawn(self) -> Iterator[Turn]:
-        """Random turns."""
-        told = dict.fromkeys(self.names, -1)  # the last turn in which each peer got a value
+    def random_turns(self) -> Iterator[Turn]:
+        """Yields random turns. Each is drawn after the one before it was played."""
+        last_value_in = dict.fromkeys(self.names, -1)  # the last turn in which each peer got a value
         before, between = self.random.choice((1, 1, 2, 3)), self.random.choice((0, 0, 1, 2))
-        for number, complete in enumerate([*[False] * before, True, *[False] * between, True]):
+        completions = [False] * before + [True] + [False] * between + [True]
+        for number, complete in enumerate(completions):
             peer = self.random.choice([name for name in self.names if self.node(name).chosen is None] or self.names)
-            asks = self.others(peer)
+            phase_1 = self.others(peer)  # it reaches the first ones of these
             if self.chance(0.7):  # a rival value can only arise where the latest one is not known
-                asks.sort(key=told.__getitem__)
+                phase_1.sort(key=last_value_in.__getitem__)
             if not complete and self.chance(0.25):
-                yield Turn(peer, asks[: self.needed], None)
+                yield Turn(peer, phase_1[: self.needed], None)
                 continue
-            tells = (asks if self.chance(0.5) else self.others(peer))[: self.needed if complete else self.needed - 1]
+            order = phase_1 if self.chance(0.5) else self.others(peer)
+            phase_2 = order[: self.needed if complete else self.needed - 1]
             if self.needed > 1 and self.chance(0.2):
-                yield Turn(peer, asks[:-1], asks[:-1] if complete else tells, rival=asks[-1])
+                yield Turn(peer, phase_1[:-1], phase_1[:-1] if complete else phase_2, rival=phase_1[-1])
                 continue
-            told.update(dict.fromkeys([peer, *tells], number))
-            yield Turn(peer, asks[: self.needed], tells)
+            last_value_in.update(dict.fromkeys([peer, *phase_2], number))
+            yield Turn(peer, phase_1[: self.needed], phase_2)
 
     async def play(self, turns: Iterable[Turn]) -> bool:
-        """Returns whether a value was chosen. If the turns break Agreement, the ``Mistake`` lists them."""
-        news = []  # of a chosen value. It comes last, since it ends all proposals
+        """Plays the turns, and returns whether a value was chosen. After a violation, the ``Mistake`` lists them."""
+        announcements = []  # of a chosen value. They arrive last, since they end all proposals
         try:
             for turn in turns:
                 if turn.restarted:
                     self._restart(turn.peer)
                 self.steps.append(str(turn))
-                await self._play(turn)
-                news += self.take(*self.names)
+                await self._play_turn(turn)
+                announcements += self.take_new(*self.names)
                 for name in self.names:
                     if self.chance(self.restarts):
                         self._restart(name)
-            await self.deliver(news, self.names)
+            await self.deliver(announcements, self.names)
             self.run.check()
         except SafetyViolated as error:
             raise Mistake(f"{error.violation.text}, after these turns: {'; '.join(self.steps)}") from None
         return self.run.agreement.chosen is not None
 
-    async def _play(self, turn: Turn) -> None:
+    async def _play_turn(self, turn: Turn) -> None:
         peer = turn.peer
         if self.crowded or peer not in self.asked:
             self._ask(peer)
-        for attempt in range(2 if turn.tells is None else ATTEMPTS):
-            if self.node(peer).chosen is not None or not await self.sends(peer, PATIENCE):
+        for attempt in range(2 if turn.phase_2 is None else ATTEMPTS):
+            if self.node(peer).chosen is not None or not await self.sends(peer, TIME_LIMIT):
                 return
             # A first message with a value repeats an earlier phase 2. Its refusal leads to a new phase 1.
-            if any(self.run.offers(one.message) for one in self.new(peer)) and attempt:
-                await self._phase_2(peer, turn.tells or [], turn.answered)
+            if any(self.run.is_phase_2(sent.message) for sent in self.new_messages(peer)) and attempt:
+                await self._play_phase_2(peer, turn.phase_2 or [], turn.answered)
                 return
             if turn.rival:
                 await self._disturb(peer, turn.rival)
             await self.repeat_old(turn.slow, peer)
-            await self.exchange(peer, turn.asks, answered=turn.tells is not None)
+            await self.exchange(peer, turn.phase_1, answered=turn.phase_2 is not None)
 
-    async def _phase_2(self, peer: str, tells: Sequence[str], answered: bool) -> None:
+    async def _play_phase_2(self, peer: str, phase_2: Sequence[str], answered: bool) -> None:
         if self.run.seed % 2:  # where acceptors inform all peers, the proposer's acceptance would end the run early
             self.keep_first(peer)
         if self.crowded and self.chance(0.15):
             self._ask(peer)
-        await self.exchange(peer, tells, answered)
+        await self.exchange(peer, phase_2, answered)
 
     async def _disturb(self, peer: str, rival: str) -> None:
+        """Lets phase 1 of the rival reach the peer."""
         if rival not in self.asked:
             self._ask(rival)
-        await self.sends(rival, PATIENCE)
-        await self.deliver(self.take(rival), [peer])
+        await self.sends(rival, TIME_LIMIT)
+        await self.deliver(self.take_new(rival), [peer])
 
     def _restart(self, peer: str) -> None:
         self.steps.append(f"{peer} restarts")
@@ -134,7 +143,8 @@ class Proposals(Turns):
         self.asked.add(peer)
 
 
-async def _each(run: Peers, peers: int, plans: Iterable[Sequence[Turn]], twice: bool = False) -> None:
+async def _play_each(run: Peers, peers: int, plans: Iterable[Sequence[Turn]], twice: bool = False) -> None:
+    """Plays each list of turns in a new cluster. Raises ``NotReached`` if no value is chosen in any of them."""
     random, chosen = Random(run.seed), []
     for turns in plans:
         proposals = Proposals(run, peers, random, late=0.0)
@@ -149,57 +159,61 @@ async def four_turns(run: Peers) -> None:
     must have this value: it is that of the accepted proposal with the highest number."""
     a, b, c = "cba" if run.seed % 2 else "abc"
     pairs = [(a, b), (a, c), (c, a), (c, b)]  # b knows the chosen value, so it proposes no more
-    third = [Turn(peer, other, tells) for peer, other in pairs for tells in (None, "")]
+    third = [Turn(peer, other, phase_2) for peer, other in pairs for phase_2 in (None, "")]
     fourth = [Turn(peer, other, other) for peer, other in pairs]
-    await _each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
+    await _play_each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
 
 
 async def three_turns(run: Peers) -> None:
     """Five peers. One or two accept a value, and three others choose another one. The promises for a third proposal
     report both values: that of the proposal with the highest number must win."""
     a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
-    first = [Turn(a, b + c, tells) for tells in ("", b)]
-    third = [Turn(peer, asks, asks) for peer, *asks in permutations(a + b + c)]
-    await _each(run, 5, product(first, [Turn(d, c + e, c + e)], third))
+    first = [Turn(a, b + c, phase_2) for phase_2 in ("", b)]
+    third = [Turn(peer, phase_1, phase_1) for peer, *phase_1 in permutations(a + b + c)]
+    await _play_each(run, 5, product(first, [Turn(d, c + e, c + e)], third))
 
 
 async def repeated_turns(run: Peers) -> None:
     """A peer proposes, then another one does, and then the first one again. Promises and acceptances count only for the
     proposal that they answer."""
     a, b, c = "cba" if run.seed % 2 else "abc"
-    await _each(run, 3, [[Turn(a, b, None), Turn(c, b, b), Turn(a, b, b, slow=b)]])
-    await _each(run, 5, [[Turn(a, b + c, b), Turn("d", c + "e", ""), Turn(a, c + "e", c), Turn("e", b + "d", b + "d")]])
+    await _play_each(run, 3, [[Turn(a, b, None), Turn(c, b, b), Turn(a, b, b, slow=b)]])
+    await _play_each(
+        run, 5, [[Turn(a, b + c, b), Turn("d", c + "e", ""), Turn(a, c + "e", c), Turn("e", b + "d", b + "d")]]
+    )
 
 
 async def disturbed_turns(run: Peers) -> None:
     """Five peers. A proposer has promised a higher number, so it cannot accept its own proposal. Three others do."""
     a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
-    first = [Turn(a, b + c, tells) for tells in (None, "")]
+    first = [Turn(a, b + c, phase_2) for phase_2 in (None, "")]
     second = [Turn(e, "", None), Turn(b, c + d, "")]
-    await _each(run, 5, product(first, second, [Turn(a, b + c + d, b + c + d, rival=e)], [Turn(e, a + b, a + b)]))
+    await _play_each(run, 5, product(first, second, [Turn(a, b + c + d, b + c + d, rival=e)], [Turn(e, a + b, a + b)]))
 
 
 async def turns_of_two_lives(run: Peers) -> None:
     """Five peers. A proposer restarts, and gets another request. It must not use a number again for another value."""
     a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
     before = [Turn(a, b + c, b), Turn(a, "", None), Turn(a, c + d + e, c + d + e, restarted=True)]
-    await _each(run, 5, [[*before, Turn(peer, asks, asks)] for peer, *asks in permutations(b + c + d)])
+    await _play_each(run, 5, [[*before, Turn(peer, phase_1, phase_1)] for peer, *phase_1 in permutations(b + c + d)])
 
 
 async def answers_of_a_former_life(run: Peers) -> None:
     """Three peers. A proposer restarts, and gets another request. The answers to its earlier proposal arrive again."""
     a, b, c = "cba" if run.seed % 2 else "abc"
-    first = [Turn(a, b, tells, answered=False) for tells in ("", b)]
-    second = [Turn(a, c, tells, slow=b, restarted=True) for tells in ("", c)]
-    await _each(run, 3, product(first, second, [Turn(b, c, c), Turn(c, b, b)]), twice=True)
+    first = [Turn(a, b, phase_2, answered=False) for phase_2 in ("", b)]
+    second = [Turn(a, c, phase_2, slow=b, restarted=True) for phase_2 in ("", c)]
+    await _play_each(run, 3, product(first, second, [Turn(b, c, c), Turn(c, b, b)]), twice=True)
 
 
-async def _drawn(run: Peers, count: int, peers: int, restarts: float = 0.0, crowded: bool = False) -> None:
+async def _play_random(run: Peers, count: int, peers: int, restarts: float = 0.0, crowded: bool = False) -> None:
+    """Plays random turns in ``count`` clusters. Raises ``NotReached`` if no value is chosen in any of them."""
     chosen = False
     for number in range(count):
         random = Random(f"{run.seed} {number} {peers} {restarts} {crowded}")
-        proposals = Proposals(run, peers, random, (0.0, 0.5, 0.9)[number % 3], restarts, crowded)
-        chosen |= await proposals.play(proposals.drawn())
+        late = (0.0, 0.5, 0.9)[number % 3]
+        proposals = Proposals(run, peers, random, late, restarts, crowded)
+        chosen |= await proposals.play(proposals.random_turns())
     if not chosen:
         raise NotReached(GOAL)
 
@@ -207,8 +221,8 @@ async def _drawn(run: Peers, count: int, peers: int, restarts: float = 0.0, crow
 async def take_turns(run: Peers) -> None:
     """Peers propose one after another, and each phase reaches only some of the others. Messages of earlier proposals
     may arrive late, or twice."""
-    await _drawn(run, 18, 3)
-    await _drawn(run, 12, 5)
+    await _play_random(run, 18, 3)
+    await _play_random(run, 12, 5)
 
 
 async def turns_and_restarts(run: Peers) -> None:
@@ -217,11 +231,11 @@ async def turns_and_restarts(run: Peers) -> None:
     a, b, c = "cba" if run.seed % 2 else "abc"
     third = [Turn(peer, "", None, restarted=True) for peer in (a, b, c)]
     fourth = [Turn(peer, other, other) for peer, other in ((a, b), (a, c), (c, a))]
-    await _each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
-    await _drawn(run, 15, 3, restarts=0.5)
+    await _play_each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
+    await _play_random(run, 15, 3, restarts=0.5)
 
 
 async def turns_and_clients(run: Peers) -> None:
     """Three peers propose one after another. New clients ask peers at which others still wait. Messages of earlier
     proposals may arrive late, or twice."""
-    await _drawn(run, 15, 3, crowded=True)
+    await _play_random(run, 15, 3, crowded=True)

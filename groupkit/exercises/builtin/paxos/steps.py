@@ -7,17 +7,17 @@ from typing import Any
 from groupkit.cluster.errors import CommandError
 from groupkit.cluster.network import run_of
 from groupkit.exercises.builtin.directed import Directed
-from groupkit.exercises.trial import PATIENCE, Mistake
+from groupkit.exercises.trial import TIME_LIMIT, Mistake
 from groupkit.plain import short_repr
 
 
 class Agreement:
-    """One value is chosen, which a client has asked for, and it never changes."""
+    """The invariant that one value is chosen, that a client has proposed it, and that it never changes."""
 
     def __init__(self, proposed: list[Any]) -> None:
         self.proposed = proposed
         self.chosen: Any = None
-        self.by = ""
+        self.by = ""  # the peer that chose it first
 
     def __call__(self, nodes: Any) -> None:
         for node in nodes:
@@ -33,19 +33,22 @@ class Agreement:
 
 
 class Peers(Directed):
-    """A cluster of students' Paxos peers."""
+    """A trial with the student's Paxos peers.
 
-    _prepare: str | None = None  # the kind of the message of phase 1, if that contains the value already
+    Peers have names of one letter, so a string such as "bc" is a list of peers.
+    """
+
+    _phase_1_kind: str | None = None  # the kind of phase 1's message if that contains the value, "" if it does not
 
     def invariants(self) -> list[Any]:
-        """See ``Trial``."""
+        """Returns the invariant of a new cluster, in which nothing is proposed yet."""
         self.proposed: list[str | int] = []
         self.agreement = Agreement(self.proposed)
         return [self.agreement]
 
     def check_answers(self) -> None:
-        """All clients must have got the same answer."""
-        answers = [one.output for one in self.cluster.history() if one.ret is not None]
+        """Raises ``Mistake`` unless all clients have got the same answer, which one of them has proposed."""
+        answers = [operation.output for operation in self.cluster.history() if operation.ret is not None]
         for answer in answers:
             if answer not in self.proposed:
                 raise Mistake(f"a client was answered {short_repr(answer)}, which no client has proposed")
@@ -53,9 +56,11 @@ class Peers(Directed):
                 raise Mistake(f"one client was answered {answers[0]!r}, and another one {answer!r}")
 
     def value(self, name: str | int) -> str | int:
-        """What a client proposes. ``x`` is "x" or, in other variants, "x4711". Numbers and "" stay as they are.
+        """Returns the value that a client proposes for this name.
 
-        In every second run the values are in the opposite order, so that it does not help to compare them."""
+        For ``x`` it is "x" or, in other variants, "x4711". Numbers and "" stay as they are. In every second run the
+        values are in the opposite order, so that it does not help to compare them.
+        """
         if not name or isinstance(name, int):
             return name
         if self.seed % 2:
@@ -63,19 +68,19 @@ class Peers(Directed):
         return f"{name}{self.variant or ''}"
 
     def propose(self, peer: str, name: str | int, timeout: float | None = None) -> Any:
-        """A client proposes a value. Await the result to wait for the answer."""
+        """Lets a client propose a value. Await the result to wait for the answer."""
         self.proposed.append(self.value(name))
         return self.cluster[peer].request(self.value(name), timeout=timeout)
 
     async def ask(self, peer: str, name: str | int) -> Any:
-        """A client proposes a value and must be answered. Returns the chosen one."""
+        """Lets a client propose a value, and returns the chosen one. Raises ``Mistake`` if there is no answer."""
         try:
-            answer = await self.propose(peer, name, timeout=PATIENCE)
+            answer = await self.propose(peer, name, timeout=TIME_LIMIT)
         except CommandError:
             up = ", ".join(self.up())
             raise Mistake(
-                f"{peer} did not answer a client within {PATIENCE:g} s, though no other client was asking then, and a "
-                f"majority was up: {up}"
+                f"{peer} did not answer a client within {TIME_LIMIT:g} s, though no other client was asking then, and "
+                f"a majority was up: {up}"
             ) from None
         chosen = self.cluster[peer].node.chosen
         if answer != chosen:
@@ -83,34 +88,37 @@ class Peers(Directed):
         return answer
 
     async def begin(self, peer: str, name: str | int) -> None:
-        """A client proposes a value. Waits until the peer has sent its first message."""
+        """Lets a client propose a value, and waits until the peer has sent its first message."""
         self.propose(peer, name)
         await self.sends(peer)
 
     def direct(self, peers: int) -> Any:
-        """A cluster in which one proposer acts at a time. The others only answer it."""
+        """Starts a cluster for ``turn``, in which one proposer acts at a time. The others only answer it."""
         cluster = self.start(peers, latency=0.015)
-        self._rule: Any = None
-        self.attempts = 0  # of all proposers
+        self._rule: Any = None  # drops the messages that the current turn does not allow
+        self.attempts = 0  # how often all proposers together have begun phase 1
         return cluster
 
-    def turn(self, peer: str, name: str = "", *, asks: str = "", tells: str = "") -> None:
-        """This peer proposes, or without ``name`` tries again. Phase 1 reaches only the peers in ``asks``, and phase 2
-        those in ``tells``. Phase 2 begins with the first message that contains a value. Later messages are lost."""
+    def turn(self, peer: str, name: str = "", *, phase_1: str = "", phase_2: str = "") -> None:
+        """Lets only this peer act: it proposes the value ``name``, or without a name it tries again.
+
+        Its phase 1 reaches only the peers in ``phase_1``, and its phase 2 those in ``phase_2``. Phase 2 begins with the
+        first message that contains a value. Later messages are lost.
+        """
         world = run_of(self.cluster).world
-        self._phase_2: float | None = None
-        self._times: set[float] = set()
+        self._phase_2_began: float | None = None
+        self._phase_1_times: set[float] = set()
 
         def out_of_reach(message: Any) -> bool:
-            if message.src != peer or message.dst == peer:
+            if message.src != peer or message.dst == peer:  # only answers and messages to oneself arrive
                 return message.dst not in (peer, message.src)
-            if self._phase_2 is None and self.offers(message):
-                self._phase_2 = world.now
-            if self._phase_2 is not None:
-                return world.now > self._phase_2 or message.dst not in tells
-            self.attempts += world.now not in self._times
-            self._times.add(world.now)
-            return message.dst not in asks
+            if self._phase_2_began is None and self.is_phase_2(message):
+                self._phase_2_began = world.now
+            if self._phase_2_began is not None:
+                return world.now > self._phase_2_began or message.dst not in phase_2
+            self.attempts += world.now not in self._phase_1_times
+            self._phase_1_times.add(world.now)
+            return message.dst not in phase_1
 
         self.end_turn()
         self._rule = self.cluster.drop(out_of_reach)
@@ -118,33 +126,33 @@ class Peers(Directed):
         if name:
             self.propose(peer, name)
 
-    def offers(self, message: Any) -> bool:
+    def is_phase_2(self, message: Any) -> bool:
         """Whether a proposer's message belongs to phase 2."""
         has_value = any(repr(value) in repr(message.payload) for value in self.proposed)
-        if self._prepare is None:
-            self._prepare = message.kind if has_value else ""
-        return has_value and message.kind != self._prepare
+        if self._phase_1_kind is None:
+            self._phase_1_kind = message.kind if has_value else ""
+        return has_value and message.kind != self._phase_1_kind
 
     def end_turn(self) -> None:
-        """All messages arrive again."""
+        """Lets all messages arrive again."""
         if self._rule is not None:
             self._rule.remove()
         self._rule = None
 
-    async def offer(self, peer: str, name: str = "", *, asks: str, tells: str = "") -> None:
-        """A turn, until the messages of phase 2 are on their way. Then all clocks are stopped."""
-        self.turn(peer, name, asks=asks, tells=tells)
-        await self.reach(f"{peer} sends a value", lambda nodes: self._phase_2 is not None)
+    async def offer(self, peer: str, name: str = "", *, phase_1: str, phase_2: str = "") -> None:
+        """Plays a turn until the messages of phase 2 are on their way. Then stops all clocks."""
+        self.turn(peer, name, phase_1=phase_1, phase_2=phase_2)
+        await self.reach(f"{peer} sends a value", lambda nodes: self._phase_2_began is not None)
         self.only_clock()
 
-    async def choose(self, peer: str, name: str = "", *, asks: str, tells: str = "") -> None:
-        """A turn, until the peer knows the chosen value."""
-        self.turn(peer, name, asks=asks, tells=tells or asks)
+    async def choose(self, peer: str, name: str = "", *, phase_1: str, phase_2: str = "") -> None:
+        """Plays a turn until the peer has learnt the chosen value. By default both phases reach the same peers."""
+        self.turn(peer, name, phase_1=phase_1, phase_2=phase_2 or phase_1)
         await self.reach(f"{peer} learns the chosen value", lambda nodes: nodes[peer].chosen is not None)
         await self.hops()
 
     async def outbid(self, peer: str) -> None:
-        """The peer tries more often than all have before, so its number is the highest. Phase 1 reaches no other."""
+        """Lets the peer try as often as all have before, so that its number is the highest. It reaches no peer."""
         enough = self.attempts
         self.turn(peer)
-        await self.reach(f"{peer} tries again", lambda nodes: len(self._times) >= enough)
+        await self.reach(f"{peer} tries again", lambda nodes: len(self._phase_1_times) >= enough)

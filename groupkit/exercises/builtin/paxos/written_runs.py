@@ -1,4 +1,4 @@
-"""The written runs on Paxos: those that ask for progress, and orders that ``paxos_turns`` draws too rarely."""
+"""The written runs on Paxos: those that ask for progress, and orders that ``generated_runs.py`` draws too rarely."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from typing import Final
 
 from groupkit.cluster.errors import CommandError
 from groupkit.exercises.builtin.paxos.steps import Peers
-from groupkit.exercises.trial import PATIENCE, Mistake
+from groupkit.exercises.trial import TIME_LIMIT, Mistake
 
-MANY: Final = 18  # short runs with slow links, for each seed
+SLOW_LINK_RUNS: Final = 18  # short runs with slow links, for each seed
 LATE: Final = 40.0  # virtual seconds: when slow messages arrive
 MOMENTS: Final = range(5, 90, 5)  # milliseconds after the first message. A message takes 10 to 15 of them
 
@@ -57,10 +57,10 @@ async def same_peer(run: Peers) -> None:
         await run.begin("a", "x")
         await run.wait(moment / 1000)
         run.propose("a", "y")
-        await run.wait(PATIENCE)
-        for one in cluster.history():
-            if one.ret is None:
-                raise Mistake(f"two clients asked a, and the one that proposed {one.input!r} was never answered")
+        await run.wait(TIME_LIMIT)
+        for operation in cluster.history():
+            if operation.ret is None:
+                raise Mistake(f"two clients asked a, and the one that proposed {operation.input!r} was never answered")
         await run.ask("b", "z")
 
 
@@ -77,7 +77,7 @@ async def lost_messages(run: Peers) -> None:
     """A client asks a. At some moment a is cut off for half a second. No other client asks."""
     for moment in (0, 5, 16, 30, 42):
         cluster = run.start()
-        answer = run.propose("a", "x", timeout=PATIENCE)
+        answer = run.propose("a", "x", timeout=TIME_LIMIT)
         await run.sends("a")
         await run.wait(moment / 1000)
         cluster.isolate("a")
@@ -87,7 +87,7 @@ async def lost_messages(run: Peers) -> None:
             await answer
         except CommandError:
             raise Mistake(
-                f"a did not answer its client within {PATIENCE:g} s, because messages were lost: it must try again"
+                f"a did not answer its client within {TIME_LIMIT:g} s, because messages were lost: it must try again"
             ) from None
 
 
@@ -95,11 +95,11 @@ async def promised_twice(run: Peers) -> None:
     """Five peers, and all messages arrive twice. c, d and e have chosen a value. Then only b promises a."""
     run.direct(5)
     run.set_links(duplicate=1.0)
-    await run.choose("c", "y", asks="de")
+    await run.choose("c", "y", phase_1="de")
     run.turn("a", "x")
     await run.outbid("a")
-    run.turn("a", asks="b", tells="bde")
-    await run.until(lambda nodes: nodes["a"].chosen is not None, within=PATIENCE / 2)
+    run.turn("a", phase_1="b", phase_2="bde")
+    await run.until(lambda nodes: nodes["a"].chosen is not None, within=TIME_LIMIT / 2)
 
 
 async def halves(run: Peers) -> None:
@@ -145,12 +145,12 @@ async def old_proposal(run: Peers) -> None:
     """Five peers. b takes part in the proposal of a. Then d begins a newer proposal without b, and b, c and d accept
     its value. Only then does b get the value of a, from the older proposal. At the end a client asks e."""
     run.direct(5)
-    await run.offer("a", "x", asks="bc", tells="b")
+    await run.offer("a", "x", phase_1="bc", phase_2="b")
     run.hold("a", until=LATE)
-    await run.offer("d", "y", asks="ce", tells="bc")
+    await run.offer("d", "y", phase_1="ce", phase_2="bc")
     await run.skip_to(LATE)
     await run.hops(2)
-    await run.choose("e", "z", asks="ab")
+    await run.choose("e", "z", phase_1="ab")
 
 
 async def mixed_promises(run: Peers) -> None:
@@ -159,13 +159,13 @@ async def mixed_promises(run: Peers) -> None:
     count."""
     for slow in (True, False):
         run.direct(5)
-        run.turn("a", "x", asks="b")
+        run.turn("a", "x", phase_1="b")
         await run.sends("b", "a")
         if slow:
             run.hold("b", until=LATE)
-        await run.choose("c", "y", asks="bd")
+        await run.choose("c", "y", phase_1="bd")
         await run.outbid("a")
-        run.turn("a", asks="e", tells="be")
+        run.turn("a", phase_1="e", phase_2="be")
         await run.sends("e", "a")
         run.hold("e", until=LATE + 0.001)
         await run.skip_to(LATE)
@@ -178,27 +178,27 @@ async def mixed_acceptances(run: Peers) -> None:
     and c accept the next proposal of a: no proposal has a majority. Then e gets the promises of b and d."""
     for slow in (False, True):  # the answer of b arrives during the first proposal, or during a later one
         run.direct(5)
-        await run.offer("a", "x", asks="bc", tells="b")
+        await run.offer("a", "x", phase_1="bc", phase_2="b")
         await run.hops()
         if slow:
             run.hold("b", until=LATE)
-        await run.offer("d", "y", asks="ce")
+        await run.offer("d", "y", phase_1="ce")
         await run.hops(2)
-        await run.offer("a", asks="ce", tells="c")
+        await run.offer("a", phase_1="ce", phase_2="c")
         await run.skip_to(LATE)
         await run.hops(2)
-        await run.choose("e", "z", asks="bd")
+        await run.choose("e", "z", phase_1="bd")
 
 
 async def chosen_without_proposer(run: Peers) -> None:
     """Five peers. While a waits for promises, it promises a newer proposal of e, which reaches no other peer. So b, c
     and d accept the value of a, and a itself does not."""
     run.direct(5)
-    run.turn("a", "x", asks="bc")
+    run.turn("a", "x", phase_1="bc")
     for peer in "bc":
         await run.sends(peer, "a")
         run.hold(peer, until=LATE)
-    run.turn("e", "y", asks="a")
+    run.turn("e", "y", phase_1="a")
     await run.sends("e", "a")
     await run.hops(2)
     await run.skip_to(LATE)
@@ -213,7 +213,7 @@ async def late_value(run: Peers) -> None:
         cluster = run.direct(peers)
         if peers == 4:
             cluster.kill("d")
-        await run.offer("a", "x", asks="bc")
+        await run.offer("a", "x", phase_1="bc")
         await run.hops(2)
         run.end_turn()
         cluster.link("a", "b").latency = delay
@@ -230,7 +230,7 @@ async def at_once(run: Peers) -> None:
         await run.begin("a", "x")
         await run.wait(moment / 1000)
         run.propose("b", "y")
-        await run.wait(PATIENCE)
+        await run.wait(TIME_LIMIT)
         await run.ask("c", "z")
 
 
@@ -239,7 +239,7 @@ async def forgotten_promise(run: Peers) -> None:
     restarts. Then the message of a arrives."""
     run.direct(3)
     for peer, name, arrival in (("a", "x", LATE), ("b", "y", LATE + 0.1)):
-        await run.offer(peer, name, asks="c", tells="c")
+        await run.offer(peer, name, phase_1="c", phase_2="c")
         run.hold(peer, until=arrival)
     await run.skip_to(LATE)
     run.crash_and_restart("c")
@@ -281,14 +281,14 @@ async def restarted_proposer(run: Peers) -> None:
 async def slow_links(run: Peers) -> None:
     """Three clients ask within 60 milliseconds, while some messages take 10 and others up to 300 milliseconds. In some
     of the runs peers restart."""
-    for number in range(MANY):
+    for number in range(SLOW_LINK_RUNS):
         await _slow_links(run, 3 + number % 3, number)
 
 
 async def _slow_links(run: Peers, peers: int, number: int) -> None:
-    """One of many short runs, each with other delays."""
-    draw = Random(run.seed * MANY + number)
-    cluster = run.start(peers, seed=run.seed * MANY + number, latency=0.010)
+    """Plays one of many short runs, each with other delays."""
+    draw = Random(run.seed * SLOW_LINK_RUNS + number)
+    cluster = run.start(peers, seed=run.seed * SLOW_LINK_RUNS + number, latency=0.010)
     names = [peer.id for peer in cluster]
     for client in "xyz":
         for link in run.links():
@@ -311,5 +311,5 @@ async def storm(run: Peers) -> None:
         run.propose(peer, f"value of {peer} ")
     await run.wait(3.0)
     cluster.end_random_faults()
-    await run.wait(PATIENCE)
+    await run.wait(TIME_LIMIT)
     await run.ask("e", "value of e ")

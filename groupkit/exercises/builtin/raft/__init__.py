@@ -1,1 +1,8 @@
-"""raft"""
+"""The exercises on Raft.
+
+- ``exercises.py``: the tasks, their ``Start`` classes, and the runs of each part. Start here.
+- ``written_runs.py``: runs that each show one usual mistake.
+- ``generated_runs.py``: runs in which random servers lead in turn.
+- ``steps.py``: the steps of which the runs are made, such as "elect this server".
+- ``properties.py``: the safety properties that hold in all runs.
+"""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from groupkit.exercises.builtin.raft import generated_runs as turns
+from groupkit.exercises.builtin.raft import generated_runs as generated
 from groupkit.exercises.builtin.raft import written_runs as runs
 from groupkit.exercises.builtin.raft.steps import Servers
 from groupkit.exercises.exercise import Exercise, Section
@@ -316,14 +316,20 @@ raft = Exercise(
                 runs.old_message,
                 runs.second_leadership,
                 runs.far_behind,
-                turns.take_turns,
+                generated.take_turns,
                 runs.storm,
             ),
         ),
         Section(
             "disk",
             "figure 2 of the Raft paper",
-            (runs.vote_and_crash, runs.crashed_winner, runs.all_crash, runs.restarted_leader, turns.turns_and_restarts),
+            (
+                runs.vote_and_crash,
+                runs.crashed_winner,
+                runs.all_crash,
+                runs.restarted_leader,
+                generated.turns_and_restarts,
+            ),
         ),
     ),
     attributes=("role", "term", "leader", "log", "committed", "on_client_request"),

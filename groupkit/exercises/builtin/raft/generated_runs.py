@@ -14,7 +14,10 @@ TURNS: Final = 8  # of one cluster. Later on the logs differ too much to be repa
 
 
 class Leaderships(Turns):
-    """In each turn a server tries to lead with a bare majority, and exchanges a few messages with some servers."""
+    """Plays turns of Raft in a new cluster. ``restarts`` is the probability of a restart after each round.
+
+    In each turn a server tries to lead with a bare majority, and exchanges a few rounds of messages with some servers.
+    """
 
     run: Servers
 
@@ -23,17 +26,18 @@ class Leaderships(Turns):
         self.restarts = restarts
 
     async def play(self) -> None:
-        """All turns."""
+        """Plays all turns. Most go to a server that can be elected, and first to a dangerous one."""
         server = ""
         for _ in range(TURNS):
             others = [name for name in self.names if name != server]
-            hopeful = [name for name in others if self._voters(name)] if self.chance(0.85) else []
-            server = self.random.choice(self._threats() or hopeful or others)
+            electable = [name for name in others if self._possible_voters(name)] if self.chance(0.85) else []
+            server = self.random.choice(self._dangerous_candidates() or electable or others)
             await self._turn(server)
-            await self.deliver(self.take(*self.names), [])
+            await self.deliver(self.take_new(*self.names), [])
 
     async def _turn(self, server: str) -> None:
-        voters = self._voters(server) or self.others(server)[: self.needed]
+        """Elects the server. It then replicates commands to none, to its voters, or to the voters and the others."""
+        voters = self._possible_voters(server) or self.others(server)[: self.needed]
         if not await self._elected(server, voters):
             return
         rest = [name for name in self.others(server) if name not in voters]
@@ -42,7 +46,7 @@ class Leaderships(Turns):
             listeners = followers if self.chance(0.7) else followers[:1]
             for _ in range(self.random.choice((1, 2, 4, 8, 8))):
                 await self._round(server, listeners)
-                if self._threats():
+                if self._dangerous_candidates():
                     return
                 if all(self._log(name) == self._log(server) for name in listeners):
                     break
@@ -51,18 +55,20 @@ class Leaderships(Turns):
     def _log(self, server: str) -> list[Entry]:
         return self.run.history.logs[server]
 
-    def _voters(self, server: str) -> list[str]:
-        """Just enough servers whose logs allow them to elect this one; none if there are too few."""
-        last = {name: (log[-1][0] if log else 0, len(log)) for name, log in self.run.history.logs.items()}
-        voters = [name for name in self.others(server) if last[name] <= last[server]]
+    def _possible_voters(self, server: str) -> list[str]:
+        """Returns just enough servers whose logs allow them to elect this one, or [] if there are too few."""
+        own_end = _end_of(self._log(server))
+        voters = [name for name in self.others(server) if _end_of(self._log(name)) <= own_end]
         return voters[: self.needed] if len(voters) >= self.needed else []
 
-    def _threats(self) -> list[str]:
-        """Servers that could be elected though they lack a committed entry. One of them gets the next turn."""
+    def _dangerous_candidates(self) -> list[str]:
+        """Returns the servers that could be elected although they lack a committed entry."""
         committed = self.run.history.committed
-        return [name for name in self.names if self._log(name)[: len(committed)] != committed and self._voters(name)]
+        lacking = [name for name in self.names if self._log(name)[: len(committed)] != committed]
+        return [name for name in lacking if self._possible_voters(name)]
 
     async def _elected(self, server: str, voters: list[str]) -> bool:
+        """Lets the server ask these voters for a few rounds. Returns whether it leads then."""
         for attempt in range(self.random.choice((1, 6, 6, 6, 6, 6))):
             if attempt == 3:  # some servers ignore candidates until their own election timeout has passed
                 for voter in voters:
@@ -76,13 +82,21 @@ class Leaderships(Turns):
         return False
 
     async def _round(self, server: str, receivers: list[str]) -> None:
+        """Exchanges the next messages of the server with the receivers. Then a random server may restart."""
         await self.sends(server, 3 * self.run.timeout)
         await self.exchange(server, receivers, answered=self.chance(0.9))
         if self.chance(self.restarts):
             self.run.crash_and_restart(self.random.choice(self.names))
 
 
-async def _play(run: Servers, sizes: list[int], restarts: float = 0.0) -> None:
+def _end_of(log: list[Entry]) -> tuple[int, int]:
+    """Returns the term and the index of the last entry, by which voters compare logs."""
+    last_term, _ = log[-1] if log else (0, None)
+    return last_term, len(log)
+
+
+async def _play_clusters(run: Servers, sizes: list[int], restarts: float = 0.0) -> None:
+    """Plays the turns in a cluster of each size. Raises ``NotReached`` if none of them commits an entry."""
     committed = 0
     for number, peers in enumerate(sizes):
         await Leaderships(run, peers, Random(f"{run.seed} {number} {peers} {restarts}"), restarts).play()
@@ -94,10 +108,10 @@ async def _play(run: Servers, sizes: list[int], restarts: float = 0.0) -> None:
 async def take_turns(run: Servers) -> None:
     """Servers lead one after another, each for a few messages that reach only some of the others. Messages of earlier
     leaders and candidates arrive late, or twice."""
-    await _play(run, [3] * 10 + [5] * 2)
+    await _play_clusters(run, [3] * 10 + [5] * 2)
 
 
 async def turns_and_restarts(run: Servers) -> None:
     """Servers lead one after another, each for a few messages that reach only some of the others. Servers restart, and
     old messages arrive late, or twice."""
-    await _play(run, [3] * 4, restarts=0.15)
+    await _play_clusters(run, [3] * 4, restarts=0.15)

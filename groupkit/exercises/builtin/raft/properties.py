@@ -1,4 +1,8 @@
-"""The properties that must hold in every run of a student's Raft."""
+"""The safety properties that must hold in every run of a student's Raft.
+
+They are checked after each event. ``LogHistory`` is the first invariant: it notes what the event has changed, so that
+the others need to look only at that. Numbers such as 5.2 are sections of the Raft paper.
+"""
 
 from __future__ import annotations
 
@@ -12,13 +16,13 @@ Entry = tuple[Any, ...]  # (term, command)
 
 
 def names_of(names: Iterable[Any]) -> str:
-    """The names as text: "a, b and c"."""
+    """Returns the names as text: "a, b and c"."""
     *some, last = sorted(names)
     return f"{', '.join(some)} and {last}" if some else str(last)
 
 
 def check_form(node: Any) -> None:
-    """``Mistake`` if an attribute does not have the form that the task asks for."""
+    """Raises ``Mistake`` if an attribute does not have the form that the task asks for."""
     if type(node.term) is not int:
         raise Mistake(f"{node.id}.term is {short_repr(node.term)}; it must be a whole number")
     log, committed = node.log, node.committed
@@ -33,21 +37,22 @@ def check_form(node: Any) -> None:
         )
 
 
-class History:
-    """The logs of all servers, and what was committed. It is the first invariant of a run: the properties below look
-    only at what it has found ``changed``."""
+class LogHistory:
+    """Keeps the logs of all servers, and all entries that any of them has committed. It is called as an invariant."""
+
+    __name__ = "History"  # in the texts of errors
 
     def __init__(self) -> None:
         self.logs: dict[str, list[Entry]] = {}  # as they were seen last, also those of servers that are down
         self.committed: list[Entry] = []
-        self.by: list[tuple[str, int]] = []  # who committed each entry first, and its term then
+        self.committed_by: list[tuple[str, int]] = []  # who committed each entry first, and its term then
         self.changed: list[Any] = []  # the nodes that the last event has changed
-        self.known = 0  # how many entries were committed before it
-        self._states: dict[str, Any] = {}
+        self.committed_before = 0  # how many entries were committed before that event
+        self._states: dict[str, Any] = {}  # a summary of each node, to notice changes quickly
 
     def __call__(self, nodes: Any) -> None:
         self.changed = []
-        self.known = len(self.committed)
+        self.committed_before = len(self.committed)
         for node in nodes:
             log = node.log
             state = node.role, node.term, node.committed, log and (len(log), log[-1])
@@ -59,10 +64,10 @@ class History:
         for node in self.changed:
             for entry in self.logs[node.id][len(self.committed) : node.committed]:
                 self.committed.append(entry)
-                self.by.append((node.id, node.term))
+                self.committed_by.append((node.id, node.term))
 
     def who_has(self, index: int) -> list[str]:
-        """The servers that have stored the committed entry at this index."""
+        """Returns the servers that have stored the committed entry at this index."""
         entry = self.committed[index - 1 : index]
         return [name for name, log in self.logs.items() if log[index - 1 : index] == entry]
 
@@ -72,7 +77,7 @@ class ElectionSafety:
 
     __name__ = "Election Safety"
 
-    def __init__(self, history: History) -> None:
+    def __init__(self, history: LogHistory) -> None:
         self.history = history
         self.leaders: dict[int, str] = {}  # term -> who led it
 
@@ -87,7 +92,7 @@ class StateMachineSafety:
 
     __name__ = "State Machine Safety"
 
-    def __init__(self, history: History) -> None:
+    def __init__(self, history: LogHistory) -> None:
         self.history = history
 
     def __call__(self, nodes: Any) -> None:
@@ -97,9 +102,10 @@ class StateMachineSafety:
             if node.committed > len(log):
                 raise AssertionError(f"{node.id} has committed index {node.committed}, but its log ends at {len(log)}")
             if log[: node.committed] != history.committed[: node.committed]:
-                self._differs(node.id, log)
+                self._raise_difference(node.id, log)
         if history.changed and history.committed:
-            for index in range(min(history.known + 1, len(history.committed)), len(history.committed) + 1):
+            last = len(history.committed)  # the newly committed entries are checked, or else the last one
+            for index in range(min(history.committed_before + 1, last), last + 1):
                 self._check_majority(index, len(nodes[0].peers))
 
     def _check_majority(self, index: int, servers: int) -> None:
@@ -108,21 +114,21 @@ class StateMachineSafety:
         if 2 * len(stored) > servers:
             return
         only = f"of {servers} servers only {names_of(stored)}" if stored else f"none of {servers} servers"
-        if index > history.known:
-            raise AssertionError(
-                f"{history.by[index - 1][0]} has committed index {index}, but {only} had stored the entry"
-            )
+        if index > history.committed_before:
+            committer, _ = history.committed_by[index - 1]
+            raise AssertionError(f"{committer} has committed index {index}, but {only} had stored the entry")
         raise AssertionError(
             f"{history.changed[0].id} no longer has the entry at index {index}, which was committed: {only} "
             f"{'have' if len(stored) > 1 else 'has'} it now"
         )
 
-    def _differs(self, name: str, log: list[Entry]) -> None:
-        history = self.history
-        index = next(index for index, entry in enumerate(history.committed) if log[index] != entry)
+    def _raise_difference(self, name: str, log: list[Entry]) -> None:
+        committed = self.history.committed
+        position = next(position for position, entry in enumerate(committed) if log[position] != entry)
+        committer, _ = self.history.committed_by[position]
         raise AssertionError(
-            f"at index {index + 1}, {history.by[index][0]} has committed {history.committed[index]}, and {name} has "
-            f"committed {log[index]}"
+            f"at index {position + 1}, {committer} has committed {committed[position]}, and {name} has committed "
+            f"{log[position]}"
         )
 
 
@@ -131,38 +137,41 @@ class LeaderCompleteness:
 
     __name__ = "Leader Completeness"
 
-    def __init__(self, history: History) -> None:
+    def __init__(self, history: LogHistory) -> None:
         self.history = history
 
     def __call__(self, nodes: Any) -> None:
         history = self.history
-        for node in history.changed if history.known == len(history.committed) else nodes:
+        newly_committed = history.committed_before != len(history.committed)
+        for node in nodes if newly_committed else history.changed:
             if node.role == "leader" and history.logs[node.id][: len(history.committed)] != history.committed:
                 self._check(node)
 
     def _check(self, node: Any) -> None:
         log = self.history.logs[node.id]
-        for index, (entry, (peer, term)) in enumerate(zip(self.history.committed, self.history.by)):
-            if term < node.term and log[index : index + 1] != [entry]:
+        for position, (entry, (committer, term)) in enumerate(zip(self.history.committed, self.history.committed_by)):
+            if term < node.term and log[position : position + 1] != [entry]:
+                entry_term, command = entry
                 raise AssertionError(
-                    f"{node.id} leads in term {node.term}, but its log lacks command {entry[1]} of term {entry[0]}, "
-                    f"which {peer} had committed at index {index + 1} in term {term}"
+                    f"{node.id} leads in term {node.term}, but its log lacks command {command} of term {entry_term}, "
+                    f"which {committer} had committed at index {position + 1} in term {term}"
                 )
 
 
 def check_answers(operations: Iterable[Any], committed: list[Entry]) -> None:
-    """``Mistake`` if a client was answered with an index at which its command is not committed."""
-    for one in operations:
-        index = one.output
-        if one.ret is None or index is None:
+    """Raises ``Mistake`` if a client was answered with an index at which its command is not committed."""
+    for operation in operations:
+        command, index = operation.input, operation.output
+        if operation.ret is None or index is None:
             continue
         if type(index) is not int or not 1 <= index <= len(committed):
             raise Mistake(
-                f"the client of command {one.input} was answered {short_repr(index)}, but no command was committed at "
+                f"the client of command {command} was answered {short_repr(index)}, but no command was committed at "
                 "such an index"
             )
-        if committed[index - 1][1] != one.input:
+        _, committed_command = committed[index - 1]
+        if committed_command != command:
             raise Mistake(
-                f"the client of command {one.input} was answered that it is committed at index {index}, but there is "
-                f"command {committed[index - 1][1]}: the entry of another leader took its place"
+                f"the client of command {command} was answered that it is committed at index {index}, but there is "
+                f"command {committed_command}: the entry of another leader took its place"
             )

@@ -1,6 +1,7 @@
-"""The written runs on Raft. Each shows a usual mistake in a few steps; ``raft_turns`` generates further runs.
+"""The written runs on Raft. Each shows a usual mistake in a few steps. ``generated_runs.py`` has further runs.
 
-A run consists of faults and requests only. The properties in ``raft_properties`` must hold all the time.
+Most runs consist of faults and requests only. They fail because a property in ``properties.py`` is violated, or because
+a step such as ``write`` makes no progress.
 """
 
 from __future__ import annotations
@@ -11,11 +12,9 @@ from typing import Any, Final
 from groupkit.arguments import is_number
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
-from groupkit.exercises.builtin.raft.properties import (
-    names_of,
-)
+from groupkit.exercises.builtin.raft.properties import names_of
 from groupkit.exercises.builtin.raft.steps import Servers
-from groupkit.exercises.trial import PATIENCE, Mistake
+from groupkit.exercises.trial import TIME_LIMIT, Mistake
 
 # -- the runs: elections
 
@@ -30,7 +29,7 @@ async def calm(run: Servers) -> None:
     run.ask(leader, 5)
     await run.all_have(index + 5)
     await run.wait(1.0)
-    waiting = [one.input for one in cluster.history() if one.ret is None]
+    waiting = [operation.input for operation in cluster.history() if operation.ret is None]
     if waiting and cluster[leader].node.role == "leader":
         raise Mistake(f"{leader} did not answer the client of command {waiting[0]}, though it is committed")
 
@@ -104,10 +103,11 @@ async def loser(run: Servers) -> None:
         seen = [f"{peer.id} has role {peer.node.role!r} and leader {peer.node.leader!r}" for peer in cluster]
         raise Mistake(f"a server that gets entries from the leader must follow it, but {', '.join(seen)}")
     leader = await run.leader()
-    await _refuses(run, run.others(leader)[0], leader)
+    await _check_refusal(run, run.others(leader)[0], leader)
 
 
 async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
+    """Makes a and b candidates in the same term, whose requests reach c together."""
     cluster.cut("a", "b")
     late = run.later()
     for name in "ab":
@@ -219,7 +219,7 @@ async def slow_requests(run: Servers) -> None:
     run.stop_clocks("d")
     await run.write()
     for name in run.others("d"):
-        await run.stored(name, run.sent)
+        await run.stored(name, run.last_command)
     run.only_clock()
     await run.hops(2)
     run.crash_and_restart(*cluster)
@@ -273,6 +273,7 @@ async def vote_and_heartbeat(run: Servers) -> None:
 
 
 async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = False) -> None:
+    """Lets a win against c in the same term. Then the request of c reaches ``voter``, which may crash first."""
     cluster = run.start()
     if behind:  # b cannot store a first entry of a, after which the log of c would be too old for its vote
         cluster.kill("b")
@@ -306,7 +307,7 @@ async def deposed(run: Servers) -> None:
     rival, other = run.others(old)
     cluster.isolate(old)
     run.ask(old)
-    await run.stored(old, run.sent)
+    await run.stored(old, run.last_command)
     cluster.heal()
     cluster.cut(old, rival, one_way=True)
     cluster.cut(old, other, one_way=True)
@@ -385,7 +386,7 @@ async def far_behind(run: Servers) -> None:
     run.ask(leader, 70)
     await run.until(lambda nodes: nodes[leader].committed > 70, within=6 * run.timeout)
     cluster.restart(away)
-    await run.stored(away, run.sent - 68)
+    await run.stored(away, run.last_command - 68)
     await run.heartbeat()
 
 
@@ -393,10 +394,10 @@ async def half_commits(run: Servers) -> None:
     """Four servers, and the leader can reach only one of them when a client sends a command."""
     cluster = run.start(4)
     leader = await run.settled_leader()
-    others = run.others(leader)
-    cluster.partition({leader, others[0]}, {others[1], others[2]})
+    follower, *rest = run.others(leader)
+    cluster.partition({leader, follower}, set(rest))
     run.ask(leader)
-    await run.stored(others[0], run.sent)
+    await run.stored(follower, run.last_command)
     await run.wait(2 * run.timeout)
     cluster.heal()
     await run.write()
@@ -411,6 +412,7 @@ async def figure_8(run: Servers) -> None:
 
 
 async def _figure_8(run: Servers, count: int, command: bool) -> None:
+    """Plays figure 8 with ``count`` old commands. With ``command``, the first leader gets a new one at the end."""
     cluster = run.start()
     first = await run.settled_leader()
     second, third = run.others(first)
@@ -426,7 +428,7 @@ async def _figure_8(run: Servers, count: int, command: bool) -> None:
     await run.reach(
         "an entry of an earlier term is on a majority",
         lambda nodes: len(nodes[third].log) > common,
-        within=PATIENCE + count * run.timeout,  # a leader may go back by one entry with each heartbeat
+        within=TIME_LIMIT + count * run.timeout,  # a leader may go back by one entry with each heartbeat
     )
     cluster.cut(first, third, one_way=True)
     if command:  # the log of the leader ends with its own term when the answer arrives
@@ -440,10 +442,11 @@ async def _figure_8(run: Servers, count: int, command: bool) -> None:
 
 
 async def _store_alone(run: Servers, leader: str, count: int) -> None:
+    """Cuts the leader off, and lets it store so many commands in its own log only."""
     run.only_clock(leader)
     run.cluster.isolate(leader)
     run.ask(leader, count)
-    await run.stored(leader, run.sent)
+    await run.stored(leader, run.last_command)
 
 
 async def differing_entries(run: Servers) -> None:
@@ -629,19 +632,19 @@ async def second_leadership(run: Servers) -> None:
     for count in (8, 1):
         await run.hops(2)
         run.ask(old, count)
-        await run.stored(second, run.sent)
+        await run.stored(second, run.last_command)
     run.hold(second, old, until=late)
     cluster.cut(old, second, one_way=True)
     run.only_clock(third, *rest)
     await run.write(third, *rest)
     for name in (third, *rest):
         cluster.heal(old, name)
-    await run.stored(old, run.sent)
+    await run.stored(old, run.last_command)
     await run.elect(old)
     for name in rest:
         cluster.isolate(name)
     run.ask(old)
-    await run.stored(third, run.sent)
+    await run.stored(third, run.last_command)
     await run.skip_to(late)
     run.start_clocks(old)
     await run.heartbeat()
@@ -653,24 +656,26 @@ async def not_the_leader(run: Servers) -> None:
     await run.write()
     await run.wait(1.0)
     leader = await run.leader()
-    await _refuses(run, run.others(leader)[0], leader)
+    await _check_refusal(run, run.others(leader)[0], leader)
 
 
 async def equal_commands(run: Servers) -> None:
     """Two clients send the same command at the same time, and a third one sends the command 0."""
     cluster = run.start()
-    leader, command = await run.settled_leader(), run.number()
+    leader, command = await run.settled_leader(), run.next_command()
     run.only_clock(leader)
-    for one, answer in [(one, cluster[leader].request(one, timeout=PATIENCE)) for one in (command, command, 0)]:
+    requests = [(sent, cluster[leader].request(sent, timeout=TIME_LIMIT)) for sent in (command, command, 0)]
+    for sent, answer in requests:
         try:
             await answer
         except CommandError:
-            raise Mistake(f"{leader} leads, and did not answer a client of the command {one} with an index") from None
+            raise Mistake(f"{leader} leads, and did not answer a client of the command {sent} with an index") from None
 
 
-async def _refuses(run: Servers, other: str, leader: str) -> None:
+async def _check_refusal(run: Servers, other: str, leader: str) -> None:
+    """Raises ``Mistake`` unless the server ``other`` refuses a request, with the name of the leader or with None."""
     try:
-        await run.cluster[other].request(run.number(), timeout=5)
+        await run.cluster[other].request(run.next_command(), timeout=5)
     except Refused as refused:
         if refused.reason not in (leader, None):
             raise Mistake(
@@ -733,7 +738,7 @@ async def all_crash(run: Servers) -> None:
 # -- the runs: everything
 
 
-BUSY: Final = 4000  # messages and timers after which a storm ends, so that each check takes a few seconds only
+STORM_EVENTS: Final = 4000  # messages and timers after which a storm ends, so that a check takes only seconds
 
 
 async def storm(run: Servers) -> None:
@@ -741,7 +746,7 @@ async def storm(run: Servers) -> None:
     for number, peers in enumerate((3, 5)):
         cluster = run.start(peers)
         cluster.random_faults(run.seed + number)
-        while cluster.clock.now < 15.0 and run.limit.events < BUSY:
+        while cluster.clock.now < 15.0 and run.limit.events < STORM_EVENTS:
             await run.wait(0.5)
             for peer in cluster:
                 if peer.alive and peer.node.role == "leader":
@@ -753,11 +758,13 @@ async def storm(run: Servers) -> None:
 
 # -- the networks of ``timeout``
 
-UNLIKELY: Final = 50.0  # seconds. A larger value was meant as milliseconds
+LONGEST_TIMEOUT: Final = 50.0  # seconds. A larger value was meant as milliseconds
 
 
-async def _timeouts(run: Servers, latency: tuple[float, float], within: float) -> None:
-    where = f"where messages take {latency[0] * 1000:g} to {latency[1] * 1000:g} ms"
+async def _check_timeouts(run: Servers, latency: tuple[float, float], within: float) -> None:
+    """Checks that with this latency a leader is elected ``within`` seconds, stays, and is replaced after a crash."""
+    fastest, slowest = latency
+    where = f"where messages take {fastest * 1000:g} to {slowest * 1000:g} ms"
     cluster = run.start(5, latency=latency)
     if not await run.until(leads, within):
         timeout = cluster["a"].node.election_timeout()
@@ -765,7 +772,7 @@ async def _timeouts(run: Servers, latency: tuple[float, float], within: float) -
             raise Mistake(f"election_timeout returned {timeout!r}; it must return two times in seconds, (low, high)")
         low, high = timeout
         units = f": the servers wait {low:g} to {high:g} seconds. These are seconds, not milliseconds"
-        raise Mistake(f"{where}, no leader was elected within {within:g} s{units if low >= UNLIKELY else ''}")
+        raise Mistake(f"{where}, no leader was elected within {within:g} s{units if low >= LONGEST_TIMEOUT else ''}")
     await run.wait(2.0)
     term = max(peer.node.term for peer in cluster)
     await run.wait(12.0)
@@ -781,20 +788,21 @@ async def _timeouts(run: Servers, latency: tuple[float, float], within: float) -
 def leads(nodes: Any) -> bool:
     """Whether a majority follows one leader."""
     return any(
-        node.role == "leader" and 2 * sum(one.leader == node.id for one in nodes) > len(node.peers) for node in nodes
+        node.role == "leader" and 2 * sum(other.leader == node.id for other in nodes) > len(node.peers)
+        for node in nodes
     )
 
 
 async def fast_network(run: Servers) -> None:
     """Five servers in one room. There are no faults for 12 seconds, then the leader crashes."""
-    await _timeouts(run, latency=(0.001, 0.002), within=5.0)
+    await _check_timeouts(run, latency=(0.001, 0.002), within=5.0)
 
 
 async def usual_network(run: Servers) -> None:
     """Five servers in one country. There are no faults for 12 seconds, then the leader crashes."""
-    await _timeouts(run, latency=(0.020, 0.030), within=10.0)
+    await _check_timeouts(run, latency=(0.020, 0.030), within=10.0)
 
 
 async def slow_network(run: Servers) -> None:
     """Five servers on five continents. There are no faults for 12 seconds, then the leader crashes."""
-    await _timeouts(run, latency=(0.200, 0.300), within=60.0)
+    await _check_timeouts(run, latency=(0.200, 0.300), within=60.0)

@@ -1,11 +1,14 @@
-"""The runs that check a two-phase commit. They are generated: each fault at each step of a transaction."""
+"""The runs that check a two-phase commit. They are generated: each fault at each step of a transaction.
+
+Workers have names of one letter, so a string such as "ab" is a list of workers.
+"""
 
 from __future__ import annotations
 
 from itertools import product
 
 from groupkit.cluster.errors import NodeFailed
-from groupkit.exercises.builtin.two_phase_commit.steps import AT_ONCE, BOSS, PATIENCE, WORKERS, Transaction
+from groupkit.exercises.builtin.two_phase_commit.steps import ANSWER_LIMIT, AT_ONCE, COORDINATOR, WORKERS, Transaction
 
 
 async def votes(run: Transaction) -> None:
@@ -24,20 +27,20 @@ async def worker_down(run: Transaction) -> None:
 
 async def slow_vote(run: Transaction) -> None:
     """The vote of one worker is slow. It arrives after the others, or even after the client was answered."""
-    for no, latency in product(("", "b", run.unlucky), (PATIENCE + 5.0, 0.050)):
+    for no, latency in product(("", "b", run.failing_worker), (ANSWER_LIMIT + 5.0, 0.050)):
         run.begin(no)
-        run.cluster.link(run.unlucky, BOSS).latency = latency
-        await run.completed(run.unlucky if latency > PATIENCE else "")
+        run.cluster.link(run.failing_worker, COORDINATOR).latency = latency
+        await run.completed(run.failing_worker if latency > ANSWER_LIMIT else "")
         await run.wait(5.0)
         await run.end()
 
 
 async def cut_off_worker(run: Transaction) -> None:
     """A worker is cut off at some moment after the client has asked, and is back much later."""
-    for no, moment in await run.cases("", "b", run.unlucky):
+    for no, moment in await run.cases("", "b", run.failing_worker):
         run.begin(no)
-        run.cluster.at(moment, "isolate", run.unlucky)
-        await run.completed(run.unlucky)
+        run.cluster.at(moment, "isolate", run.failing_worker)
+        await run.completed(run.failing_worker)
         await run.wait_for_long_timers()
         run.cluster.heal()
         await run.end()
@@ -45,11 +48,11 @@ async def cut_off_worker(run: Transaction) -> None:
 
 async def worker_crashes(run: Transaction) -> None:
     """A worker crashes at some moment after the client has asked, and restarts."""
-    for (no, moment), pause in product(await run.cases("", "b", run.unlucky), (AT_ONCE, 10.0)):
+    for (no, moment), pause in product(await run.cases("", "b", run.failing_worker), (AT_ONCE, 10.0)):
         run.begin(no)
-        run.cluster.at(moment, "kill", run.unlucky)
-        run.cluster.at(moment + pause, "restart", run.unlucky)
-        await run.completed(run.unlucky)
+        run.cluster.at(moment, "kill", run.failing_worker)
+        run.cluster.at(moment + pause, "restart", run.failing_worker)
+        await run.completed(run.failing_worker)
         await run.end()
 
 
@@ -58,15 +61,15 @@ async def coordinator_crashes(run: Transaction) -> None:
     for no, moment in await run.cases("", "b"):
         run.begin(no)
         await run.wait(moment)
-        run.cluster.kill(BOSS)
-        await run.wait(PATIENCE)
-        run.cluster.restart(BOSS)
+        run.cluster.kill(COORDINATOR)
+        await run.wait(ANSWER_LIMIT)
+        run.cluster.restart(COORDINATOR)
         await run.end()
 
 
 async def coordinator_restarts(run: Transaction) -> None:
     """The coordinator crashes at some moment and restarts at once, so votes may still reach it."""
-    for no, moment in await run.cases("", run.unlucky):
+    for no, moment in await run.cases("", run.failing_worker):
         run.begin(no)
         await run.wait(moment)
         await _restart_coordinator(run)
@@ -78,20 +81,20 @@ async def both_crash(run: Transaction) -> None:
     for no, moment in await run.cases(""):
         run.begin(no)
         await run.wait(moment)
-        run.cluster.kill(run.unlucky)
+        run.cluster.kill(run.failing_worker)
         await _restart_coordinator(run)
-        await run.wait(PATIENCE)
-        run.cluster.restart(run.unlucky)
+        await run.wait(ANSWER_LIMIT)
+        run.cluster.restart(run.failing_worker)
         await run.end()
 
 
 async def _restart_coordinator(run: Transaction) -> None:
-    run.crash_and_restart(BOSS)
+    run.crash_and_restart(COORDINATOR)
     try:
         await run.wait(1.0)
     except NodeFailed:  # The task asks for no recovery, so to stop at a late vote is only another crash.
-        await run.wait(PATIENCE)
-        run.cluster.restart(BOSS)
+        await run.wait(ANSWER_LIMIT)
+        run.cluster.restart(COORDINATOR)
         run.check()  # whether it was a worker that stopped
 
 
@@ -99,7 +102,7 @@ async def cut_off_coordinator(run: Transaction) -> None:
     """The coordinator is cut off at some moment after the client has asked, and is back later."""
     for no, moment in await run.cases(""):
         run.begin(no)
-        run.cluster.at(moment, "isolate", BOSS)
+        run.cluster.at(moment, "isolate", COORDINATOR)
         run.cluster.at(moment + 10.0, "heal")
         await run.answer()
         await run.end()

@@ -9,18 +9,18 @@ from groupkit.cluster.errors import CommandError
 from groupkit.cluster.network import run_of
 from groupkit.exercises.trial import Mistake, Trial
 
-BOSS: Final = "boss"
+COORDINATOR: Final = "boss"
 WORKERS: Final = ("a", "b", "c")
-PATIENCE: Final = 30.0  # virtual seconds within which the client must be answered while the coordinator is up
+ANSWER_LIMIT: Final = 30.0  # virtual seconds within which the client must be answered while the coordinator is up
 AT_ONCE: Final = 0.0001  # seconds: messages that are on their way still arrive
-MOMENTS: Final = 8  # at most, at which each fault is tried
+MOST_MOMENTS: Final = 8  # at which each fault is tried
 
 
 class Atomicity:
-    """Nobody decides differently from anybody else, and nobody commits what ``must_abort``."""
+    """The invariant that all peers decide the same, and that none commits a transaction that must be aborted."""
 
     def __init__(self, must_abort: str) -> None:
-        self.must_abort = must_abort  # why
+        self.must_abort = must_abort  # why the transaction must be aborted, or ""
         self.decided: dict[str, str] = {}  # what each peer has decided, also before a crash
 
     def __call__(self, nodes: Any) -> None:
@@ -39,51 +39,57 @@ class Atomicity:
 
 
 class Transaction(Trial):
-    """One coordinator, ``boss``, and three workers in one group."""
+    """A trial with one coordinator, ``boss``, and three workers in one group."""
 
     def nodes(self, peers: Any) -> dict[str, Any]:
-        """See ``Trial``. ``peers`` counts the workers."""
+        """Returns the coordinator and so many workers, as arguments of ``Cluster``."""
         coordinator, worker = self.solution
-        return {"peers": {BOSS: coordinator, **dict.fromkeys(WORKERS[:peers], worker)}}
+        return {"peers": {COORDINATOR: coordinator, **dict.fromkeys(WORKERS[:peers], worker)}}
 
     def invariants(self) -> list[Any]:
-        """See ``Trial``."""
+        """Returns the invariant of the current transaction."""
         return [self.atomicity]
 
     @property
-    def unlucky(self) -> str:
+    def failing_worker(self) -> str:
         """The worker that fails: the last one, or in every second run the first."""
         return "a" if self.seed % 2 else "c"
 
     def begin(self, no: Sequence[str], down: str = "") -> None:
-        """The client asks a new cluster, in which the workers ``no`` must vote no."""
+        """Starts a cluster, and lets the client ask. The workers in ``no`` must vote no, and ``down`` is down."""
         self.no = no
-        must_abort = f"{' and '.join(no)} had to vote no" if no else down and f"{down} was down and could not vote"
+        if no:
+            must_abort = f"{' and '.join(no)} had to vote no"
+        else:
+            must_abort = f"{down} was down and could not vote" if down else ""
         self.atomicity = Atomicity(must_abort)
         self.start()
         if down:
             self.cluster.kill(down)
-        self._request = self.cluster[BOSS].request(list(no), timeout=PATIENCE)
+        self._request = self.cluster[COORDINATOR].request(list(no), timeout=ANSWER_LIMIT)
 
     async def answer(self) -> str:
-        """What the client is answered."""
+        """Waits for the answer to the client, and returns it."""
         try:
             answer = await self._request
         except CommandError:
-            raise Mistake(f"the coordinator did not answer its client within {PATIENCE:g} s") from None
+            raise Mistake(f"the coordinator did not answer its client within {ANSWER_LIMIT:g} s") from None
         if answer not in ("commit", "abort"):
             raise Mistake(f"the coordinator answered {answer!r}; the answer must be 'commit' or 'abort'")
         return str(answer)
 
     async def completed(self, failed: str = "") -> str:
-        """The client is answered, and the decision reaches all who wait for it, except the worker that has failed."""
+        """Returns the answer to the client, after the decision has reached all peers that wait for it.
+
+        The worker ``failed`` need not learn it.
+        """
         answer = await self.answer()
         await self.wait(5.0)
-        voted = {sender for _, sender in self._sent()} - set(self.no)
-        for peer in (BOSS, *WORKERS):
-            waits = peer != failed and (peer == BOSS or answer == "commit" or peer in voted)
+        voted_yes = {sender for _, sender in self._sent()} - set(self.no)
+        for peer in (COORDINATOR, *WORKERS):
+            waits = peer != failed and (peer == COORDINATOR or answer == "commit" or peer in voted_yes)
             if waits and not await self._decides(peer, answer):
-                if peer != BOSS and answer == "abort":
+                if peer != COORDINATOR and answer == "abort":
                     raise Mistake(f"{peer} voted yes, and never learnt that the transaction was aborted")
                 decision = self.cluster[peer].node.decision
                 raise Mistake(f"the client was answered {answer!r}, but {peer}.decision is {decision!r}")
@@ -91,37 +97,41 @@ class Transaction(Trial):
 
     async def _decides(self, peer: str, decision: str) -> bool:
         decided = self.atomicity.decided
-        return decided.get(peer) == decision or await self.until(lambda _: decided.get(peer) == decision, PATIENCE)
+        return decided.get(peer) == decision or await self.until(lambda _: decided.get(peer) == decision, ANSWER_LIMIT)
 
     async def without_faults(self, no: Sequence[str]) -> list[float]:
-        """A transaction must end as its votes say. Returns moments between its steps, and one after its end."""
+        """Checks that a transaction without faults ends as its votes say.
+
+        Returns the moments between its steps, and one after its end.
+        """
         self.begin(no)
         if await self.completed() == "abort" and not no:
             raise Mistake("all workers voted yes and nothing had failed yet, but the answer was 'abort'")
         await self.end()
         times = sorted({time + AT_ONCE for time, _ in self._sent()})
-        return [*times[: MOMENTS - 1], 5.0]
+        return [*times[: MOST_MOMENTS - 1], 5.0]
 
     async def cases(self, *votes: Sequence[str]) -> list[tuple[Sequence[str], float]]:
-        """Each of these lists of workers that vote no, with each moment for a fault."""
+        """Returns each of these lists of workers that vote no, with each moment at which a fault can be tried."""
         return [(no, moment) for no in votes for moment in await self.without_faults(no)]
 
     async def end(self) -> None:
-        """Timers get time to run out. Who has decided must still know it then."""
-        await self.wait(PATIENCE)
+        """Lets timers run out. Then checks that each peer still has its decision, which is the client's answer."""
+        await self.wait(ANSWER_LIMIT)
         for peer, earlier in self.atomicity.decided.items():
             if self.cluster[peer].node.decision is None:
                 raise Mistake(f"{peer} decided to {earlier}, and its decision is None after a restart or a message")
-        for one in self.cluster.history():
-            if one.ret is not None and set(self.atomicity.decided.values()) - {one.output}:
-                raise Mistake(f"the client was answered {one.output!r}, but the decisions are {self.atomicity.decided}")
+        decided = self.atomicity.decided
+        for operation in self.cluster.history():
+            if operation.ret is not None and set(decided.values()) - {operation.output}:
+                raise Mistake(f"the client was answered {operation.output!r}, but the decisions are {decided}")
 
     async def wait_for_long_timers(self) -> None:
-        """No timeout is long enough to be safe. The wait ends early if the peers keep busy."""
-        await self.wait(PATIENCE)
+        """Waits for very long, since no timeout is long enough to be safe. Ends early if the peers keep busy."""
+        await self.wait(ANSWER_LIMIT)
         enough = self.limit.events + 100
         await self.until(lambda _: self.limit.events > enough, 1e6)
 
     def _sent(self) -> list[tuple[float, str]]:
-        """The time and the sender of each message."""
+        """Returns the time and the sender of each message so far."""
         return [(time, sender) for _, time, _, sender, *_ in run_of(self.cluster).world.recorders[0].sent]
