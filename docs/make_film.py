@@ -1,76 +1,76 @@
-"""Make docs/election.gif, the moving picture of the README: a leader is killed, and the others elect another one.
+"""Make docs/election.gif, the film of the README: a leader is killed, and the others elect another one.
 
     python docs/make_film.py [file]
 
-It takes screenshots of a recorded run in headless Chromium, so it shows the same on every computer.
+It plays the page of ``timeline.to_html`` in headless Chromium. The script moves the browser's clock, so a slow computer
+makes the same film.
 """
 
 import io
-import re
 import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 from PIL import Image
-from playwright.sync_api import sync_playwright
+from playwright.sync_api import Page, sync_playwright
 
 from groupkit import Cluster, ConsensusConfig, Counter, Timeline, run
 from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
 
 BRISK = ConsensusConfig(heartbeat_interval=0.1, election_timeout=0.5, election_timeout_jitter=0.3)
-WIDTH, TOP, HEIGHT = 940, 62, 416  # of what is shown, in pixels
-MILLISECONDS = 70  # of each picture
-COLOURS = 128
+WIDTH = 940  # pixels
+MILLISECONDS = 100  # of each picture
+SLOW, FAST = 3, 5  # places in the page's list of speeds: 1/20 and 1/5
+COLOURS = 96
 
 
 async def story() -> Timeline:
     """Writes, a dead leader, an election, more writes."""
     async with Cluster(5, machine=Counter, config=BRISK, seed=7) as cluster:
         leader = await cluster.when().leader_elected()
-        await cluster.when().converged()
-        await cluster.clock.sleep(0.2)
-        for n in (3, 4):
+        for n in (1, 2, 3):
             await cluster[leader].group.execute(Counter.Increment(n))
-        await cluster.clock.sleep(0.03)
+            await cluster.clock.sleep(0.05)
         cluster.kill(leader)
         leader = await cluster.when().leader_changed()
-        for n in (5, 6):
+        for n in (4, 5, 6):
             await cluster[leader].group.execute(Counter.Increment(n))
-        await cluster.clock.sleep(0.05)
+            await cluster.clock.sleep(0.05)
         return cluster.timeline
 
 
-def moments(timeline: Timeline) -> Iterator[float]:
-    """The virtual time of each picture: slow while messages are on their way, fast while timers run out."""
-    kill = timeline.faults()["start"].iloc[0]
-    won = timeline.leadership()["start"].iloc[-1]
-    time = kill - 0.1
-    while time < timeline.end:
-        yield time
-        time += 0.015 if kill + 0.03 < time < won - 0.1 else 0.0035
+def play(page: Page, kill: float, won: float) -> Iterator[Image.Image]:
+    """The pictures up to the end of the run: slow while messages are on their way, fast while timers run out."""
+    replay, ring = page.locator(".gk-replay"), page.locator(".gk-left").bounding_box()
+    assert ring
+    page.locator("[data-do=play]").dispatch_event("click")
+    while replay.get_attribute("data-state") != "ended":
+        now = float(replay.get_attribute("data-now") or 0)
+        page.locator("[data-do=speed]").select_option(index=FAST if kill + 0.03 < now < won - 0.1 else SLOW)
+        page.clock.run_for(MILLISECONDS)
+        shot = page.screenshot(clip={"x": 0, "y": ring["y"], "width": WIDTH, "height": ring["height"]})
+        yield Image.open(io.BytesIO(shot)).convert("RGB")
 
 
 def main(path: Path) -> None:
     timeline = run(story, seed=7)
+    kill, won = timeline.faults()["start"].iloc[0], timeline.leadership()["start"].iloc[-1]
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
         file = Path(folder) / "run.html"
-        timeline.to_html(file)
-        text = file.read_text(encoding="utf-8").replace("const replay =", "const replay = window.film =")
-        file.write_text(re.sub("<meta http-equiv[^>]*>", "", text), encoding="utf-8")  # its policy allows no change
+        timeline.to_html(file, at=kill - 0.1)
         browser = playwright.chromium.launch(executable_path=find_chromium(), args=CHROMIUM_FLAGS)
         page = browser.new_page(viewport={"width": WIDTH, "height": 900})
+        page.clock.install(time=0)
         page.goto(file.as_uri())
-        pictures = []
-        for time in moments(timeline):
-            page.evaluate("time => { film.store.lookAt(time); film.dirty = true; }", time)
-            page.wait_for_function("time => Math.abs(film.root.dataset.now - time) < 1e-5", arg=time)
-            shot = page.screenshot(clip={"x": 0, "y": TOP, "width": WIDTH, "height": HEIGHT})
-            pictures.append(Image.open(io.BytesIO(shot)).convert("RGB"))
+        page.locator(".gk-replay[data-state=paused]").wait_for()
+        page.clock.pause_at(3600)
+        pictures = list(play(page, kill, won))
         browser.close()
-    sample = Image.new("RGB", (WIDTH, HEIGHT * 3))  # both terms and a dead peer: GIF has one palette for all
+    height = pictures[0].height
+    sample = Image.new("RGB", (WIDTH, height * 3))  # both terms and a dead peer: GIF has one palette for all
     for place in range(3):
-        sample.paste(pictures[(len(pictures) - 1) * place // 2], (0, HEIGHT * place))
+        sample.paste(pictures[(len(pictures) - 1) * place // 2], (0, height * place))
     palette = sample.quantize(COLOURS)
     frames = [picture.quantize(COLOURS, palette=palette, dither=Image.Dither.NONE) for picture in pictures]
     frames[0].save(path, save_all=True, append_images=frames[1:], duration=MILLISECONDS, loop=0, optimize=True)

@@ -1,13 +1,13 @@
-"""Draw docs/plots/: each plot of groupkit once on a light page and once on a dark one.
+"""Draw docs/plots/: each figure of the documentation, for a light page and for a dark one.
 
     python docs/make_plots.py [folder]
 
-The runs come from seeds: the same figures each time. What they show: five peers, of which the leader dies; then all who
-are left stand for election at once; later the leader is cut off with one other, and the network heals.
+The runs come from seeds, so the figures are the same each time. The result of a cell is drawn by that cell.
 """
 
 import json
 import math
+import re
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -24,7 +24,9 @@ from matplotlib.axes import Axes
 from PIL import Image
 
 from groupkit import Cluster, ConsensusConfig, Counter, Timeline, check, plot, run, sweep
+from tests.repository.cells import run_cell
 
+ROOT = Path(__file__).parents[1]
 SEED = 7
 BRISK = ConsensusConfig(heartbeat_interval=0.2, election_timeout=0.8, election_timeout_jitter=0.4)
 SPLIT, HEALED = 11.0, 15.0  # virtual seconds
@@ -41,7 +43,7 @@ THEMES = {"light": "default", "dark": "dark_background"}
 
 
 async def story() -> Timeline:
-    """A run with a bit of everything."""
+    """The leader dies, the first election has no winner, and later the new leader is cut off with one other peer."""
     async with Cluster(5, machine=Counter, config=BRISK, seed=SEED) as cluster:
         leader = await cluster.when().leader_elected()
         await busy(cluster, 4.0)
@@ -69,17 +71,6 @@ async def busy(cluster: Cluster, until: float) -> None:
         await cluster.clock.sleep(0.2)
 
 
-async def downtime(seed: int, peers: int, timeout: float, jitter: float = 0.5) -> dict[str, float]:
-    """How long nobody leads after the leader has died, in virtual seconds."""
-    config = ConsensusConfig(election_timeout=timeout, election_timeout_jitter=jitter)
-    async with Cluster(peers, config=config, latency=(0.01, 0.05), record=False) as cluster:
-        leader = await cluster.when().leader_elected()
-        changed, crashed = cluster.when().leader_changed(), cluster.clock.now
-        cluster.kill(leader)
-        await changed
-        return {"downtime": cluster.clock.now - crashed}
-
-
 async def waiting(seed: int, leader_lost_by: str, timeout: float = 2.0) -> dict[str, float]:
     """How long a client waits for a command after the leader has died or handed over, in virtual seconds."""
     async with Cluster(5, machine=Counter, config=ConsensusConfig(election_timeout=timeout), record=False) as cluster:
@@ -101,31 +92,33 @@ def beside_etcd() -> Axes:
     return plot.cdf(pd.DataFrame(rows, columns=["system", "seconds"]), "seconds", by="system")
 
 
-def figures() -> dict[str, Callable[[], Axes]]:
+def below_its_cell(page: str, name: str) -> None:
+    """Run the cells of ``page`` up to the picture ``name``. The figure of the last cell stays open."""
+    before, _ = (ROOT / page).read_text(encoding="utf-8").split(f"plots/{name}-light.png")
+    names: dict[str, object] = {"display": lambda widget: None}
+
+    async def cells() -> None:
+        for code in re.findall(r"```python\n(.*?)```", before, re.DOTALL):
+            plt.close("all")
+            await run_cell(code, page, names)
+
+    run(cells)
+
+
+def figures() -> dict[str, Callable[[], object]]:
     """What to draw, by name."""
     timeline = run(story, seed=SEED)
-    won = timeline.elections().query("outcome == 'won' and not pre")["end"]
-    jitters: dict[str, list[float]] = {"jitter": [0.02, 0.1, 0.5], "peers": [5], "timeout": [1.0]}
-    sizes: dict[str, list[float]] = {"timeout": [1.0, 2.0, 3.0, 4.0], "peers": [3, 5, 7]}
-    spread = sweep(downtime, jitters, 150, progress=False)
     lost = sweep(waiting, {"leader_lost_by": ["crash", "transfer"]}, 200, progress=False)
     crashes = sweep(waiting, {"timeout": [1.0, 2.0, 4.0], "leader_lost_by": ["crash"]}, 200, progress=False)
-    grid = sweep(downtime, sizes, 20, progress=False)
     return {
         "committed": partial(plot.committed, timeline),
-        "leadership": partial(plot.leadership, timeline),
-        "roles": partial(plot.roles, timeline),
-        "logs": partial(plot.logs, timeline, at=HEALED - 0.05),
-        "spacetime": partial(plot.spacetime, timeline, start=won.iloc[-1] - 0.08, end=won.iloc[-1] + 0.06),
-        "elections": partial(plot.elections, timeline),
-        "cdf": partial(
-            plot.cdf, spread.assign(downtime_ms=spread.downtime * 1000), "downtime_ms", by="jitter", log=True
-        ),
+        "first-cell": partial(below_its_cell, "README.md", "first-cell"),
+        "what-if": partial(below_its_cell, "docs/what-if.md", "what-if"),
+        "spacetime": partial(below_its_cell, "docs/guide.md", "spacetime"),
         "transfer": partial(plot.cdf, lost, "seconds", by="leader_lost_by", log=True),
         "unavailable": partial(plot.cdf, crashes, "seconds", by="timeout"),
         "etcd": beside_etcd,
         "history": check.linearizable(SEATS, check.KeyValueModel).plot,
-        "heatmap": partial(plot.heatmap, grid, "downtime", "timeout", "peers"),
     }
 
 

@@ -65,49 +65,10 @@ autodoc_typehints = "signature"
 autodoc_preserve_defaults = True
 toc_object_entries_show_parents = "hide"
 
-CONTENTS = """
-
-```{toctree}
-:hidden:
-docs/installing
-```
-
-```{toctree}
-:hidden:
-:caption: Lessons
-:glob:
-notebooks/[0-9]*
-```
-
-```{toctree}
-:hidden:
-:caption: Guide
-:glob:
-docs/when
-docs/widgets
-docs/apps
-docs/guide
-docs/what-if
-docs/protocols
-docs/machines
-docs/[!ir]*
-docs/real-systems
-docs/recording
-docs/site/reference
-```
-
-```{toctree}
-:hidden:
-:caption: More
-notebooks/README
-ARCHITECTURE
-CONTRIBUTING
-benchmarks/README
-docs/releasing
-CHANGELOG
-```
-"""
-# ``static/playground.js`` puts the live group in the place of the picture.
+# The menu has the groups and pages of the README's part "The manual". These pages exist only on the site:
+IN_PLACE_OF = {"notebooks/01_first_group": "docs/site/lessons"}
+ADDED_TO = {"Your own code": ["docs/site/reference"]}
+# ``static/playground.js`` puts the live group in the place of the film.
 TRY_IT = r"""````{container} try-it
 \g<0>
 ````
@@ -115,13 +76,25 @@ TRY_IT = r"""````{container} try-it
 LITE = """
 <a href="lite/lab/index.html?path=01_first_group.ipynb">Open the lessons in your browser</a>: nothing is installed.
 """
-PICTURE = re.compile(r"^!\[.*$", re.MULTILINE)
+FILM = re.compile(r"^!\[.*\.gif\)$", re.MULTILINE)
 THEMED = re.compile(r"^!\[(.*)\]\((\S+)-light\.png\)$", re.MULTILINE)
 
 
 def fingerprint() -> str:
     """Changes with groupkit's code, and then the lessons run again."""
     return hashlib.sha256(b"".join(path.read_bytes() for path in sorted(CODE))).hexdigest()[:12]
+
+
+def menu(readme: str) -> str:
+    """A hidden table of contents for each group of pages in the README."""
+    manual = readme.partition("\n## The manual\n")[2].partition("\n## ")[0]
+    tables = ""
+    for group in manual.split("\n### ")[1:]:
+        caption = group.partition("\n")[0]
+        pages = [IN_PLACE_OF.get(page, page) for page in re.findall(r"\]\((\S+?)\.(?:md|ipynb)\)", group)]
+        lines = [":hidden:", f":caption: {caption}", *pages, *ADDED_TO.get(caption, [])]
+        tables += "\n```{toctree}\n" + "\n".join(lines) + "\n```\n"
+    return tables
 
 
 def prepare(app, name, source):
@@ -138,8 +111,8 @@ def prepare(app, name, source):
         return
     if name == root_doc:
         if not browser.why_no_pyodide():
-            source[0] = PICTURE.sub(TRY_IT + LITE * tags.has("lite"), source[0], count=1)
-        source[0] += CONTENTS
+            source[0] = FILM.sub(TRY_IT + LITE * tags.has("lite"), source[0], count=1)
+        source[0] += menu(source[0])
     source[0] = THEMED.sub(r"![\1](\2-light.png){.only-light}\n![\1](\2-dark.png){.only-dark}", source[0])
 
 

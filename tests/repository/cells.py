@@ -22,7 +22,8 @@ async def run_cell(code: str, file: str, names: dict[str, object]) -> str:
                 value = eval(compiled, names)
                 if compiled.co_flags & CO_COROUTINE:
                     value = await value  # type: ignore[misc]
-    return printed.getvalue() + ("" if value is None else repr(value))
+    hidden = value is None or code.rstrip().endswith(";")
+    return printed.getvalue() + ("" if hidden else repr(value))
 
 
 def check_text(found: str, expected: str) -> None:

@@ -49,6 +49,18 @@ def test_each_task_can_be_copied_alone(task: str) -> None:
     run_examples("tasks.md", start, len(text) if end < 0 else end)
 
 
+@pytest.mark.parametrize("page", ["../README.md", "installing.md", "recording.md"])
+def test_the_examples_of_the_first_pages(page: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(TEXTS, page, (ROOT / "docs" / page).read_text(encoding="utf-8"))
+    monkeypatch.setattr("builtins.display", lambda widget: None, raising=False)  # as in IPython
+    run_examples(page, 0, len(TEXTS[page]))
+
+
+def test_the_readme_lists_every_page() -> None:
+    manual = (ROOT / "README.md").read_text(encoding="utf-8").split("\n## The manual\n")[1].split("\n## ")[0]
+    assert [page.name for page in ROOT.glob("docs/*.md") if f"(docs/{page.name})" not in manual] == []
+
+
 def run_examples(page: str, start: int, end: int) -> None:
     """Run the examples of a part of the page. Names that one of them defines are known to the next."""
     text = TEXTS[page]

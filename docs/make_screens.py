@@ -1,0 +1,81 @@
+"""Make docs/screens/: pictures of notebooks in a real JupyterLab, which runs in headless Chromium.
+
+    python docs/make_screens.py [folder]
+
+Time passes between the cells and clicks, so the pictures differ a little each time.
+"""
+
+import re
+import sys
+import tempfile
+from pathlib import Path
+
+from playwright.sync_api import sync_playwright
+
+from tests.browser.lab import Lab
+from tests.browser.notebook import Notebook
+
+DOCS = Path(__file__).parent
+CELLS = [
+    "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
+    "cluster = Cluster(5, machine=Counter, seed=7)\nDashboard(cluster)",
+    "cluster.kill(cluster.leader())",
+    "await cluster.when().leader_changed()",
+    "cluster.timeline.plot(figsize=(6, 2.5));",
+]
+
+
+def click(notebook: Notebook, button: str, times: int) -> None:
+    """Click as slowly as a person does."""
+    for _ in range(times):
+        notebook.click(button)
+        notebook.page.wait_for_timeout(350)
+
+
+def beside_the_cells(lab: Lab, path: Path) -> None:
+    """For the README: kill, await and plot, with the dashboard in its panel."""
+    lab.page.set_viewport_size({"width": 1180, "height": 630})
+    notebook = lab.open(lab.write("election.ipynb", CELLS))
+    lab.page.evaluate("() => localStorage.setItem('groupkit.tour', '\"over\"')")
+    notebook.command("application:toggle-left-area")
+    notebook.run_cell(0)
+    notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
+    click(notebook, "Write", 4)
+    notebook.run_cell(1)
+    notebook.run_cell(2)
+    click(notebook, "Write", 4)
+    notebook.run_cell(3)
+    notebook.outputs()  # waits until they are drawn
+    lab.page.mouse.move(0, 0)
+    lab.page.get_by_text("the notebook was busy").wait_for(state="hidden")
+    lab.page.screenshot(path=path)
+
+
+def own_widgets(lab: Lab, path: Path) -> None:
+    """The first cell of widgets.md, after some clicks."""
+    cells = re.findall(r"```python\n(.*?)```", (DOCS / "widgets.md").read_text(encoding="utf-8"), re.DOTALL)
+    lab.page.set_viewport_size({"width": 1180, "height": 900})
+    notebook = lab.open(lab.write("widgets.ipynb", cells[:1]))
+    notebook.run_cell(0)
+    notebook.wait_text(".widget-label", "leader: [abc]")
+    click(notebook, "Add 1", 5)
+    click(notebook, "Kill the leader", 1)
+    notebook.wait_text(".widget-label", "leader: [abc]")
+    click(notebook, "Add 1", 5)
+    lab.page.mouse.move(0, 0)
+    lab.page.wait_for_timeout(2000)  # the plot is drawn after a pause
+    box = notebook.locator(".widget-vbox").bounding_box()
+    assert box
+    lab.page.screenshot(path=path, clip={**box, "width": 600})
+
+
+def main(folder: Path) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory() as root, sync_playwright() as playwright, Lab(Path(root), playwright) as lab:
+        beside_the_cells(lab, folder / "notebook.png")
+        lab.shut()
+        own_widgets(lab, folder / "widgets.png")
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]) if len(sys.argv) > 1 else DOCS / "screens")
