@@ -77,6 +77,7 @@ def check_search(page, address):
 def check_first_page(page, address):
     page.goto(address)
     page.locator(".try-it progress").wait_for()
+    page.locator(".try-it").scroll_into_view_if_needed()  # a dashboard is drawn only while it is in view
     leader = page.locator(LED).first
     leader.wait_for(timeout=LOADING)
     name = leader.get_attribute("data-leader")
