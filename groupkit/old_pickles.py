@@ -134,7 +134,7 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit.timeline.periods": "groupkit.timeline.analysis.periods",
     "groupkit.timeline.present": "groupkit.timeline.analysis.present",
     "groupkit.timeline.reading": "groupkit.timeline.analysis.incremental",
-    "groupkit.timeline.recent": "groupkit.timeline.analysis.recent",
+    "groupkit.timeline.recent": "groupkit.timeline.analysis.excerpts",
     "groupkit.timeline.spans": "groupkit.timeline.analysis.spans",
     "groupkit.timeline.state": "groupkit.timeline.analysis.state",
     "groupkit.timeline.still": "groupkit.timeline.pictures.still",

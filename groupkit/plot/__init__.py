@@ -12,8 +12,9 @@ from groupkit.arguments import require
 
 require("matplotlib", "pandas")
 
-from groupkit.plot.charts import elections, logs  # noqa: E402
 from groupkit.plot.distributions import cdf, heatmap  # noqa: E402
+from groupkit.plot.election_chart import elections  # noqa: E402
+from groupkit.plot.log_chart import logs  # noqa: E402
 from groupkit.plot.over_time import committed, leadership, roles  # noqa: E402
 from groupkit.plot.spacetime_diagram import spacetime  # noqa: E402
 

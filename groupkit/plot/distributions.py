@@ -15,7 +15,8 @@ from matplotlib.axes import Axes
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormatter, NullLocator
 
 from groupkit.plain import cut
-from groupkit.plot.axes import WIDTH, check_axes, check_scale, left_title, literal, theme_of
+from groupkit.plot.axes import WIDTH, left_title, literal, theme_of
+from groupkit.plot.checks import check_axes, check_scale
 from groupkit.timeline.sentences import counted
 
 LONGEST = 40  # characters of a label

@@ -11,8 +11,9 @@ from matplotlib.axes import Axes
 from matplotlib.figure import FigureBase
 
 from groupkit.arguments import is_number
-from groupkit.plot.axes import check_run, lane_names, limits, peers_by_place, roles_of, window
+from groupkit.plot.checks import check_run, limits, window
 from groupkit.plot.lanes import CAPTION, Lanes, Middle, pixel_size
+from groupkit.plot.scene import lane_names, peers_by_place, roles_of
 from groupkit.timeline.analysis import spans
 from groupkit.timeline.analysis.periods import FAILED, history_of
 from groupkit.timeline.figure.bars import DOWN, GAP, short_name

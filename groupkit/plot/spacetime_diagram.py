@@ -12,29 +12,15 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import FancyArrowPatch
 
 from groupkit.arguments import is_whole
-from groupkit.plot.axes import (
-    Entry,
-    Look,
-    Scene,
-    add_legend,
-    add_title,
-    bars,
-    check_run,
-    draw_cuts,
-    draw_peer_faults,
-    height_of,
-    lanes,
-    literal,
-    marks,
-    scene,
-    theme_of,
-    window,
-)
+from groupkit.plot.axes import literal, theme_of
+from groupkit.plot.checks import check_run, window
+from groupkit.plot.fault_marks import draw_cuts, draw_peer_faults
+from groupkit.plot.scene import Entry, Look, Scene, add_legend, add_title, bars, height_of, lanes, marks, scene
 from groupkit.timeline.analysis.periods import DOWN
 from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.pictures.feed import only_changes
 from groupkit.timeline.protocols import carried, kind_of, recorded
-from groupkit.timeline.sentences import value_text
+from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

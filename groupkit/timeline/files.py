@@ -55,7 +55,7 @@ from typing import IO, Any, NoReturn
 
 from groupkit.plain import decode, encode
 from groupkit.sim.recorder import Recorder, SavedMessage, Waits
-from groupkit.timeline import schema
+from groupkit.timeline import schema, value_checks
 from groupkit.timeline.analysis.links import SETTINGS
 from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.compare import digest, in_pieces
@@ -354,10 +354,10 @@ class _Reading:
             )
         self.version = version
         try:
-            end, events = schema.seconds(data["end"]), schema.integer(data["events"])
+            end, events = value_checks.seconds(data["end"]), value_checks.integer(data["events"])
             self.recorder = Recorder(lambda: end, schema.meta(data["meta"]), events=lambda: events)
-            self.recorder.dropped_rows = schema.whole(data["dropped_rows"])
-            self.recorder.dropped_messages = schema.whole(data["dropped_messages"])
+            self.recorder.dropped_rows = value_checks.whole(data["dropped_rows"])
+            self.recorder.dropped_messages = value_checks.whole(data["dropped_messages"])
             self.end_time, self.peers = end, frozenset(self.recorder.meta.get("peers", ()))
             self.protocol = recorded(self.recorder)
         except KeyError as error:
@@ -367,7 +367,7 @@ class _Reading:
 
     def moment(self, time: Any) -> float:
         """Check the time of a row or a message: they are in order, and none is after the end of the run."""
-        if not self.newest <= schema.seconds(time) <= self.end_time:
+        if not self.newest <= value_checks.seconds(time) <= self.end_time:
             raise ValueError(
                 f"{time} s is not between the line before, {self.newest} s, and the end, {self.end_time} s"
             )
@@ -375,23 +375,25 @@ class _Reading:
         return time  # type: ignore[no-any-return]
 
     def input(self, events: int, time: float, verb: str, arguments: Any) -> None:
-        values = decode(schema.listed(arguments))
+        values = decode(value_checks.listed(arguments))
         if verb == "link":  # a name that is set as an attribute when the run is played again
-            schema.fields(schema.name, schema.name, schema.one_of(*SETTINGS), decode)(arguments)
-        self.recorder.inputs.append((schema.whole(events), schema.seconds(time), schema.text(verb), *values))
+            value_checks.fields(value_checks.name, value_checks.name, value_checks.one_of(*SETTINGS), decode)(arguments)
+        self.recorder.inputs.append(
+            (value_checks.whole(events), value_checks.seconds(time), value_checks.text(verb), *values)
+        )
 
     def entries(self, entries: Any) -> None:
-        self.logged.extend(schema.entries(entries))
+        self.logged.extend(value_checks.entries(entries))
 
     def of_row(self, found: Any) -> tuple[Any, ...]:
         """The entries of a row, which has their numbers, or in earlier versions the entries themselves."""
         if type(found) is list and found and type(found[0]) is int:
-            return tuple([self.logged[schema.whole(number)] for number in found])
-        numbers = schema.carried(found)
+            return tuple([self.logged[value_checks.whole(number)] for number in found])
+        numbers = value_checks.carried(found)
         if type(numbers) is not range:
             return numbers  # type: ignore[no-any-return]
         if not numbers.start < numbers.stop <= len(self.logged):
-            raise schema.wrong(found, f"a range of the {len(self.logged)} log entries before it")
+            raise value_checks.wrong(found, f"a range of the {len(self.logged)} log entries before it")
         entries = self.shared.get(numbers)
         if entries is None:
             self.room -= 8 * len(numbers)
@@ -403,8 +405,8 @@ class _Reading:
     def row(self, time: float, kind: str, peer: str | None, *details: Any) -> None:
         if peer not in self.peers:
             if kind not in schema.OF_THE_WORLD:
-                raise schema.wrong(peer, f"a peer of this run: {', '.join(sorted(self.peers))}")
-            schema.optional(schema.name)(peer)
+                raise value_checks.wrong(peer, f"a peer of this run: {', '.join(sorted(self.peers))}")
+            value_checks.optional(value_checks.name)(peer)
         if kind == "log" and len(details) > 1:
             details = (details[0], self.of_row(details[1]), *details[2:])
         row = (self.moment(time), kind, peer, *schema.details(kind, peer, details, self.protocol.rows))
@@ -412,35 +414,38 @@ class _Reading:
 
     def say(self, kind: str, term: int, fields: dict[str, Any], text: str) -> None:
         found = self.protocol.payload(kind, fields)
-        self.says.append(SavedMessage(kind, schema.whole(term), found, schema.text(text)))
+        self.says.append(SavedMessage(kind, value_checks.whole(term), found, value_checks.text(text)))
 
     def message(self, number: int, sent: float, arrival: float | None, src: str, dst: str, says: int) -> None:
         if not self.recorder.sent:
             self.newest = 0.0  # messages stand behind the rows
-        if schema.whole(number) <= self.number:
+        if value_checks.whole(number) <= self.number:
             raise ValueError(f"message {number} stands behind message {self.number}")
         self.number = number
-        if arrival is not None and schema.seconds(arrival) < sent:
+        if arrival is not None and value_checks.seconds(arrival) < sent:
             raise ValueError(f"message {number} arrives at {arrival} s, before it was sent")
         if src not in self.peers or dst not in self.peers:  # a peer of another group may knock
-            schema.name(src), schema.name(dst)
-        self.recorder.sent.append((number, self.moment(sent), arrival, src, dst, self.says[schema.whole(says)]))
+            value_checks.name(src), value_checks.name(dst)
+        self.recorder.sent.append((number, self.moment(sent), arrival, src, dst, self.says[value_checks.whole(says)]))
 
     def fate(self, number: int, fate: str, time: float) -> None:
-        self.recorder.fates[schema.whole(number)] = (schema.one_of(*schema.FATES)(fate), schema.seconds(time))
+        self.recorder.fates[value_checks.whole(number)] = (
+            value_checks.one_of(*schema.FATES)(fate),
+            value_checks.seconds(time),
+        )
 
     def waits(self, peer: str, factor: float, times: list[float]) -> None:
         if len(times) % 2:
             raise ValueError(f"times come in pairs, not {len(times)} of them")
-        found = array("d", schema.listed(times))
+        found = array("d", value_checks.listed(times))
         if found:
-            schema.seconds(min(found)), schema.seconds(max(found))
+            value_checks.seconds(min(found)), value_checks.seconds(max(found))
         began = found[::2].tolist()
         if began != sorted(began):
             raise ValueError("the times of a timer are not in order")
         if not election_timeouts(self.recorder.meta):
             raise ValueError("the header's configuration does not say how long election timeouts are")
-        self.recorder.waits[schema.name(peer)] = Waits(schema.rate(factor), found)
+        self.recorder.waits[value_checks.name(peer)] = Waits(value_checks.rate(factor), found)
 
     def end(self, *counts: Any) -> None:
         if len(counts) != (5 if self.version == 2 else 4):

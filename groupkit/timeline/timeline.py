@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Self
 from groupkit.arguments import require, seconds
 from groupkit.sim.recorder import Recorder, Waits
 from groupkit.timeline import files
-from groupkit.timeline.analysis import recent
+from groupkit.timeline.analysis import excerpts
 from groupkit.timeline.compare import Difference, difference, digest, planned_arrivals
 from groupkit.timeline.pictures import still
 from groupkit.timeline.recording import Recording, rules_off
@@ -82,7 +82,7 @@ class Timeline(Recording):
         the whole run.
         """
         start = self.end - seconds(duration, "last(seconds)")
-        return Timeline(recent.since(self.recorder, start)) if start > self.start else self.until(self.end)
+        return Timeline(excerpts.since(self.recorder, start)) if start > self.start else self.until(self.end)
 
     def plot(
         self,

@@ -10,7 +10,7 @@ import numpy.typing as npt
 import pandas as pd
 
 from groupkit.sim.world import SAME
-from groupkit.timeline.analysis.state import Steps
+from groupkit.timeline.analysis.steps import Steps
 
 Times = npt.NDArray[np.float64]
 

@@ -17,7 +17,7 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Node, plot
 from groupkit import run as play
-from groupkit.plot import charts, spacetime
+from groupkit.plot import election_chart, log_chart, spacetime
 from groupkit.raft.messages import Append, Vote
 from groupkit.timeline.figure.bars import short_names
 from groupkit.timeline.pictures import still
@@ -310,28 +310,28 @@ def test_elections_of_very_many_the_newest_are_drawn_and_equal_rounds_share_a_co
     s = story("ab")
     for i in range(100):
         s.at(i + 1.0).row("election", "a", i, False, "")
-    assert "the newest 36 columns of 100" in charts.elections(s.at(200.0).timeline).get_title(loc="left")
+    assert "the newest 36 columns of 100" in election_chart.elections(s.at(200.0).timeline).get_title(loc="left")
     rounds = story("ab")
     for i in range(100):
         rounds.at(i + 1.0).row("election", "a", 1, True, "")
-    assert "pre 1 ×99\n1 s\ntimed out" in texts(charts.elections(rounds.at(200.0).timeline))
+    assert "pre 1 ×99\n1 s\ntimed out" in texts(election_chart.elections(rounds.at(200.0).timeline))
 
 
 def test_logs_at_a_moment(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
-    early = charts.logs(timeline, at=1.1)
+    early = log_chart.logs(timeline, at=1.1)
     assert early.get_title(loc="left").startswith("Logs at 1.1 s")
     assert "b leads" in texts(early)
-    assert "c down" in texts(charts.logs(timeline, at=4.5))
-    assert "1" in texts(charts.logs(timeline, indexes=(2, 4)))
-    assert "'x'" in texts(charts.logs(_one_entry(timeline), commands=True))
+    assert "c down" in texts(log_chart.logs(timeline, at=4.5))
+    assert "1" in texts(log_chart.logs(timeline, indexes=(2, 4)))
+    assert "'x'" in texts(log_chart.logs(_one_entry(timeline), commands=True))
     with pytest.raises(ValueError, match="at=11 is outside the run"):
-        charts.logs(timeline, at=11)
-    assert "Logs at 10 s" in texts(charts.logs(timeline, end=11)), "contract 9: one window suits all four plots"
+        log_chart.logs(timeline, at=11)
+    assert "Logs at 10 s" in texts(log_chart.logs(timeline, end=11)), "contract 9: one window suits all four plots"
     with pytest.raises(ValueError, match="the window from 5 s to 1 s is empty: give start before end"):
-        charts.logs(timeline, start=5, end=1)
+        log_chart.logs(timeline, start=5, end=1)
     with pytest.raises(ValueError, match="is no range of log indexes"):
-        charts.logs(timeline, indexes=(0, 4))
+        log_chart.logs(timeline, indexes=(0, 4))
 
 
 def _one_entry(timeline: Any) -> Any:

@@ -10,7 +10,8 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, Register, run
 from groupkit.timeline.schema import NODE_ROWS, ROWS
-from groupkit.timeline.sentences import REASONS, command_text, reason_text, sentence, some
+from groupkit.timeline.sentences import REASONS, reason_text, sentence, some
+from groupkit.timeline.short_texts import command_text
 
 REASON = "its log (term 1, index 3) is behind mine (term 1, index 5)"
 CODE = ("log_behind", 1, 3, 1, 5)

@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 
 from groupkit import plot
-from groupkit.plot import charts
+from groupkit.plot import log_chart
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.state import summarise
@@ -96,4 +96,4 @@ def test_pictures_begin_where_the_record_begins_and_say_so(run: Make) -> None:
         assert any("The recorder dropped the oldest" in text.get_text() for text in ax.findobj(Text))
         plt.close(ax.figure)
     with pytest.raises(ValueError, match="outside the run"):
-        charts.logs(rest, at=0.0)
+        log_chart.logs(rest, at=0.0)

@@ -9,9 +9,9 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Rules, Timeline, Violation, replay, run, schedules
+from groupkit.timeline.analysis.causes import LEAST, MOST
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.sentences import said, worth_saying
-from groupkit.timeline.violation import LEAST, MOST
 
 WATCHED = [
     "votes_persisted", "one_vote_a_term", "log_up_to_date", "own_term_commit", "log_matching", "conflicts_removed",

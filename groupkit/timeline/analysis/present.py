@@ -6,7 +6,8 @@ from copy import copy
 
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.analysis.incremental import Reading
-from groupkit.timeline.analysis.state import PeerState, RunState, Steps, shown_role
+from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
+from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.recording import Recording
 
 

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
-from groupkit.timeline.analysis.state import Steps
+from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.content import Commits, Fall, Restart
 from groupkit.timeline.figure.shapes import (
     BOLD,

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from groupkit.timeline.analysis.periods import BAR, REVERTED, history_of
 from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
 from groupkit.timeline.analysis.present import present_of
-from groupkit.timeline.analysis.state import Steps
+from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.bars import DOWN, FAULT
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording

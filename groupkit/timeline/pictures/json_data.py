@@ -34,7 +34,7 @@ from groupkit.timeline.pictures import still
 from groupkit.timeline.pictures.feed import FeedWriter
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
-from groupkit.timeline.sentences import entry_of, value_text
+from groupkit.timeline.short_texts import entry_of, value_text
 from groupkit.timeline.verbs import PeerFaults, faults_after, label_of, undo
 
 Frame = dict[str, Any]

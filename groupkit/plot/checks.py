@@ -1,0 +1,79 @@
+"""Argument checks of the plot functions."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Any
+
+from matplotlib.axes import Axes
+
+from groupkit.arguments import is_number
+from groupkit.sim.places import Latencies
+from groupkit.timeline.analysis.timers import election_timeouts
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.timeline import Timeline
+
+if TYPE_CHECKING:
+    pass
+
+
+def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:
+    """Refuse what is no timeline, axes or moment, and a run whose protocol does not record what the plot ``needs``."""
+    if not isinstance(timeline, Timeline):
+        raise TypeError(f"a plot takes a Timeline, such as cluster.timeline, not {timeline!r}")
+    check_axes(ax)
+    for name, moment in moments.items():
+        if moment is not None and not is_number(moment):
+            raise TypeError(f"{name} is a number of virtual seconds, not {moment!r}")
+        if moment is not None and moment != moment:
+            raise ValueError(f"{name} is a finite number of virtual seconds, not {moment!r}")
+    if needs and needs not in attributes_of(timeline.recorder):
+        what = "elections" if needs == "election" else f"the attribute `{needs}`"
+        raise ValueError(
+            f"this plot needs {what} of the nodes, and this run has none; plot.spacetime(timeline) draws every run"
+        )
+
+
+def check_axes(ax: Any) -> None:
+    """Refuse what is neither matplotlib axes nor None."""
+    if ax is not None and not isinstance(ax, Axes):
+        raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {ax!r}")
+
+
+def check_scale(scale: Any) -> None:
+    """Refuse what is no finite number."""
+    if not is_number(scale):
+        raise TypeError(f"scale is a number to multiply the values by, not {scale!r}")
+    if not math.isfinite(scale):
+        raise ValueError(f"scale is a finite number to multiply the values by, not {scale!r}")
+
+
+def window(
+    timeline: Timeline, start: float | None, end: float | None, around: float | None
+) -> tuple[float | None, float | None]:
+    """``start`` and ``end`` of a plot. ``around``: a moment that it shows, with the time that an election takes."""
+    if around is None:
+        return start, end
+    if start is not None or end is not None:
+        raise ValueError(f"give around={around:g}, or start and end, not both")
+    if not timeline.start <= around <= timeline.end:
+        run = f"{timeline.start:g} to {timeline.end:g} s"
+        raise ValueError(f"around={around:g} is outside the run, which goes from {run}")
+    longest = max(election_timeouts(timeline.meta), default=20 * Latencies.of_run(timeline.meta).extremes()[1])
+    return max(timeline.start, around - longest / 2), min(timeline.end, around + longest * 2)
+
+
+def limits(timeline: Timeline, start: float | None, end: float | None) -> tuple[float, float]:
+    """The first and the last time of a plot (virtual seconds; default: the whole run)."""
+    first = timeline.start if start is None else float(start)
+    last = timeline.end if end is None else float(end)
+    if not (math.isfinite(first) and math.isfinite(last)):
+        raise ValueError(f"start and end are finite numbers of seconds, not start={start!r}, end={end!r}")
+    if last < first or (last == first and end is not None):
+        raise ValueError(
+            f"the window from {first:g} s to {last:g} s is empty: the run goes from {timeline.start:g} s "
+            f"to {timeline.end:g} s; give start before end"
+        )
+    if last == first:
+        last = first + 1.0  # a run that has not begun
+    return first, last
