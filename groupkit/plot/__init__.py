@@ -6,6 +6,15 @@ Colours stand for terms in all plots. The plots adapt to a dark style (``plt.sty
     >>> cluster = Cluster(3, seed=7)
     >>> await cluster.clock.advance(5)
     >>> axes = plot.spacetime(cluster.timeline, start=0.0, end=3.0)
+
+The files of this package; start with ``over_time.py``:
+
+- ``over_time.py``: ``committed``, ``leadership`` and ``roles``. ``lanes.py`` paints their shapes.
+- ``spacetime_diagram.py``: ``spacetime``. ``fault_marks.py`` draws the faults in it.
+- ``log_chart.py``, ``election_chart.py``: ``logs`` and ``elections``.
+- ``scene.py``: axes with a lane for each peer, for ``spacetime``, ``logs`` and ``elections``.
+- ``distributions.py``: ``cdf`` and ``heatmap``.
+- ``checks.py``, ``axes.py``: the checks of arguments, and the theme and title of any axes.
 """
 
 from groupkit.arguments import require

@@ -1,11 +1,11 @@
-"""Shared by all plots: argument checks, the axes of a run, background bands and labels."""
+"""Helpers for any matplotlib axes: the theme that suits them, text without formulas, and a title on the left."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
 from matplotlib.axes import Axes
-from matplotlib.colors import to_rgb
+from matplotlib.colors import to_rgba
 from matplotlib.text import Text
 
 from groupkit.timeline.pictures.colours import Theme, theme
@@ -15,25 +15,24 @@ if TYPE_CHECKING:
 
 WIDTH = 9.0  # inches, of a figure made here
 GAP = 4.0  # points around a title
-HATCH_FAILED = ".."
 
 
 def literal(text: str) -> str:
-    """``text`` for matplotlib, which would take what stands between two dollar signs as a formula."""
+    """Escapes dollar signs. matplotlib would take the text between two of them as a formula."""
     return text.replace("$", r"\$")
 
 
 def theme_of(ax: Axes) -> Theme:
-    """The theme that suits the background of ``ax``."""
-    face: Any = ax.get_facecolor()
-    if face[3] < 0.5:
-        face = ax.figure.get_facecolor()
-    red, green, blue = to_rgb(face)
-    return theme(0.2126 * red + 0.7152 * green + 0.0722 * blue < 0.5)
+    """Returns the theme that suits the background of ``ax``, or that of its figure if ``ax`` is transparent."""
+    red, green, blue, opacity = to_rgba(ax.get_facecolor())
+    if opacity < 0.5:
+        red, green, blue, _ = to_rgba(ax.figure.get_facecolor())
+    brightness = 0.2126 * red + 0.7152 * green + 0.0722 * blue
+    return theme(dark=brightness < 0.5)
 
 
 def left_title(ax: Axes, text: str, above: float = 0) -> None:
-    """A title on the left. One that the user sets later, ``ax.set_title()``, goes above it."""
+    """Adds a title on the left, ``above`` points over the axes. A later ``ax.set_title()`` goes above it."""
     height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
     ax.inset_axes((0, 1, 1, (above + GAP) / max(1.0, height))).set_axis_off()  # matplotlib puts titles above insets
     title = ax.set_title(literal(text), loc="left", fontsize=10, verticalalignment="top")
@@ -41,10 +40,10 @@ def left_title(ax: Axes, text: str, above: float = 0) -> None:
 
 
 class _LeftTitle(Text):
-    """Hangs below its position. matplotlib gives all titles of axes the same one, and the others stand on it."""
+    """A title that hangs below its position. All titles of axes have one position, so the others stand above it."""
 
     def convert_yunits(self, y: Any) -> Any:
-        """Used to draw and to measure this text, but not to place the others."""
+        """Moves this text down. matplotlib calls it to draw and to measure the text, but not to place other titles."""
         ax = self.axes
         if not isinstance(ax, Axes):
             return y

@@ -1,4 +1,4 @@
-"""Argument checks of the plot functions."""
+"""Argument checks of the plot functions, and the time range that ``start``, ``end`` and ``around`` give."""
 
 from __future__ import annotations
 
@@ -18,30 +18,30 @@ if TYPE_CHECKING:
 
 
 def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:
-    """Refuse what is no timeline, axes or moment, and a run whose protocol does not record what the plot ``needs``."""
+    """Raises an error for a wrong timeline, axes or time, or if the run lacks the attribute that the plot ``needs``."""
     if not isinstance(timeline, Timeline):
         raise TypeError(f"a plot takes a Timeline, such as cluster.timeline, not {timeline!r}")
     check_axes(ax)
     for name, moment in moments.items():
         if moment is not None and not is_number(moment):
             raise TypeError(f"{name} is a number of virtual seconds, not {moment!r}")
-        if moment is not None and moment != moment:
+        if moment is not None and moment != moment:  # NaN
             raise ValueError(f"{name} is a finite number of virtual seconds, not {moment!r}")
     if needs and needs not in attributes_of(timeline.recorder):
-        what = "elections" if needs == "election" else f"the attribute `{needs}`"
+        missing = "elections" if needs == "election" else f"the attribute `{needs}`"
         raise ValueError(
-            f"this plot needs {what} of the nodes, and this run has none; plot.spacetime(timeline) draws every run"
+            f"this plot needs {missing} of the nodes, and this run has none; plot.spacetime(timeline) draws every run"
         )
 
 
 def check_axes(ax: Any) -> None:
-    """Refuse what is neither matplotlib axes nor None."""
+    """Raises ``TypeError`` unless ``ax`` is matplotlib axes or None."""
     if ax is not None and not isinstance(ax, Axes):
         raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {ax!r}")
 
 
 def check_scale(scale: Any) -> None:
-    """Refuse what is no finite number."""
+    """Raises an error unless ``scale`` is a finite number."""
     if not is_number(scale):
         raise TypeError(f"scale is a number to multiply the values by, not {scale!r}")
     if not math.isfinite(scale):
@@ -51,7 +51,7 @@ def check_scale(scale: Any) -> None:
 def window(
     timeline: Timeline, start: float | None, end: float | None, around: float | None
 ) -> tuple[float | None, float | None]:
-    """``start`` and ``end`` of a plot. ``around``: a moment that it shows, with the time that an election takes."""
+    """Returns ``start`` and ``end``. With ``around`` they enclose that moment, and the time that an election takes."""
     if around is None:
         return start, end
     if start is not None or end is not None:
@@ -59,12 +59,13 @@ def window(
     if not timeline.start <= around <= timeline.end:
         run = f"{timeline.start:g} to {timeline.end:g} s"
         raise ValueError(f"around={around:g} is outside the run, which goes from {run}")
-    longest = max(election_timeouts(timeline.meta), default=20 * Latencies.of_run(timeline.meta).extremes()[1])
+    _, highest_latency = Latencies.of_run(timeline.meta).extremes()
+    longest = max(election_timeouts(timeline.meta), default=20 * highest_latency)
     return max(timeline.start, around - longest / 2), min(timeline.end, around + longest * 2)
 
 
 def limits(timeline: Timeline, start: float | None, end: float | None) -> tuple[float, float]:
-    """The first and the last time of a plot (virtual seconds; default: the whole run)."""
+    """Returns the first and the last time of a plot, in virtual seconds. None stands for that end of the run."""
     first = timeline.start if start is None else float(start)
     last = timeline.end if end is None else float(end)
     if not (math.isfinite(first) and math.isfinite(last)):

@@ -3,8 +3,8 @@
 The axes that users get are the middle lane, with times as x and indexes as y, so ``ax.axvline`` and ``sharey`` work as
 usual. They shrink inside their place to leave room for the lanes above and below, and their time axis moves down.
 
-Which label fits is known only when the figure has its final size. So one artist, ``Lanes``, makes the shapes anew
-whenever matplotlib draws it.
+Which label fits is known only when the figure has its final size. So one artist, ``Lanes``, makes the shapes again
+each time that matplotlib draws it.
 """
 
 from __future__ import annotations
@@ -51,23 +51,23 @@ CAPTION = 20.0  # pixels above the lanes, if there is one
 
 
 class Middle(Protocol):
-    """What stands in the middle lane. ``limits``: of its y axis. ``beside``: the widest text at its right end."""
+    """The content of the middle lane. ``limits``: of its y axis. ``beside``: the widest text at its right end."""
 
     limits: tuple[float, float]
     beside: str
 
     @property
     def names(self) -> Sequence[str]:
-        """The label of the y axis, from the longest to the shortest."""
+        """The possible labels of the y axis, from the longest to the shortest."""
 
     def ticks(self, y: Scale) -> Sequence[float]:
-        """The values that have a label on the y axis."""
+        """Returns the values that have a label on the y axis."""
 
     def tick_text(self, value: float) -> str:
-        """The label of a value."""
+        """Returns the label of a value on the y axis."""
 
     def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterable[Shape]:
-        """Everything in the lane."""
+        """Returns all shapes in the lane."""
 
 
 class Lanes(Artist):
@@ -95,11 +95,12 @@ class Lanes(Artist):
         above.set(in_layout=False, navigate=False, visible=False)
 
     def _set_limits(self, times: tuple[float, float]) -> None:
-        """Axes that are shared with other runs get limits that hold all of them."""
+        """Sets the limits of the axes. Axes that are shared with other runs get limits that hold all of them."""
         ax, limits = self.ax, self.middle.limits
         if any(map(_lanes_in, ax.get_shared_x_axes().get_siblings(ax))):
             times = min(*times, *ax.get_xlim()), max(*times, *ax.get_xlim())
-        if any(map(_lanes_in, ax.get_shared_y_axes().get_siblings(ax))) and limits[0] < limits[1]:
+        bottom, top = limits  # a lane of rows counts downwards, and keeps its own limits
+        if any(map(_lanes_in, ax.get_shared_y_axes().get_siblings(ax))) and bottom < top:
             limits = min(*limits, *ax.get_ylim()), max(*limits, *ax.get_ylim())
         ax.set(xlim=times, ylim=limits)
 
@@ -120,16 +121,16 @@ class Lanes(Artist):
     # -- sizes, in the pixels of the shapes
 
     def points(self, pixels: float) -> float:
-        """A length as matplotlib's points."""
+        """Converts a length to matplotlib's points."""
         return pixels * self._pixel * 72
 
     @property
     def _dots(self) -> float:
-        """The dots of the picture in one pixel."""
+        """The number of dots of the picture in one pixel of the shapes."""
         return self._pixel * float(self.ax.figure.dpi)
 
     def measure(self, text: str, size: float) -> float:
-        """The width of a text."""
+        """Returns the width of a text in this font size."""
         return _width(text, self._font) * size
 
     @property
@@ -142,11 +143,8 @@ class Lanes(Artist):
         start, end = self.ax.get_xbound()
         return Scale(start, end, 0.0, self._place.width / self._dots)
 
-    def _own_layout(self) -> Layout:
-        return Layout(self.content, self._time, self._place.height / self._dots - CAPTION * bool(self.captions))
-
     def _layout(self) -> Layout:
-        """Runs that stand side by side have their middle lanes at the same height."""
+        """Returns the layout for the present size. Runs side by side get their middle lanes at the same height."""
         level = self._place.intervaly.round().tolist()
         row = [lanes for lanes in map(_lanes_in, self.ax.figure.axes) if lanes]
         row = [lanes for lanes in row if lanes._place.intervaly.round().tolist() == level]
@@ -156,18 +154,18 @@ class Lanes(Artist):
         return layouts[self]
 
     def time_ticks(self) -> Sequence[float]:
-        """The times on the axis."""
+        """Returns the times that have a label on the x axis."""
         return time_ticks(self._time, self.measure)
 
     def middle_ticks(self) -> Sequence[float]:
-        """The values on the y axis."""
+        """Returns the values that have a label on the y axis."""
         return self.middle.ticks(Scale(*self.ax.get_ylim(), self.ax.bbox.height / self._dots, 0.0))
 
     def _tick_text(self, value: float, _: int) -> str:
         return literal(self.middle.tick_text(value))
 
     def locate_middle(self) -> Bbox:
-        """Move the time axis below all lanes. Returns the place of the middle lane, in parts of the figure."""
+        """Moves the time axis below all lanes. Returns the place of the middle lane, in parts of the figure."""
         layout, place, spine = self._layout(), self._place, self.ax.spines["bottom"]
         below = layout.height - layout.bottom
         if spine.get_position() != ("outward", self.points(below)):
@@ -186,18 +184,18 @@ class Lanes(Artist):
     # -- as an artist
 
     def get_window_extent(self, renderer: RendererBase | None = None) -> Bbox:
-        """The lanes, with their names on the left and the last index on the right."""
+        """Returns the box of the lanes, with their names on the left and the last index on the right."""
         left = NAMES
         right = self.measure(self.middle.beside, FONT) * BOLD + 7
         place = self._place
         return Bbox.from_extents(place.x0 - left * self._dots, place.y0, place.x1 + right * self._dots, place.y1)
 
     def get_children(self) -> list[Artist]:
-        """What was drawn last."""
+        """Returns the artists that were drawn last."""
         return self._parts
 
     def draw(self, renderer: RendererBase) -> None:
-        """Lay the lanes out for the present size and limits of the axes, and draw them."""
+        """Lays the lanes out for the present size and limits of the axes, and draws them."""
         if not self.get_visible():
             return
         layout = self._layout()
@@ -215,28 +213,30 @@ class Lanes(Artist):
         self.stale = False
 
     def _artists(self, shapes: Iterable[Shape], transform: Transform) -> Iterator[Artist]:
-        """Areas or lines that follow each other are one artist: a long run has thousands."""
+        """Yields artists for the shapes. Consecutive areas or lines become one artist: a long run has thousands."""
         colours = self._colours
         for kind, group in groupby(shapes, type):
-            several: list[Any] = list(group)
+            alike: list[Any] = list(group)
             if kind is Area:
-                fills = [to_rgba(colours[area.colour], area.opacity) for area in several]
-                yield PolyCollection([a.points for a in several], facecolors=fills, linewidths=0, transform=transform)
+                fills = [to_rgba(colours[area.colour], area.opacity) for area in alike]
+                yield PolyCollection(
+                    [area.points for area in alike], facecolors=fills, linewidths=0, transform=transform
+                )
             elif kind is Line:
                 yield LineCollection(
-                    [line.points for line in several],
-                    colors=[colours[line.colour] for line in several],
-                    linewidths=[self.points(line.width) for line in several],
-                    linestyles=[(0, (3.5, 2)) if line.dashed else "solid" for line in several],
+                    [line.points for line in alike],
+                    colors=[colours[line.colour] for line in alike],
+                    linewidths=[self.points(line.width) for line in alike],
+                    linestyles=[(0, (3.5, 2)) if line.dashed else "solid" for line in alike],
                     joinstyle="round",
                     transform=transform,
                 )
             elif kind is Ring:
-                for x, y, radius, colour in several:
+                for x, y, radius, colour in alike:
                     look = {"facecolor": colours["paper"], "edgecolor": colours[colour], "linewidth": self.points(1.5)}
                     yield Circle((x, y), radius, transform=transform, **look)
             else:
-                yield from (self._text(label, transform) for label in several)
+                yield from (self._text(label, transform) for label in alike)
 
     def _text(self, label: Label, transform: Transform) -> Text:
         text = Text(label.x, label.y + 0.35 * label.size, literal(label.text), fontproperties=self._font)
@@ -258,11 +258,13 @@ class _MiddleLane:
         return self._lanes.locate_middle() if _lanes_in(ax) is self._lanes else ax.get_position(original=True)
 
     def get_subplotspec(self) -> Any:
-        """``tight_layout`` asks for it."""
+        """Returns the place of the axes in their grid, which ``tight_layout`` asks for."""
         return self._lanes.ax.get_subplotspec()
 
 
 class _Ticks(Locator):
+    """A locator that asks a function for the ticks each time that the axis is drawn."""
+
     def __init__(self, ticks: Any) -> None:
         self._ticks = ticks
 
@@ -271,7 +273,7 @@ class _Ticks(Locator):
 
 
 def pixel_size() -> float:
-    """A pixel of the shapes in inches. All of them grow with matplotlib's font size, as for a talk."""
+    """Returns the size of a pixel of the shapes, in inches. It grows with matplotlib's font size, as for a talk."""
     return float(plt.rcParams["font.size"]) / 10 / PIXELS
 
 
@@ -285,6 +287,6 @@ def _time_text(time: float, _: int) -> str:
 
 @lru_cache(maxsize=4096)
 def _width(text: str, font: FontProperties) -> float:
-    """Of a text in the font size 1. Letters that are fitted to dots can be a little wider."""
+    """Returns the width of a text in font size 1, and a little more: letters that are fitted to dots can be wider."""
     width, _, _ = text_to_path.get_text_width_height_descent(text, font, ismath=False)
     return 1.04 * width / font.get_size_in_points()

@@ -15,7 +15,7 @@ from groupkit.plot.checks import check_run, limits, window
 from groupkit.plot.lanes import CAPTION, Lanes, Middle, pixel_size
 from groupkit.plot.scene import lane_names, peers_by_place, roles_of
 from groupkit.timeline.analysis import spans
-from groupkit.timeline.analysis.periods import FAILED, history_of
+from groupkit.timeline.analysis.periods import FAILED, periods_of
 from groupkit.timeline.figure.bars import DOWN, GAP, short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import Bar, Commits, Content, content_of
@@ -42,8 +42,8 @@ Size = tuple[float, float]
 # Pixels, of a figure that is made here
 WIDTH = 768
 COMMITS = 230  # the height of the middle lane
-ROW = 30  # of a peer
-ALL_ROWS = 760  # at most
+ROW = 30  # the height of the row of a peer
+ALL_ROWS = 760  # the height of the rows of all peers, at most
 
 CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # more looks of bars
 LOOKS = {
@@ -51,7 +51,7 @@ LOOKS = {
     FOLLOWER: Look(None, 1.0, "on_term"),
     NO_WINNER: Look("amber", 1, "on_term"),
 }
-LOW = 0.55  # the height of a bar beside that of a leader
+LOW = 0.55  # the height of other bars, as a share of the height of a leader's
 
 
 def committed(
@@ -63,8 +63,27 @@ def committed(
     around: float | None = None,
     figsize: Size | None = None,
 ) -> Axes:
-    """The figure of a run: who led, the committed index and the faults. ``Timeline.plot`` describes it."""
-    start, end = _checked(timeline, "committed", ax, start, end, around, figsize)
+    """Draws the figure of a run: who led, the committed index, and the faults. ``Timeline.plot`` explains it.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The run, such as ``cluster.timeline``.
+    ax : Axes, Figure or SubFigure, optional
+        Where to draw, in place of a new figure.
+    start, end : float, optional
+        The first and the last time, in virtual seconds. By default it shows the whole run.
+    around : float, optional
+        A moment, such as that of a crash, in place of ``start`` and ``end``.
+    figsize : (float, float), optional
+        Width and height of a new figure, in inches.
+
+    Returns
+    -------
+    Axes
+        The middle lane. Its x is the time and its y the index.
+    """
+    start, end = _checked_limits(timeline, "committed", ax, start, end, around, figsize)
     content = content_of(timeline, start, end)
     assert content.commits is not None
     return _draw(timeline, content, CommittedIndex(content.commits, start, end), COMMITS, ax, figsize, start, end)
@@ -79,23 +98,40 @@ def leadership(
     around: float | None = None,
     figsize: Size | None = None,
 ) -> Axes:
-    """Who led when: a row for each peer that led, with a bar in the colour of the term. The bar is pale while the
-    leader has no majority. Further rows show when there was no leader, elections without a winner, and the faults.
+    """Draws who led when: a row for each peer that led, with a bar in the colour of the term.
 
-    The arguments are those of ``Timeline.plot``.
+    The bar is pale while the leader has no majority. Further rows show when there was no leader, elections without a
+    winner, and the faults.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The run, such as ``cluster.timeline``.
+    ax : Axes, Figure or SubFigure, optional
+        Where to draw, in place of a new figure.
+    start, end : float, optional
+        The first and the last time, in virtual seconds. By default it shows the whole run.
+    around : float, optional
+        A moment, such as that of a crash, in place of ``start`` and ``end``.
+    figsize : (float, float), optional
+        Width and height of a new figure, in inches.
+
+    Returns
+    -------
+    Axes
     """
-    start, end = _checked(timeline, "leader", ax, start, end, around, figsize)
+    start, end = _checked_limits(timeline, "leader", ax, start, end, around, figsize)
     content = content_of(timeline, start, end)
-    led = _bars_by_leader(content)
-    rows = [(name, led[peer]) for peer, name in lane_names(timeline).items() if peer in led]
+    bars_of = _bars_by_leader(content)
+    rows = [(name, bars_of[peer]) for peer, name in lane_names(timeline).items() if peer in bars_of]
     gaps = [bar for bar in content.leaders or () if bar.look == GAP]
     rows.append(("nobody", gaps))
-    if failed := spans.union(history_of(timeline.recorder).bands(FAILED, content.now, start)):
+    if failed := spans.union(periods_of(timeline.recorder).bands(FAILED, content.now, start)):
         labels = ("election without a winner", "no winner")
         rows.append(("no winner", [Bar("", band.start, band.end, NO_WINNER, None, labels) for band in failed]))
     first = max(start, timeline.start)
-    without = sum(min(gap.end, end) - max(gap.start, start) for gap in gaps)
-    title = f"no leader for {duration_text(without)} of {duration_text(max(0.0, content.now - first))}"
+    leaderless = sum(min(gap.end, end) - max(gap.start, start) for gap in gaps)
+    title = f"no leader for {duration_text(leaderless)} of {duration_text(max(0.0, content.now - first))}"
     return _draw(timeline, content._replace(leaders=None), Rows(rows), _height(rows), ax, figsize, start, end, title)
 
 
@@ -108,25 +144,42 @@ def roles(
     around: float | None = None,
     figsize: Size | None = None,
 ) -> Axes:
-    """The role of each peer, in the colour of its term, above the faults. A leader has a high bar, which is pale while
-    it has no majority. A candidate has a dashed edge, and a peer that is down a red bar.
+    """Draws the role of each peer in the colour of its term, above the faults.
 
-    The arguments are those of ``Timeline.plot``.
+    A leader has a high bar, which is pale while it has no majority. A candidate has a dashed edge, and a peer that is
+    down has a red bar.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The run, such as ``cluster.timeline``.
+    ax : Axes, Figure or SubFigure, optional
+        Where to draw, in place of a new figure.
+    start, end : float, optional
+        The first and the last time, in virtual seconds. By default it shows the whole run.
+    around : float, optional
+        A moment, such as that of a crash, in place of ``start`` and ``end``.
+    figsize : (float, float), optional
+        Width and height of a new figure, in inches.
+
+    Returns
+    -------
+    Axes
     """
-    start, end = _checked(timeline, "role", ax, start, end, around, figsize)
+    start, end = _checked_limits(timeline, "role", ax, start, end, around, figsize)
     content = content_of(timeline, start, end)
     bars: dict[str, list[Bar]] = {peer: [] for peer in peers_by_place(timeline)}
     for span in roles_of(timeline):
         if span.role != "leader":
             bars[span.peer].append(_role_bar(span))
-    led = _bars_by_leader(content)
-    rows = [(name, bars[peer] + led.get(peer, [])) for peer, name in lane_names(timeline).items()]
+    leader_bars = _bars_by_leader(content)
+    rows = [(name, bars[peer] + leader_bars.get(peer, [])) for peer, name in lane_names(timeline).items()]
     content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.look != DOWN])
     return _draw(timeline, content, Rows(rows), _height(rows), ax, figsize, start, end)
 
 
 def figure_of(timeline: Timeline, **options: Any) -> Axes:
-    """What ``Timeline.plot`` draws: without a committed index who led, and without leaders the roles."""
+    """Draws ``Timeline.plot``: the first of ``committed``, ``leadership`` and ``roles`` that the protocol allows."""
     has = attributes_of(timeline.recorder)
     plots = {"committed": committed, "leader": leadership, "role": roles}
     return next((draw for needs, draw in plots.items() if needs in has), committed)(timeline, **options)
@@ -200,12 +253,15 @@ def _role_bar(span: spans.RoleSpan) -> Bar:
 
 
 def _bars_by_leader(content: Content) -> Mapping[str, list[Bar]]:
+    """Returns the bars of each peer's leaderships. The row names the peer, so the term replaces that as a label."""
     bars: dict[str, list[Bar]] = {}
     for bar in content.leaders or ():
         if bar.look != GAP:
-            _, _, leader = bar.subject.split(" ", 2)
-            own_row = [label for label in bar.labels if label != short_name(leader)]  # the row has its name
-            bars.setdefault(leader, []).append(bar._replace(labels=[*own_row, *[str(bar.term)] * bool(bar.term)]))
+            _, _, leader = bar.subject.split(" ", 2)  # such as "leads 3 a"
+            labels = [label for label in bar.labels if label != short_name(leader)]
+            if bar.term:
+                labels.append(str(bar.term))
+            bars.setdefault(leader, []).append(bar._replace(labels=labels))
     return bars
 
 
@@ -213,10 +269,10 @@ def _height(rows: Sequence[object]) -> float:
     return min(ALL_ROWS, ROW * max(2, len(rows)))
 
 
-def _checked(
+def _checked_limits(
     timeline: Timeline, needs: str, ax: Any, start: float | None, end: float | None, around: float | None, figsize: Any
 ) -> tuple[float, float]:
-    """Refuse wrong arguments. Returns the first and the last time of the plot."""
+    """Raises an error for wrong arguments. Returns the first and the last time of the plot."""
     check_run(timeline, None if isinstance(ax, FigureBase) else ax, needs, start=start, end=end, around=around)
     if figsize is not None:
         if not isinstance(figsize, tuple | list) or len(figsize) != 2 or not all(map(is_number, figsize)):
@@ -239,11 +295,11 @@ def _draw(
     end: float,
     title: str = "",
 ) -> Axes:
-    """Put the lanes into ``ax``, or into a new figure whose middle lane is ``height`` pixels high."""
+    """Puts the lanes into ``ax``, or into a new figure whose middle lane is ``height`` pixels high."""
     captions = _captions(timeline, title)
     if ax is None:
-        bars = Layout(content, Scale(start, end, 0, WIDTH), math.inf).wanted
-        height = max(height, bars * 0.75) + bars + TICKS + 8 + CAPTION * bool(captions)
+        bars_height = Layout(content, Scale(start, end, 0, WIDTH), math.inf).wanted
+        height = max(height, bars_height * 0.75) + bars_height + TICKS + 8 + CAPTION * bool(captions)
         ax = plt.figure(figsize=figsize or (WIDTH * pixel_size(), height * pixel_size()), layout="constrained")
     axes = ax if isinstance(ax, Axes) else ax.add_subplot()
     Lanes(axes, content, middle, start, end, captions)
@@ -251,10 +307,17 @@ def _draw(
 
 
 def _captions(timeline: Timeline, title: str) -> list[str]:
-    """What a reader must know, from the longest text to the shortest: rules that are off, records that are missing."""
+    """Returns the possible captions, the longest first. They say if rules are off or records are missing."""
     off = rules_off(timeline.meta)
-    rules, few = rules_note(timeline.meta), f"{counted(len(off), 'rule')} off" if off else ""
-    cut = "the beginning was dropped" if timeline.note else ""
-    choices = [(title, rules, timeline.note), (title, rules, cut), (rules, cut), (few, cut), (few,)]
+    rules = rules_note(timeline.meta)
+    short_rules = f"{counted(len(off), 'rule')} off" if off else ""
+    short_note = "the beginning was dropped" if timeline.note else ""
+    choices = [
+        (title, rules, timeline.note),
+        (title, rules, short_note),
+        (rules, short_note),
+        (short_rules, short_note),
+        (short_rules,),
+    ]
     texts = ["; ".join(filter(None, parts)) for parts in choices]
     return [text for text in texts if text]

@@ -1,4 +1,4 @@
-"""The space-time diagram: a line for each peer, and messages as arrows between them."""
+"""``plot.spacetime``, the space-time diagram: a line for each peer, and messages as arrows between them."""
 
 from __future__ import annotations
 
@@ -15,11 +15,23 @@ from groupkit.arguments import is_whole
 from groupkit.plot.axes import literal, theme_of
 from groupkit.plot.checks import check_run, window
 from groupkit.plot.fault_marks import draw_cuts, draw_peer_faults
-from groupkit.plot.scene import Entry, Look, Scene, add_legend, add_title, bars, height_of, lanes, marks, scene
+from groupkit.plot.scene import (
+    LegendEntry,
+    Look,
+    Scene,
+    add_lanes,
+    add_legend,
+    add_title,
+    draw_bars,
+    draw_marks,
+    height_of,
+    make_scene,
+)
 from groupkit.timeline.analysis.periods import DOWN
 from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.pictures.feed import only_changes
 from groupkit.timeline.protocols import carried, kind_of, recorded
+from groupkit.timeline.schema import SENT_AT, TIME, rows_of_kind
 from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
@@ -28,11 +40,12 @@ if TYPE_CHECKING:
 # Kinds of messages that have a look of their own.
 VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
+# If there are more than ``MOST_ARROWS``, these kinds are left out, one group after the other.
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
 MOST_ARROWS = 700
 MOST_HEADS = 400
 MOST_STEPS = 30  # numbers on the axis
-ARRIVED = ("delivered", "duplicate")
+ARRIVED = ("delivered", "duplicate")  # fates
 
 
 def spacetime(
@@ -44,9 +57,7 @@ def spacetime(
     around: float | None = None,
     messages: int = 150,
 ) -> Axes:
-    """Space-time diagram: a horizontal line for each peer, messages as arrows between them, from ``start`` to ``end``
-    (virtual seconds). Without one of the two, it shows ``messages`` messages. ``around`` a moment it shows at most so
-    many, a third of them before it.
+    """Draws a space-time diagram: a horizontal line for each peer, and messages as arrows between them.
 
     The line of a peer has the colour of its term. It is thick with a gold edge while the peer leads, and dashed while
     it is a candidate; × is a crash, ○ a restart. Arrows: dashed for votes, thick for log entries (with their number),
@@ -55,28 +66,48 @@ def spacetime(
 
     Messages of your own protocol have their kind as a label. New values of the attributes that a class ``shows`` stand
     at the line of their peer.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The run, such as ``cluster.timeline``.
+    ax : Axes, optional
+        Where to draw, in place of a new figure.
+    start, end : float, optional
+        The first and the last time, in virtual seconds.
+    around : float, optional
+        A moment, such as that of a crash, in place of ``start`` and ``end``.
+    messages : int, default 150
+        How many messages to show unless both ``start`` and ``end`` are given. With ``around`` it shows at most so many,
+        a third of them before that moment.
+
+    Returns
+    -------
+    Axes
     """
     check_run(timeline, ax, start=start, end=end, around=around)
     if not is_whole(messages) or messages < 1:
         raise ValueError(f"messages is how many to show, 1 or more, not {messages!r}")
     if around is not None:
-        first, last = window(timeline, start, end, around)
-        start = max(first or 0.0, _window(timeline, None, around, max(1, messages // 3))[0] or 0.0)
-        end = min(last or 0.0, _window(timeline, start, None, messages)[1] or 0.0)
-    start, end = _window(timeline, start, end, messages)
-    at = scene(timeline, ax, start, end, height=height_of(len(timeline.peers)) * 1.15 + 0.6)
-    place = lanes(at, at.peers)
-    legend = _lifelines(at, place)
-    arrows, left_out = _thinned(_arrows(at, place))
-    legend += _draw_arrows(at, arrows)
-    legend += draw_cuts(at)
-    add_title(at, f"Messages: {len(arrows)} from {at.start:.4g} to {at.end:.4g} s{left_out}")
-    add_legend(at, legend)
-    return at.ax
+        earliest, latest = window(timeline, start, end, around)
+        first_message, _ = _window_of_messages(timeline, None, around, max(1, messages // 3))
+        start = max(earliest or 0.0, first_message or 0.0)
+        _, last_message = _window_of_messages(timeline, start, None, messages)
+        end = min(latest or 0.0, last_message or 0.0)
+    start, end = _window_of_messages(timeline, start, end, messages)
+    scene = make_scene(timeline, ax, start, end, height=height_of(len(timeline.peers)) * 1.15 + 0.6)
+    lane_of = add_lanes(scene, scene.peers)
+    legend = _draw_lifelines(scene, lane_of)
+    arrows, left_out = _thinned(_arrows(scene, lane_of))
+    legend += _draw_arrows(scene, arrows)
+    legend += draw_cuts(scene)
+    add_title(scene, f"Messages: {len(arrows)} from {scene.start:.4g} to {scene.end:.4g} s{left_out}")
+    add_legend(scene, legend)
+    return scene.ax
 
 
 def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | None, start: float, end: float) -> Axes:
-    """``spacetime`` from ``start`` to ``end`` with a line at ``time`` (virtual seconds) labelled ``text``."""
+    """Draws ``spacetime`` from ``start`` to ``end``, with a red line at ``time`` that has the label ``text``."""
     ax = spacetime(timeline, ax=ax, start=start, end=end)
     red = theme_of(ax).red
     ax.axvline(time, color=red, linewidth=1.6, zorder=7)
@@ -91,7 +122,7 @@ def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | N
 
 
 def number_steps(ax: Axes, step: float, count: int) -> Axes:
-    """Label the time axis with the numbers of ``count`` steps, of which one happens every ``step`` seconds."""
+    """Labels the time axis with the numbers of ``count`` steps, of which one happens every ``step`` seconds."""
     start, end = ax.get_xlim()
     numbers = [number for number in range(1, count + 1) if start <= number * step <= end]
     numbers = numbers[:: len(numbers) // MOST_STEPS + 1]
@@ -103,9 +134,8 @@ def number_steps(ax: Axes, step: float, count: int) -> Axes:
     return ax
 
 
-class Arrow(NamedTuple):
-    """A message. ``reach``: which part of the way it came (1.0: it arrived). ``no``: it refuses something.
-    ``family``: how it is drawn, see ``_draw_arrows``. ``text`` stands beside it."""
+class MessageArrow(NamedTuple):
+    """The arrow of one message, from the lane ``src`` at the time ``start`` towards the lane ``dst`` at ``end``."""
 
     kind: str
     term: int
@@ -113,176 +143,198 @@ class Arrow(NamedTuple):
     end: float
     src: int
     dst: int
-    reach: float
-    no: bool
-    family: str
-    text: str
+    reach: float  # the part of the way that is drawn; 1.0 if the message arrived
+    refuses: bool
+    family: str  # how it is drawn, see ``_draw_arrows``
+    text: str  # stands beside it
 
     def tip(self) -> tuple[float, float]:
-        """Where it ends, (time, lane)."""
+        """Returns the point where the arrow ends, as (time, lane)."""
         return self.start + (self.end - self.start) * self.reach, self.src + (self.dst - self.src) * self.reach
 
 
-def _window(
+def _window_of_messages(
     timeline: Timeline, start: float | None, end: float | None, count: int
 ) -> tuple[float | None, float | None]:
+    """Chooses a missing ``start`` or ``end`` so that about ``count`` messages lie between them."""
     if start is not None and end is not None:
         return start, end
-    sent = [m[1] for m in timeline.recorder.sent]
+    sent = [record[SENT_AT] for record in timeline.recorder.sent]
     if start is not None:
         later = [time for time in sent if time >= start][:count]
-        return start, later[-1] + _latency(timeline) * 1.5 if len(later) == count else timeline.end
+        return start, later[-1] + _usual_latency(timeline) * 1.5 if len(later) == count else timeline.end
     earlier = [time for time in sent if end is None or time <= end][-count:]
     if not earlier:
         return start, end
     margin = (earlier[-1] - earlier[0]) * 0.02
-    last = end if end is not None else min(timeline.end, earlier[-1] + _latency(timeline) * 1.5 + margin)
+    last = end if end is not None else min(timeline.end, earlier[-1] + _usual_latency(timeline) * 1.5 + margin)
     return max(timeline.start, earlier[0] - margin), last
 
 
-def _latency(timeline: Timeline) -> float:
-    """How long a message usually takes, in seconds: for drawing those that never arrived."""
-    some = [m[2] - m[1] for m in timeline.recorder.sent[-2000:] if m[2] is not None]
-    return median(some) if some else 0.01
+def _usual_latency(timeline: Timeline) -> float:
+    """Returns how long a message usually takes, in seconds. Messages that never arrived are drawn with it."""
+    recent = timeline.recorder.sent[-2000:]
+    latencies = [arrival - sent for _, sent, arrival, _, _, _ in recent if arrival is not None]
+    return median(latencies) if latencies else 0.01
 
 
-def _arrows(at: Scene, place: dict[str, int]) -> list[Arrow]:
-    usual = _latency(at.timeline)
-    fates, explained = at.timeline.recorder.fates, recorded(at.timeline.recorder).messages
-    found = []
-    for number, sent, arrival, src, dst, message in at.timeline.recorder.messages:
-        if sent > at.end:
+def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
+    """Returns an arrow for each message that is visible."""
+    recorder, now = scene.timeline.recorder, scene.timeline.end
+    usual_latency, explained = _usual_latency(scene.timeline), recorded(recorder).messages
+    arrows = []
+    for number, sent, arrival, src, dst, message in recorder.messages:
+        if sent > scene.end:
             break
-        end = sent + usual if arrival is None else arrival
-        if end < at.start or src not in place or dst not in place:
+        end = sent + usual_latency if arrival is None else arrival
+        if end < scene.start or src not in lane_of or dst not in lane_of:
             continue
-        kind = kind_of(message)
-        fate = fates.get(number, ("delivered",))[0]
-        reach = 1.0 if fate in ARRIVED else 0.96 if fate in ("down", "no bond") else 0.5
-        if fate == "delivered" and end > at.timeline.end:  # on its way
-            reach = (at.timeline.end - sent) / (end - sent)
-        payload = message.payload
-        no = payload.get("granted") is False or payload.get("ok") is False
+        kind, payload = kind_of(message), message.payload
+        fate, _ = recorder.fates.get(number, ("delivered", end))
+        is_on_its_way = fate == "delivered" and end > now
+        reach = (now - sent) / (end - sent) if is_on_its_way else _reach(fate)
+        refuses = payload.get("granted") is False or payload.get("ok") is False
         family = _family(kind, explained) if fate in ARRIVED else "lost"
-        text = kind if kind not in explained else str(carried(message) or "") if family == "entries" else ""
-        found.append(Arrow(kind, message.term, sent, end, place[src], place[dst], reach, no, family, text))
-    return found
+        if kind not in explained:
+            text = kind
+        else:
+            text = str(carried(message) or "") if family == "entries" else ""
+        arrows.append(
+            MessageArrow(kind, message.term, sent, end, lane_of[src], lane_of[dst], reach, refuses, family, text)
+        )
+    return arrows
 
 
-def _thinned(arrows: list[Arrow]) -> tuple[list[Arrow], str]:
-    """At most ``MOST_ARROWS`` if possible, without heartbeats and answers, and a text that says what was left out."""
-    gone: list[str] = []
+def _reach(fate: str) -> float:
+    """Returns the part of the way that a message with this fate is drawn."""
+    if fate in ARRIVED:
+        return 1.0
+    return 0.96 if fate in ("down", "no bond") else 0.5  # it was refused at its destination, or lost on the link
+
+
+def _thinned(arrows: list[MessageArrow]) -> tuple[list[MessageArrow], str]:
+    """Leaves out heartbeats and answers while there are too many arrows. Returns the rest, and a note for the title."""
+    left_out: list[str] = []
     for kinds in LEFT_OUT_FIRST:
         if len(arrows) <= MOST_ARROWS:
             break
         fewer = [arrow for arrow in arrows if arrow.kind not in kinds or arrow.family == "lost"]
         if len(fewer) < len(arrows):
-            gone.append(f"{len(arrows) - len(fewer):,} {'/'.join(kinds[:2])}")
+            left_out.append(f"{len(arrows) - len(fewer):,} {'/'.join(kinds[:2])}")
         arrows = fewer
-    return arrows, f"; not drawn: {', '.join(gone)}" if gone else ""
+    return arrows, f"; not drawn: {', '.join(left_out)}" if left_out else ""
 
 
-def _lifelines(at: Scene, place: dict[str, int]) -> list[Entry]:
-    away = [b for b in at.bands(DOWN) if b.label in place]
-    for spell in at.roles:
-        if spell.role == "down" or spell.peer not in place:
+def _draw_lifelines(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
+    """Draws the line of each peer, with its roles, crashes, restarts and faults. Returns entries for the legend."""
+    down = [band for band in scene.bands(DOWN) if band.label in lane_of]
+    for span in scene.roles:
+        if span.role == "down" or span.peer not in lane_of:
             continue
-        lane = place[spell.peer]
-        high = {"leader": 0.2, "candidate": 0.12}.get(spell.role, 0.06)
-        look: Look = {"facecolor": term_colour(spell.term, at.theme.dark), "linewidth": 0.0}
-        if spell.role == "leader":
-            look |= {"edgecolor": at.theme.gold, "linewidth": 1.2}
-        elif spell.role == "candidate":
-            look |= {"edgecolor": at.theme.ink, "linewidth": 0.8, "linestyle": (0, (2, 1.5))}
-        bars(at, [(spell.start, spell.end)], (lane - high / 2, high), zorder=1, **look)
-    for band in away:
-        look = {"facecolor": at.theme.red, "linewidth": 0.0, "alpha": 0.35}
-        bars(at, [(band.start, band.end)], (place[band.label] - 0.015, 0.03), zorder=0.9, **look)
-    crashes = [(b.start, place[b.label]) for b in away]
-    restarts = [(b.end, place[b.label]) for b in away if b.end < at.timeline.end]
-    legend = draw_peer_faults(at, place) + marks(at, crashes, "crash", color=at.theme.red, marker="X", markersize=8)
-    return legend + marks(at, restarts, "restart", color=at.theme.paper, marker="o")
+        lane = lane_of[span.peer]
+        thickness = {"leader": 0.2, "candidate": 0.12}.get(span.role, 0.06)
+        look: Look = {"facecolor": term_colour(span.term, scene.theme.dark), "linewidth": 0.0}
+        if span.role == "leader":
+            look |= {"edgecolor": scene.theme.gold, "linewidth": 1.2}
+        elif span.role == "candidate":
+            look |= {"edgecolor": scene.theme.ink, "linewidth": 0.8, "linestyle": (0, (2, 1.5))}
+        draw_bars(scene, [(span.start, span.end)], (lane - thickness / 2, thickness), zorder=1, **look)
+    for band in down:
+        look = {"facecolor": scene.theme.red, "linewidth": 0.0, "alpha": 0.35}
+        draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - 0.015, 0.03), zorder=0.9, **look)
+    crashes = [(band.start, lane_of[band.label]) for band in down]
+    restarts = [(band.end, lane_of[band.label]) for band in down if band.end < scene.timeline.end]
+    legend = draw_peer_faults(scene, lane_of) + draw_marks(
+        scene, crashes, "crash", color=scene.theme.red, marker="X", markersize=8
+    )
+    return legend + draw_marks(scene, restarts, "restart", color=scene.theme.paper, marker="o")
 
 
-def _draw_arrows(at: Scene, arrows: Sequence[Arrow]) -> list[Entry]:
-    """Each arrow is a thin dark line on a thicker one in the colour of its term."""
-    ink, dashes = at.theme.ink, (0, (3, 1.6))
+def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEntry]:
+    """Draws each arrow as a thin line, on a thicker one in the colour of its term. Returns entries for the legend."""
+    ink, dashes = scene.theme.ink, (0, (3, 1.6))
     looks: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
         "vote": (3.2, 0.9, dashes, ink, "vote"),
         "entries": (3.6, 1.2, "solid", ink, "entries"),
-        "other": (0.0, 0.5, "solid", at.theme.faint, "heartbeat, answer, other"),
+        "other": (0.0, 0.5, "solid", scene.theme.faint, "heartbeat, answer, other"),
         "named": (0.0, 0.9, "solid", ink, "message"),
-        "lost": (0.0, 1.1, "solid", at.theme.red, "never arrived"),
+        "lost": (0.0, 1.1, "solid", scene.theme.red, "never arrived"),
     }
-    legend: list[Entry] = []
-    for family, (glow, width, style, colour, label) in looks.items():
-        some = [arrow for arrow in arrows if arrow.family == family]
-        if not some:
+    legend: list[LegendEntry] = []
+    for family, (width_below, width, style, colour, label) in looks.items():
+        alike = [arrow for arrow in arrows if arrow.family == family]
+        if not alike:
             continue
-        lines = [[(a.start, a.src), a.tip()] for a in some]
-        if glow:
-            terms = [term_colour(a.term, at.theme.dark) for a in some]
-            at.ax.add_collection(
-                LineCollection(lines, colors=terms, linewidths=glow, alpha=0.75, zorder=2), autolim=False
+        lines = [[(arrow.start, arrow.src), arrow.tip()] for arrow in alike]
+        if width_below:
+            terms = [term_colour(arrow.term, scene.theme.dark) for arrow in alike]
+            scene.ax.add_collection(
+                LineCollection(lines, colors=terms, linewidths=width_below, alpha=0.75, zorder=2), autolim=False
             )
-        at.ax.add_collection(
+        scene.ax.add_collection(
             LineCollection(lines, colors=colour, linewidths=width, linestyles=style, zorder=3), autolim=False
         )
         mark: Look = {"marker": "x", "markersize": 5} if family == "lost" else {}
         legend.append(Line2D([], [], color=colour, linewidth=width + 0.4, linestyle=style, label=label, **mark))
-    tips = [a.tip() for a in arrows if a.family == "lost"]
-    look: Look = {"marker": "x", "c": at.theme.red, "s": 26, "linewidths": 1.5, "zorder": 5}
-    at.ax.scatter([x for x, _ in tips], [y for _, y in tips], **look)
-    _heads(at, [a for a in arrows if a.family != "lost"])
-    _label(at, [a for a in arrows if a.text])
-    _label_changes(at)
+    tips = [arrow.tip() for arrow in arrows if arrow.family == "lost"]
+    look: Look = {"marker": "x", "c": scene.theme.red, "s": 26, "linewidths": 1.5, "zorder": 5}
+    scene.ax.scatter([x for x, _ in tips], [y for _, y in tips], **look)
+    _draw_heads(scene, [arrow for arrow in arrows if arrow.family != "lost"])
+    _label_arrows(scene, [arrow for arrow in arrows if arrow.text])
+    _label_changes(scene)
     return legend
 
 
 def _family(kind: str, explained: Sequence[str]) -> str:
-    return "vote" if kind in VOTES else "entries" if kind in ENTRIES else "other" if kind in explained else "named"
+    """Returns how a message that arrived is drawn. ``explained``: the kinds that need no label."""
+    if kind in VOTES:
+        return "vote"
+    if kind in ENTRIES:
+        return "entries"
+    return "other" if kind in explained else "named"
 
 
-def _heads(at: Scene, arrows: Sequence[Arrow]) -> None:
-    """Arrow heads; of very many arrows only votes and entries have them."""
+def _draw_heads(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
+    """Draws the heads of the arrows. Of very many arrows only votes and entries get one."""
     if len(arrows) > MOST_HEADS:
-        arrows = [a for a in arrows if a.family in ("vote", "entries")][:MOST_HEADS]
+        arrows = [arrow for arrow in arrows if arrow.family in ("vote", "entries")][:MOST_HEADS]
     for arrow in arrows:
         x, y = arrow.tip()
-        if arrow.reach < 1.0 or x > at.end:
+        if arrow.reach < 1.0 or x > scene.end:
             continue
         share = 0.7
         tail = (arrow.start + (x - arrow.start) * share, arrow.src + (y - arrow.src) * share)
         quiet = arrow.family == "other"
-        at.ax.add_patch(
+        colour = scene.theme.faint if quiet else scene.theme.ink
+        scene.ax.add_patch(
             FancyArrowPatch(
                 tail, (x, y), arrowstyle="-|>", mutation_scale=6 if quiet else 9, shrinkA=0, shrinkB=0, linewidth=0.7,
-                edgecolor=at.theme.faint if quiet else at.theme.ink,
-                facecolor=at.theme.paper if arrow.no else at.theme.faint if quiet else at.theme.ink, zorder=4,
+                edgecolor=colour, facecolor=scene.theme.paper if arrow.refuses else colour, zorder=4,
             )
         )  # fmt: skip
 
 
-def _label_changes(at: Scene) -> None:
-    """The new values of the attributes that a user's node shows, above the line of its peer, if there are few."""
-    rows = [row for row in only_changes(at.rows, {}) if row[1] == "values" and at.inside(row[0], row[0])]
-    if len(rows) > 40 or len(at.peers) > 12:
+def _label_changes(scene: Scene) -> None:
+    """Writes the new values of the attributes that a user's node shows above the line of its peer, if there are few."""
+    changes = only_changes(rows_of_kind(scene.rows, "values"), {})
+    rows = [row for row in changes if scene.start <= row[TIME] <= scene.end]
+    if len(rows) > 40 or len(scene.peers) > 12:
         return
     for time, _, peer, values in rows:
-        place = (time, list(at.peers).index(peer))
+        point = (time, list(scene.peers).index(peer))
         text = literal(", ".join([value_text(value) for _, value in values]))
-        at.ax.plot(*place, marker="o", markersize=4, color=at.theme.ink, zorder=6)
-        at.ax.annotate(text, place, (3, 5), textcoords="offset points", fontsize=8, color=at.theme.ink, zorder=6)
+        scene.ax.plot(*point, marker="o", markersize=4, color=scene.theme.ink, zorder=6)
+        scene.ax.annotate(text, point, (3, 5), textcoords="offset points", fontsize=8, color=scene.theme.ink, zorder=6)
 
 
-def _label(at: Scene, arrows: Sequence[Arrow]) -> None:
-    """Write a text beside each arrow if there is room for all of them."""
-    if len(arrows) > 60 or len(at.peers) > 12:
+def _label_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
+    """Writes the text of each arrow beside it, if there is room for all of them."""
+    if len(arrows) > 60 or len(scene.peers) > 12:
         return
     for arrow in arrows:
         x, y = arrow.start + (arrow.end - arrow.start) * 0.4, arrow.src + (arrow.dst - arrow.src) * 0.4
-        if at.start <= x <= at.end:
-            at.ax.annotate(
-                literal(arrow.text), (x, y), (4, 0), textcoords="offset points", fontsize=7, color=at.theme.ink,
+        if scene.start <= x <= scene.end:
+            scene.ax.annotate(
+                literal(arrow.text), (x, y), (4, 0), textcoords="offset points", fontsize=7, color=scene.theme.ink,
                 zorder=5,
             )  # fmt: skip

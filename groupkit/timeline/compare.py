@@ -1,4 +1,8 @@
-"""Compares runs: the digest of a run, and the first difference between two runs."""
+"""Compares runs: the digest of a run, and the first difference between two runs.
+
+Both use the *canonical text* of rows and messages, which is the same in any process and under any hash seed. That text
+must never change: users store digests, and files of versions 1 and 2 contain one.
+"""
 
 from __future__ import annotations
 
@@ -8,44 +12,44 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice, zip_longest
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import Any
 
 from groupkit.plain import PLAIN, stable_repr
 from groupkit.sim.entries import SharedEntries
 from groupkit.sim.recorder import Recorder, Row, delays
+from groupkit.timeline.schema import KIND, SENT_AT, TIME
 from groupkit.timeline.sentences import sentence
 
-WALL = frozenset({"stall", "pace"})  # rows about the notebook's clock: the run itself does not depend on them
-UNCOMPARED = WALL | {"print"}  # somebody may add a print() to a protocol, and replay the run to read it
-BATCH = 4096
+WALL_TIME_KINDS = frozenset({"stall", "pace"})  # the run itself does not depend on these rows
+UNCOMPARED = WALL_TIME_KINDS | {"print"}  # a user may add a print() to a protocol, and replay the run to read it
+BATCH = 4096  # lines
 
 
 def digest(recorder: Recorder) -> str:
-    """SHA-256 of all rows, messages and fates in their canonical text, 64 hex digits. Equal runs have equal digests, in
-    any process and under any hash seed.
+    """Returns the SHA-256 of the canonical text of all rows, messages and fates, as 64 hex digits.
 
     Rows about wall time (stalls, changes of pace) are left out: a run that was watched live and the same run at full
     speed have the same digest. So is what nodes print: a set has another text in each process.
     """
     total = hashlib.sha256()
-    for piece in in_pieces(lines(recorder)):
+    for piece in in_pieces(_canonical_lines(recorder)):
         total.update(piece)
     return total.hexdigest()
 
 
 def in_pieces(lines: Iterable[str]) -> Iterator[bytes]:
-    """The lines joined in batches, as bytes: to hash or write them one by one is slow."""
+    """Yields the lines joined in batches, as bytes. To hash or write them one by one is slow."""
     lines = iter(lines)
     while batch := list(islice(lines, BATCH)):
         yield "".join(batch).encode()
 
 
-def lines(recorder: Recorder) -> Iterator[str]:
-    """The canonical text, a line for each row, message and fate, in this order."""
-    texts = Texts()
+def _canonical_lines(recorder: Recorder) -> Iterator[str]:
+    """Yields the canonical text: a line for each row, message and fate, in this order."""
+    texts = CanonicalTexts()
     for row in recorder.rows:
-        if row[1] not in UNCOMPARED:
+        if row[KIND] not in UNCOMPARED:
             yield f"row {texts.row(row)}\n"
     for number, sent, arrival, src, dst, message in recorder.messages:
         yield f"message {number} {sent!r} {arrival!r} {str(src)!r} {str(dst)!r} {texts.message(message)}\n"
@@ -53,52 +57,60 @@ def lines(recorder: Recorder) -> Iterator[str]:
         yield f"fate {number} {fate} {time!r}\n"
 
 
-class Texts:
-    """``show`` with a cache, since one entry or message appears in many rows. The recorder keeps the objects alive, so
-    their ids are unique. ``pickles``: whether the text of a snapshot message has its data."""
+class CanonicalTexts:
+    """Writes the canonical text of rows and messages. ``pickles``: whether a snapshot message includes its data.
+
+    One log entry or message appears many times, so texts are cached by the id of the object. The recorder keeps the
+    objects alive, so their ids are unique.
+    """
 
     def __init__(self, *, pickles: bool = True) -> None:
         self._pickles = pickles
-        self._known: dict[int, str] = {}
+        self._cache: dict[int, str] = {}
         self._last: tuple[Any, str] = (None, "")  # messages that share one object were sent one after another
 
-    def show(self, value: Any) -> str:
-        kind = type(value)
-        if kind is tuple or kind is list:
-            return f"({self.join(value)})"
-        return self._once(value, stable_repr)
-
-    def join(self, values: Iterable[Any]) -> str:
-        try:
-            return ", ".join([repr(v) if type(v) in PLAIN else self.show(v) for v in values])
-        except ValueError:  # an integer of too many digits for repr()
-            return ", ".join(map(self.show, values))
-
     def row(self, row: Row) -> str:
-        """As ``join``. The rows of all peers share the entries of their logs: the text of each is made once."""
-        if row[1] != "log":
-            return self.join(row)
-        whole_log = type(row[4]) is SharedEntries  # of one row only, and too long to keep its text
-        entries = self._entries(row[4]) if whole_log else self._once(row[4], self._entries)
-        return ", ".join([self.join(row[:4]), entries, self.join(row[5:])])
-
-    def _entries(self, entries: Iterable[Any]) -> str:
-        return f"({', '.join([self._once(entry, self.show) for entry in entries])})"
-
-    def _once(self, value: Any, text_of: Callable[[Any], str]) -> str:
-        text = self._known.get(id(value))
-        if text is None:
-            text = self._known[id(value)] = text_of(value)
-        return text
+        """Returns the text of a row."""
+        if row[KIND] != "log":
+            return self._join(row)
+        time, kind, peer, first_index, entries, last_term, last_index = row
+        if type(entries) is SharedEntries:  # a whole log: only this row has it, and its text is too long to keep
+            entries_text = self._entries(entries)
+        else:
+            entries_text = self._cached(entries, self._entries)
+        before, after = self._join((time, kind, peer, first_index)), self._join((last_term, last_index))
+        return f"{before}, {entries_text}, {after}"
 
     def message(self, message: Any) -> str:
+        """Returns the text of the content of a message."""
         last, text = self._last
         if message is not last:
             fields = message.payload
             if not self._pickles and message.kind == "snapshot":
                 fields = {**fields, "data": None}
-            text = f"{message.kind} {message.term} {','.join(fields)}={self.join(fields.values())}"
+            text = f"{message.kind} {message.term} {','.join(fields)}={self._join(fields.values())}"
             self._last = (message, text)
+        return text
+
+    def _value(self, value: Any) -> str:
+        kind = type(value)
+        if kind is tuple or kind is list:
+            return f"({self._join(value)})"
+        return self._cached(value, stable_repr)
+
+    def _join(self, values: Iterable[Any]) -> str:
+        try:
+            return ", ".join([repr(value) if type(value) in PLAIN else self._value(value) for value in values])
+        except ValueError:  # an integer of too many digits for repr()
+            return ", ".join(map(self._value, values))
+
+    def _entries(self, entries: Iterable[Any]) -> str:
+        return f"({', '.join([self._cached(entry, self._value) for entry in entries])})"
+
+    def _cached(self, value: Any, text_of: Callable[[Any], str]) -> str:
+        text = self._cache.get(id(value))
+        if text is None:
+            text = self._cache[id(value)] = text_of(value)
         return text
 
 
@@ -126,32 +138,37 @@ class Difference:
         return f"from {self.time:.6g} s on the first run has {ours!r}, the second {theirs!r}"
 
 
-SAME = Difference(math.inf, "", "")
-Step = tuple[float, str, Any]  # (time, canonical text, what to make a sentence of)
+NO_DIFFERENCE = Difference(math.inf, "", "")
+Step = tuple[float, str, Any]  # a row or a message: its time, its canonical text, and what to make a sentence of
 
 
 def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf, ids: bool = True) -> Difference:
-    """The first difference up to and at ``until`` (virtual seconds). Rows about wall time are ignored, and so are what
-    nodes print, users' invariants, what ``close`` ends, and what the recorders have dropped.
-    So are the states of machines, which
-    follow from the commands: their pickles differ between processes, and "Machines Equal" between versions.
+    """Returns the first difference of two runs, up to and at ``until`` (virtual seconds).
 
-    ``ids``: whether the id of the group counts, which changes with any rule or setting."""
-    rows = _first(_rows(ours, until, ids), _rows(theirs, until, ids), sentence)
-    messages = _first(_messages(ours, until), _messages(theirs, until), str)
-    return min(rows, messages, key=lambda found: found.time)
+    It ignores rows about wall time, what nodes print, users' invariants, what ``close`` ends, and what the recorders
+    have dropped. It also ignores the states of machines, which follow from the commands: their pickles differ between
+    processes, and "Machines Equal" differs between versions.
+
+    ``ids``: whether the id of the group counts, which changes with any rule or setting.
+    """
+    rows = _first_difference(_row_steps(ours, until, ids), _row_steps(theirs, until, ids), sentence)
+    messages = _first_difference(_message_steps(ours, until), _message_steps(theirs, until), str)
+    return min(rows, messages, key=attrgetter("time"))
 
 
 def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
-    """Whether rows and messages up to ``until`` are ``==``. Many times as quick as ``difference``, but often False for
-    equal runs: for those from a file, and after a frame has unpacked their messages."""
+    """Whether the rows and messages of two runs up to ``until`` are ``==``.
+
+    This is many times as quick as ``difference``, but often False for equal runs: for runs from a file, and after a
+    frame has unpacked their messages.
+    """
 
     def content(message: Any) -> Any:
         return message if type(message) is tuple else (message.kind, message.term, message.payload)
 
     def past(recorder: Recorder) -> tuple[list[Row], list[Any]]:
-        rows = [row for row in recorder.rows if row[0] <= until and row[1] not in UNCOMPARED]
-        sent = recorder.sent[: bisect_right(recorder.sent, until, key=itemgetter(1))]
+        rows = [row for row in recorder.rows if row[TIME] <= until and row[KIND] not in UNCOMPARED]
+        sent = recorder.sent[: bisect_right(recorder.sent, until, key=itemgetter(SENT_AT))]
         return rows, [(*route, content(message)) for *route, message in sent]
 
     try:
@@ -160,33 +177,38 @@ def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
         return False
 
 
-def _first(ours: Iterable[Step], theirs: Iterable[Step], text: Callable[[Any], str]) -> Difference:
-    for one, other in zip_longest(ours, theirs):
-        if one is None or other is None or one[1] != other[1]:
-            time = min(step[0] for step in (one, other) if step is not None)
-            return Difference(time, "" if one is None else text(one[2]), "" if other is None else text(other[2]))
-    return SAME
+def _first_difference(ours: Iterable[Step], theirs: Iterable[Step], describe: Callable[[Any], str]) -> Difference:
+    ended = (math.inf, None, None)
+    for (our_time, our_text, our_subject), (their_time, their_text, their_subject) in zip_longest(
+        ours, theirs, fillvalue=ended
+    ):
+        if our_text != their_text:
+            our_sentence = "" if our_text is None else describe(our_subject)
+            their_sentence = "" if their_text is None else describe(their_subject)
+            return Difference(min(our_time, their_time), our_sentence, their_sentence)
+    return NO_DIFFERENCE
 
 
-def _rows(recorder: Recorder, until: float, ids: bool) -> Iterator[Step]:
-    texts = Texts()
+def _row_steps(recorder: Recorder, until: float, ids: bool) -> Iterator[Step]:
+    texts = CanonicalTexts()
     for row in recorder.rows:
-        if row[0] <= until and row[1] not in UNCOMPARED and not _of_users_code(row) and not _of_the_end(row):
-            time, kind, peer, *_ = row
+        time, kind, peer = row[:3]
+        if time <= until and kind not in UNCOMPARED and not _may_differ_in_replay(row):
             yield time, texts.row(row if ids or kind != "join" else (time, kind, peer)), row
 
 
-def _of_users_code(row: Row) -> bool:
-    return row[1] == "violation" and bool(row[4][:1] == ("invariant",) or row[3] == "Machines Equal")
+def _may_differ_in_replay(row: Row) -> bool:
+    """Whether a correct replay may lack this row: it comes from a check of users' code, or from ``close``."""
+    match row:
+        case (_, "violation", _, "Machines Equal", *_) | (_, "violation", _, _, ("invariant", *_), *_):
+            return True
+        case (_, "command", _, _, _, ("closed",)):
+            return True
+    return False
 
 
-def _of_the_end(row: Row) -> bool:
-    """Whether a command got its outcome because the cluster was closed. A replay is still open."""
-    return bool(row[1] == "command" and row[5] == ("closed",))
-
-
-def _messages(recorder: Recorder, until: float) -> Iterator[Step]:
-    texts, planned = Texts(pickles="protocol" in recorder.meta), planned_arrivals(recorder.rows)
+def _message_steps(recorder: Recorder, until: float) -> Iterator[Step]:
+    texts, planned = CanonicalTexts(pickles="protocol" in recorder.meta), planned_arrivals(recorder.rows)
     for number, sent, arrival, src, dst, message in recorder.messages:
         if sent <= until:
             arrival = planned.get(number, arrival)
@@ -195,7 +217,7 @@ def _messages(recorder: Recorder, until: float) -> Iterator[Step]:
 
 
 def planned_arrivals(rows: Iterable[Row]) -> dict[int, float]:
-    """The first planned arrival of messages that were delayed on their way by these rows."""
+    """Returns the first planned arrival of each message that these rows delayed, by the number of the message."""
     planned: dict[int, float] = {}
     for _, number, before, _ in delays(rows):
         planned.setdefault(number, before)

@@ -31,7 +31,7 @@ text, and so are calls of ``partition``, see ``old_versions.py``. They end with
 ``["end", rows, messages, fates, digest, waits]``, where ``digest`` is ``Timeline.digest()`` of the rows as written.
 Version 1 has no ``waits``, so its replay has no timers.
 
-The checksum finds damage, but somebody can write a new one. So ``schema.py`` checks every value that is read.
+The checksum finds damage, but a changed file can have a new one. So ``schema.py`` checks every value that is read.
 
 Limits: the file has at most 1 GiB, and its text at most 1 GiB or 100 times the size of the file. The header has at most
 16 MiB, another line 256 MiB, and a value 100 levels. Sizes are checked before the first row is read.
@@ -54,25 +54,26 @@ from operator import is_
 from typing import IO, Any, NoReturn
 
 from groupkit.plain import decode, encode
-from groupkit.sim.recorder import Recorder, SavedMessage, Waits
+from groupkit.sim.recorder import Recorder, Row, SavedMessage, Sent, Waits
 from groupkit.timeline import schema, value_checks
-from groupkit.timeline.analysis.links import SETTINGS
 from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.compare import digest, in_pieces
 from groupkit.timeline.old_versions import translate
 from groupkit.timeline.protocols import recorded
-from groupkit.whole_files import replacing as replacing
+from groupkit.timeline.verbs import LINK_SETTINGS
+from groupkit.whole_files import replacing
 
 FORMAT = "groupkit timeline"
 VERSION = 6
 LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
 ENTRIES_A_LINE = 10_000
-WRONG = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
+WRONG_VALUE_ERRORS = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
 
 
+# Saving
 def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:
-    """Write the run to ``path``."""
+    """Writes the run to ``path``. An earlier file is replaced only when the new one is complete."""
     checksum = hashlib.sha256()
     with replacing(path) as partial, open(partial, "wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as packed:
         for piece in in_pieces(_lines(recorder)):
@@ -82,7 +83,7 @@ def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:
 
 
 def _lines(recorder: Recorder) -> Iterator[str]:
-    write = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+    """Yields all lines of the file but the checksum."""
     header = {
         "format": FORMAT,
         "version": VERSION,
@@ -93,40 +94,59 @@ def _lines(recorder: Recorder) -> Iterator[str]:
         "dropped_rows": recorder.dropped_rows,
         "dropped_messages": recorder.dropped_messages,
     }
-    yield write(header) + "\n"
+    yield _line(header)
     for events, time, verb, *arguments in recorder.inputs:
-        yield write(["input", events, time, verb, encode(tuple(arguments))]) + "\n"
-    logs = _Logs()
-    for row in recorder.rows:
-        if row[1] == "log":
-            new, numbers = logs.add(row[4])
-            for start in range(0, len(new), ENTRIES_A_LINE):
-                yield write(["entries", [encode(entry) for entry in new[start : start + ENTRIES_A_LINE]]]) + "\n"
-            row = (*row[:4], numbers, *row[5:])
-        yield write(["row", *map(encode, row)]) + "\n"
-    written: dict[str, int] = {}
-    last, place = None, 0
-    for number, sent, arrival, src, dst, message in recorder.messages:
-        if message is not last:
-            last = message
-            fields = {name: encode(_fixed(value)) for name, value in message.payload.items()}
-            text = write(["says", message.kind, int(message.term), fields, message.brief()]) + "\n"
-            if text not in written:
-                written[text] = len(written)
-                yield text
-            place = written[text]
-        yield write(["message", number, sent, arrival, str(src), str(dst), place]) + "\n"
+        yield _line(["input", events, time, verb, encode(tuple(arguments))])
+    yield from _row_lines(recorder.rows)
+    yield from _message_lines(recorder.messages)
     for number, (fate, time) in sorted(recorder.fates.items()):
-        yield write(["fate", number, fate, time]) + "\n"
+        yield _line(["fate", number, fate, time])
     for peer, (factor, times) in recorder.waits.items():
-        yield write(["waits", peer, factor, times.tolist()]) + "\n"
-    counts = len(recorder.rows), len(recorder.sent), len(recorder.fates)
-    yield write(["end", *counts, count_waits(recorder)]) + "\n"
+        yield _line(["waits", peer, factor, times.tolist()])
+    yield _line(["end", len(recorder.rows), len(recorder.sent), len(recorder.fates), _count_waits(recorder)])
 
 
-class _Logs:
-    """Numbers the log entries of a run. The rows of all peers share them. The recorder keeps these objects alive, so
-    their ids are unique."""
+def _row_lines(rows: Iterable[Row]) -> Iterator[str]:
+    """Yields a line for each row. The entries of a "log" row come before it, unless they were written already."""
+    numbering = _EntryNumbers()
+    for row in rows:
+        if row[schema.KIND] == "log":
+            time, kind, peer, first_index, entries, last_term, last_index = row
+            new, numbers = numbering.add(entries)
+            for start in range(0, len(new), ENTRIES_A_LINE):
+                yield _line(["entries", [encode(entry) for entry in new[start : start + ENTRIES_A_LINE]]])
+            row = time, kind, peer, first_index, numbers, last_term, last_index
+        yield _line(["row", *map(encode, row)])
+
+
+def _message_lines(messages: Iterable[Sent]) -> Iterator[str]:
+    """Yields a line for each message. Its content comes before it, unless an equal one was written already."""
+    content_numbers: dict[str, int] = {}  # by the line of the content
+    previous, content_number = None, 0
+    for number, sent, arrival, src, dst, message in messages:
+        if message is not previous:  # the receivers of a broadcast share one object
+            previous = message
+            fields = {name: encode(_list_as_tuple(value)) for name, value in message.payload.items()}
+            content = _line(["says", message.kind, int(message.term), fields, message.brief()])
+            if content not in content_numbers:
+                content_numbers[content] = len(content_numbers)
+                yield content
+            content_number = content_numbers[content]
+        yield _line(["message", number, sent, arrival, str(src), str(dst), content_number])
+
+
+_to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+
+
+def _line(data: Any) -> str:
+    return _to_json(data) + "\n"
+
+
+class _EntryNumbers:
+    """Numbers the log entries of a run, which the rows of all peers share.
+
+    Entries are recognised by their id. The recorder keeps them alive, so the ids are unique.
+    """
 
     def __init__(self) -> None:
         self._entries: list[Any] = []
@@ -134,32 +154,31 @@ class _Logs:
         self._rows: dict[int, range | tuple[int, ...]] = {}  # id of the entries of a row -> their numbers
 
     def add(self, entries: Sequence[Any]) -> tuple[list[Any], range | tuple[int, ...]]:
-        """Those of ``entries`` that are new, and the numbers of all."""
-        found = self._rows.get(id(entries))
-        if found is not None:
-            return [], found
+        """Returns the entries that are not in the file yet, and the number of each given entry."""
+        numbers = self._rows.get(id(entries))
+        if numbers is not None:
+            return [], numbers
         count = len(self._entries)
-        if not self._in_a_row(entries):  # some may be new
+        if not self._as_range(entries):  # some may be new
             for entry in entries:
                 if id(entry) not in self._numbers:
                     self._numbers[id(entry)] = len(self._entries)
                     self._entries.append(entry)
-        found = self._in_a_row(entries) or tuple([self._numbers[id(entry)] for entry in entries])
-        self._rows[id(entries)] = found
-        return self._entries[count:], found
+        numbers = self._as_range(entries) or tuple([self._numbers[id(entry)] for entry in entries])
+        self._rows[id(entries)] = numbers
+        return self._entries[count:], numbers
 
-    def _in_a_row(self, entries: Sequence[Any]) -> range | None:
-        """The numbers of ``entries`` if they are known and stand one after the other. Most do."""
+    def _as_range(self, entries: Sequence[Any]) -> range | None:
+        """Returns the numbers of ``entries`` if all have one and they are consecutive, as most are; otherwise None."""
         start = self._numbers.get(id(entries[0])) if entries else None
         if start is None:
             return None
         numbers = range(start, start + len(entries))
-        known = self._entries[start : numbers.stop]
-        return numbers if len(known) == len(entries) and all(map(is_, entries, known)) else None
+        numbered = self._entries[start : numbers.stop]
+        return numbers if len(numbered) == len(entries) and all(map(is_, entries, numbered)) else None
 
 
-def _fixed(field: Any) -> Any:
-    """A list in a message is written as a tuple."""
+def _list_as_tuple(field: Any) -> Any:
     return tuple(field) if type(field) is list else field
 
 
@@ -170,6 +189,7 @@ def _version() -> str:
         return "unknown"
 
 
+# Loading
 class TimelineFileError(ValueError):
     """A file that is not a complete, readable timeline. ``path`` and ``line`` (from 1) say where."""
 
@@ -179,35 +199,35 @@ class TimelineFileError(ValueError):
         self.line = line
 
 
-def count_waits(recorder: Recorder) -> int:
-    """How many times of election timers there are."""
+def _count_waits(recorder: Recorder) -> int:
+    """Returns the number of recorded times of election timers."""
     return sum(len(waits.times) for waits in recorder.waits.values())
 
 
 def load(path: str | os.PathLike[str]) -> Recorder:
-    """The run that was saved to ``path``. Its clock is at the end of the run.
+    """Returns the run that was saved to ``path``. Its clock is at the end of the run.
 
-    ``FileNotFoundError`` if there is no such file; ``TimelineFileError`` naming path and line if it is not a timeline,
-    was cut short, was changed, or was written by a newer groupkit.
+    Raises ``FileNotFoundError`` if there is no such file. Raises ``TimelineFileError``, with path and line, if the file
+    is not a timeline, was cut short, was changed, or was written by a newer groupkit.
     """
     path = os.fspath(path)  # TypeError for an open file
     room = max(LARGEST, DENSEST * os.path.getsize(path))
-    reading = _Reading(path, room)
+    reader = _FileReader(path, room)
     if os.path.getsize(path) > LARGEST:
-        reading.refuse(_beyond("the file has", LARGEST, "LARGEST"))
+        reader.refuse(_over_limit_text("the file has", LARGEST, "LARGEST"))
     collecting = gc.isenabled()
     gc.disable()  # all that is read stays, so to look for garbage meanwhile takes a third of the time
     try:
         with gzip.open(path, "rb") as packed:
-            return reading.whole(reading.lines(io.BufferedReader(packed, 1 << 16)))
+            return reader.read(reader.lines(io.BufferedReader(packed, 1 << 16)))
     except EOFError:
-        reading.cut_short()
+        reader.cut_short()
     except (gzip.BadGzipFile, zlib.error, UnicodeDecodeError) as error:
-        if isinstance(error, gzip.BadGzipFile) and reading.line == 0:
-            reading.refuse("this is no groupkit timeline, which is gzip-compressed; timeline.save(path) writes one")
-        reading.refuse(f"the file is damaged ({error}); get another copy, or save the run again")
+        if isinstance(error, gzip.BadGzipFile) and reader.line == 0:
+            reader.refuse("this is no groupkit timeline, which is gzip-compressed; timeline.save(path) writes one")
+        reader.refuse(f"the file is damaged ({error}); get another copy, or save the run again")
     except _TooLarge as error:
-        reading.refuse(str(error))
+        reader.refuse(str(error))
     finally:
         if collecting:
             gc.enable()
@@ -223,10 +243,10 @@ class _TooLarge(Exception):
         )
 
 
-def _measure(path: str | os.PathLike[str], room: int) -> None:
-    """Refuse a text that is too long, or has too long a line. To unpack it is much faster than to read its values."""
+def _check_sizes(path: str | os.PathLike[str], room: int) -> None:
+    """Refuses a text of more than ``room`` bytes, or with too long a line. This is much faster than to parse it."""
     line, length = 1, 0
-    with suppress(EOFError, gzip.BadGzipFile, zlib.error), gzip.open(path, "rb") as packed:  # reading names the damage
+    with suppress(EOFError, gzip.BadGzipFile, zlib.error), gzip.open(path, "rb") as packed:  # the reader reports damage
         while piece := packed.read(1 << 16):
             room -= len(piece)
             if room < 0:
@@ -234,39 +254,40 @@ def _measure(path: str | os.PathLike[str], room: int) -> None:
             end = piece.find(b"\n")
             length += len(piece) if end < 0 else end
             if length > LONGEST_LINE:
-                raise TimelineFileError(path, line, _beyond("the line has", LONGEST_LINE, "LONGEST_LINE"))
+                raise TimelineFileError(path, line, _over_limit_text("the line has", LONGEST_LINE, "LONGEST_LINE"))
             if end >= 0:
                 line, length = line + piece.count(b"\n"), len(piece) - piece.rfind(b"\n") - 1
 
 
-def _beyond(what: str, limit: int, name: str) -> str:
+def _over_limit_text(subject: str, limit: int, name: str) -> str:
     return (
-        f"{what} more than {limit:,} bytes, so it is not read; if you trust the file, set "
+        f"{subject} more than {limit:,} bytes, so it is not read; if you trust the file, set "
         f"groupkit.timeline.files.{name} to a larger number first"
     )
 
 
-class _Reading:
-    """The state of reading one file."""
+class _FileReader:
+    """Reads one file into ``recorder``. Each kind of line has a method, which checks its values."""
 
     def __init__(self, path: str | os.PathLike[str], room: int) -> None:
         self.path = path
-        self.line = 0
+        self.line = 0  # the number of the line that is being read
         self.version = VERSION
-        self.says: list[SavedMessage] = []
-        self.logged: list[Any] = []  # all log entries
-        self.shared: dict[range, tuple[Any, ...]] = {}  # those of a row: other peers have the same
-        self.room = room  # bytes that such tuples may take
-        self.recorder = Recorder(float)
+        self.contents: list[SavedMessage] = []  # of the "says" lines
+        self.log_entries: list[Any] = []  # of the "entries" lines
+        self.shared: dict[range, tuple[Any, ...]] = {}  # the entries of a row, which the rows of other peers reuse
+        self.room = room  # bytes that the text may take, and so may the tuples in ``shared``
+        self.recorder = Recorder(float)  # replaced when the header is read
         self.end_time = 0.0
-        self.newest = 0.0  # the time of the row or message before
-        self.number = -1  # of the message before
+        self.previous_time = 0.0  # of the row or message before
+        self.previous_number = -1  # of the message before
         self.peers: frozenset[str] = frozenset()
         self.protocol = recorded(self.recorder)
-        self.ended: list[Any] | None = None
+        self.totals: list[Any] | None = None  # the values of the "end" line, once it is read
 
-    def refuse(self, what: str) -> NoReturn:
-        raise TimelineFileError(self.path, max(1, self.line), what) from None
+    def refuse(self, problem: str) -> NoReturn:
+        """Raises ``TimelineFileError`` for the present line."""
+        raise TimelineFileError(self.path, max(1, self.line), problem) from None
 
     def cut_short(self) -> NoReturn:
         self.refuse(
@@ -274,14 +295,14 @@ class _Reading:
         )
 
     def lines(self, text: IO[bytes]) -> Iterator[bytes]:
-        """The header and, if that was accepted and the rest is within the limits, the other lines."""
+        """Yields the header. If it was accepted and the rest is within the limits, yields the other lines."""
         header = text.readline(LONGEST_HEADER + 1)
         if len(header) > LONGEST_HEADER:
-            self.refuse(_beyond("the header has", LONGEST_HEADER, "LONGEST_HEADER"))
+            self.refuse(_over_limit_text("the header has", LONGEST_HEADER, "LONGEST_HEADER"))
         if header:
             yield header
         if os.path.isfile(self.path):  # a pipe can be read only once
-            _measure(self.path, self.room)
+            _check_sizes(self.path, self.room)
         left = self.room
         while line := text.readline(LONGEST_LINE + 1):
             left -= len(line)
@@ -289,16 +310,17 @@ class _Reading:
                 raise _TooLarge
             yield line
 
-    def whole(self, lines: Iterable[bytes]) -> Recorder:
-        put: dict[str, Callable[..., None]] = {
-            "input": self.input,
-            "entries": self.entries,
-            "row": self.row,
-            "says": self.say,
-            "message": self.message,
-            "fate": self.fate,
-            "waits": self.waits,
-            "end": self.end,
+    def read(self, lines: Iterable[bytes]) -> Recorder:
+        """Reads all lines, compares the checksum, and returns the run."""
+        readers: dict[str, Callable[..., None]] = {
+            "input": self.read_input,
+            "entries": self.read_entries,
+            "row": self.read_row,
+            "says": self.read_content,
+            "message": self.read_message,
+            "fate": self.read_fate,
+            "waits": self.read_waits,
+            "end": self.read_end,
         }
         checksum, complete = hashlib.sha256(), False
         for raw in lines:
@@ -308,21 +330,21 @@ class _Reading:
                 self.refuse("there is more after the last line: this is not what timeline.save(path) wrote")
             data = self.parse(text)
             if self.line == 1:
-                self.header(data)
-            elif self.ended is not None:
+                self.read_header(data)
+            elif self.totals is not None:
                 if data != ["checksum", checksum.hexdigest()]:
                     self.refuse("the checksum differs: the file was changed after it was saved, or is damaged")
                 complete = True
             else:
                 try:
-                    name, *rest = data
-                    put[name](*rest)
-                except WRONG as error:
-                    found = f"{text[:60].rstrip()!r} ({type(error).__name__}: {error})"
-                    self.refuse(f"this is no line of a timeline: {found}")
-                if self.ended is not None:
-                    self.check(self.ended)
-                    complete = self.version < 3
+                    name, *values = data
+                    readers[name](*values)
+                except WRONG_VALUE_ERRORS as error:
+                    problem = f"{text[:60].rstrip()!r} ({type(error).__name__}: {error})"
+                    self.refuse(f"this is no line of a timeline: {problem}")
+                if self.totals is not None:
+                    self.finish(self.totals)
+                    complete = self.version < 3  # these versions have no line with a checksum
             checksum.update(raw)
         if not self.line:
             self.refuse("the file is empty; get another copy, or save the run again")
@@ -332,7 +354,7 @@ class _Reading:
 
     def parse(self, text: str) -> Any:
         try:
-            data = _parse(text)
+            data = _from_json(text)
             if "\\ud" in text or "\\uD" in text:  # half a character, which no text file can hold
                 json.dumps(data, ensure_ascii=False).encode()
             return data
@@ -343,7 +365,7 @@ class _Reading:
                 self.cut_short()
             self.refuse(f"this is no groupkit timeline: {text[:60].rstrip()!r} is not JSON")
 
-    def header(self, data: Any) -> None:
+    def read_header(self, data: Any) -> None:
         if not isinstance(data, dict) or data.get("format") != FORMAT:
             self.refuse('this is no groupkit timeline: its first line has no "format": "groupkit timeline"')
         version = data.get("version")
@@ -362,113 +384,119 @@ class _Reading:
             self.protocol = recorded(self.recorder)
         except KeyError as error:
             self.refuse(f"the header is not complete: it has no {error}")
-        except WRONG as error:
+        except WRONG_VALUE_ERRORS as error:
             self.refuse(f"the header is wrong: {error}")
 
-    def moment(self, time: Any) -> float:
-        """Check the time of a row or a message: they are in order, and none is after the end of the run."""
-        if not self.newest <= value_checks.seconds(time) <= self.end_time:
+    def checked_time(self, time: Any) -> float:
+        """Returns the time of a row or a message. Times must be in order, and not after the end of the run."""
+        if not self.previous_time <= value_checks.seconds(time) <= self.end_time:
             raise ValueError(
-                f"{time} s is not between the line before, {self.newest} s, and the end, {self.end_time} s"
+                f"{time} s is not between the line before, {self.previous_time} s, and the end, {self.end_time} s"
             )
-        self.newest = time
+        self.previous_time = time
         return time  # type: ignore[no-any-return]
 
-    def input(self, events: int, time: float, verb: str, arguments: Any) -> None:
+    def read_input(self, events: int, time: float, verb: str, arguments: Any) -> None:
         values = decode(value_checks.listed(arguments))
         if verb == "link":  # a name that is set as an attribute when the run is played again
-            value_checks.fields(value_checks.name, value_checks.name, value_checks.one_of(*SETTINGS), decode)(arguments)
+            value_checks.fields(value_checks.name, value_checks.name, value_checks.one_of(*LINK_SETTINGS), decode)(
+                arguments
+            )
         self.recorder.inputs.append(
             (value_checks.whole(events), value_checks.seconds(time), value_checks.text(verb), *values)
         )
 
-    def entries(self, entries: Any) -> None:
-        self.logged.extend(value_checks.entries(entries))
+    def read_entries(self, entries: Any) -> None:
+        self.log_entries.extend(value_checks.entries(entries))
 
-    def of_row(self, found: Any) -> tuple[Any, ...]:
-        """The entries of a row, which has their numbers, or in earlier versions the entries themselves."""
-        if type(found) is list and found and type(found[0]) is int:
-            return tuple([self.logged[value_checks.whole(number)] for number in found])
-        numbers = value_checks.carried(found)
+    def entries_of_row(self, value: Any) -> tuple[Any, ...]:
+        """Returns the entries of a "log" row. The file has their numbers, or up to version 3 the entries themselves."""
+        if type(value) is list and value and type(value[0]) is int:
+            return tuple([self.log_entries[value_checks.whole(number)] for number in value])
+        numbers = value_checks.carried(value)
         if type(numbers) is not range:
             return numbers  # type: ignore[no-any-return]
-        if not numbers.start < numbers.stop <= len(self.logged):
-            raise value_checks.wrong(found, f"a range of the {len(self.logged)} log entries before it")
+        if not numbers.start < numbers.stop <= len(self.log_entries):
+            raise value_checks.wrong(value, f"a range of the {len(self.log_entries)} log entries before it")
         entries = self.shared.get(numbers)
         if entries is None:
             self.room -= 8 * len(numbers)
             if self.room < 0:
                 raise _TooLarge
-            entries = self.shared[numbers] = tuple(self.logged[numbers.start : numbers.stop])
+            entries = self.shared[numbers] = tuple(self.log_entries[numbers.start : numbers.stop])
         return entries
 
-    def row(self, time: float, kind: str, peer: str | None, *details: Any) -> None:
+    def read_row(self, time: float, kind: str, peer: str | None, *details: Any) -> None:
         if peer not in self.peers:
-            if kind not in schema.OF_THE_WORLD:
+            if kind not in schema.NETWORK_KINDS:
                 raise value_checks.wrong(peer, f"a peer of this run: {', '.join(sorted(self.peers))}")
             value_checks.optional(value_checks.name)(peer)
         if kind == "log" and len(details) > 1:
-            details = (details[0], self.of_row(details[1]), *details[2:])
-        row = (self.moment(time), kind, peer, *schema.details(kind, peer, details, self.protocol.rows))
+            first_index, entries, *log_end = details
+            details = (first_index, self.entries_of_row(entries), *log_end)
+        row = (self.checked_time(time), kind, peer, *schema.checked_details(kind, peer, details, self.protocol.rows))
         self.recorder.rows.append(row)
 
-    def say(self, kind: str, term: int, fields: dict[str, Any], text: str) -> None:
-        found = self.protocol.payload(kind, fields)
-        self.says.append(SavedMessage(kind, value_checks.whole(term), found, value_checks.text(text)))
+    def read_content(self, kind: str, term: int, fields: dict[str, Any], text: str) -> None:
+        payload = self.protocol.payload(kind, fields)
+        self.contents.append(SavedMessage(kind, value_checks.whole(term), payload, value_checks.text(text)))
 
-    def message(self, number: int, sent: float, arrival: float | None, src: str, dst: str, says: int) -> None:
+    def read_message(self, number: int, sent: float, arrival: float | None, src: str, dst: str, content: int) -> None:
         if not self.recorder.sent:
-            self.newest = 0.0  # messages stand behind the rows
-        if value_checks.whole(number) <= self.number:
-            raise ValueError(f"message {number} stands behind message {self.number}")
-        self.number = number
+            self.previous_time = 0.0  # messages stand behind the rows
+        if value_checks.whole(number) <= self.previous_number:
+            raise ValueError(f"message {number} stands behind message {self.previous_number}")
+        self.previous_number = number
         if arrival is not None and value_checks.seconds(arrival) < sent:
             raise ValueError(f"message {number} arrives at {arrival} s, before it was sent")
         if src not in self.peers or dst not in self.peers:  # a peer of another group may knock
             value_checks.name(src), value_checks.name(dst)
-        self.recorder.sent.append((number, self.moment(sent), arrival, src, dst, self.says[value_checks.whole(says)]))
+        self.recorder.sent.append(
+            (number, self.checked_time(sent), arrival, src, dst, self.contents[value_checks.whole(content)])
+        )
 
-    def fate(self, number: int, fate: str, time: float) -> None:
+    def read_fate(self, number: int, fate: str, time: float) -> None:
         self.recorder.fates[value_checks.whole(number)] = (
             value_checks.one_of(*schema.FATES)(fate),
             value_checks.seconds(time),
         )
 
-    def waits(self, peer: str, factor: float, times: list[float]) -> None:
+    def read_waits(self, peer: str, factor: float, times: list[float]) -> None:
         if len(times) % 2:
             raise ValueError(f"times come in pairs, not {len(times)} of them")
-        found = array("d", value_checks.listed(times))
-        if found:
-            value_checks.seconds(min(found)), value_checks.seconds(max(found))
-        began = found[::2].tolist()
-        if began != sorted(began):
+        pairs = array("d", value_checks.listed(times))
+        if pairs:
+            value_checks.seconds(min(pairs)), value_checks.seconds(max(pairs))
+        starts = pairs[::2].tolist()
+        if starts != sorted(starts):
             raise ValueError("the times of a timer are not in order")
         if not election_timeouts(self.recorder.meta):
             raise ValueError("the header's configuration does not say how long election timeouts are")
-        self.recorder.waits[value_checks.name(peer)] = Waits(value_checks.rate(factor), found)
+        self.recorder.waits[value_checks.name(peer)] = Waits(value_checks.rate(factor), pairs)
 
-    def end(self, *counts: Any) -> None:
+    def read_end(self, *counts: Any) -> None:
         if len(counts) != (5 if self.version == 2 else 4):
             raise ValueError(f"version {self.version} has no such last line")
-        self.ended = list(counts)
+        self.totals = list(counts)
 
-    def check(self, said: list[Any]) -> None:
-        """Compare the counts in the last line with what was read."""
-        there = self.recorder
-        old = said.pop(3) if self.version < 3 else None  # the digest
-        found = [len(there.rows), len(there.sent), len(there.fates)]
-        if found != said[:3]:
-            self.refuse(f"{said[:3]} rows, messages and fates were written, {found} are there: lines are missing")
-        if [count_waits(there)] != (said[3:] or [0]):
-            self.refuse(f"{said[3]} times of timers were written, {count_waits(there)} are there: lines are missing")
-        if old is not None and digest(there) != old:
+    def finish(self, totals: list[Any]) -> None:
+        """Compares the values of the "end" line with what was read, and translates a run of an old version."""
+        recorder = self.recorder
+        written, written_waits = totals[:3], totals[3:]
+        written_digest = written_waits.pop(0) if self.version < 3 else None
+        counts, waits = [len(recorder.rows), len(recorder.sent), len(recorder.fates)], _count_waits(recorder)
+        if counts != written:
+            self.refuse(f"{written} rows, messages and fates were written, {counts} are there: lines are missing")
+        if [waits] != (written_waits or [0]):  # version 1 has no timers
+            self.refuse(f"{written_waits[0]} times of timers were written, {waits} are there: lines are missing")
+        if written_digest is not None and digest(recorder) != written_digest:
             self.refuse("the digest differs: the file was changed after it was saved, or is damaged")
         if self.version < 4:
-            translate(there)
+            translate(recorder)
 
 
-def _constant(name: str) -> NoReturn:
+def _refuse_constant(name: str) -> NoReturn:
     raise ValueError(f"{name} is not JSON")
 
 
-_parse = json.JSONDecoder(parse_constant=_constant).decode
+_from_json = json.JSONDecoder(parse_constant=_refuse_constant).decode

@@ -1,5 +1,4 @@
-"""The recorded rows and messages as pandas frames: one function for each method of ``Timeline``, which documents the
-columns."""
+"""Builds the pandas frames of a run. Each method of ``Timeline`` has a function here, and documents its columns."""
 
 from __future__ import annotations
 
@@ -20,11 +19,12 @@ from groupkit.timeline import schema, wide_frame
 from groupkit.timeline.analysis import spans
 from groupkit.timeline.analysis.faults import faults as recorded_faults
 from groupkit.timeline.analysis.majority import event_texts
-from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, Leadership, history_of
+from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, LeaderSpan, periods_of
 from groupkit.timeline.analysis.steps import Steps, committed_steps, log_steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
-from groupkit.timeline.sentences import SAY, reason_code, reason_text, split
+from groupkit.timeline.schema import KIND, PEER, TIME, rows_of_kind
+from groupkit.timeline.sentences import SENTENCES, partition_text, reason_code, reason_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording
@@ -36,9 +36,9 @@ def events(run: Recording) -> pd.DataFrame:
     rows = run.recorder.rows
     return pd.DataFrame(
         {
-            "time": floats([row[0] for row in rows]),
-            "kind": category([row[1] for row in rows], tuple(SAY)),
-            "peer": category([row[2] for row in rows], run.peers),
+            "time": floats([row[TIME] for row in rows]),
+            "kind": category([row[KIND] for row in rows], tuple(SENTENCES)),
+            "peer": category([row[PEER] for row in rows], run.peers),
             "text": texts(event_texts(run)),
         }
     )
@@ -59,101 +59,159 @@ def _wide(run: Recording, lines: dict[str, Steps], corners: bool, every: float |
 
 
 def roles(run: Recording) -> pd.DataFrame:
-    found = spans.role_spans(run.recorder.rows, run.end)
-    peer, role, term, start, end, still = columns(found, *spans.RoleSpan._fields)
-    named = {"peer": category(peer, run.peers), "role": category(role, schema.ROLES), "term": ints(term)}
-    return _if_terms(run, pd.DataFrame({**named, **_span(start, end), "open": bools(still)}), "term")
+    role_spans = spans.role_spans(run.recorder.rows, run.end)
+    peer, role, term, start, end, is_open = columns(role_spans, *spans.RoleSpan._fields)
+    frame = pd.DataFrame(
+        {
+            "peer": category(peer, run.peers),
+            "role": category(role, schema.ROLES),
+            "term": ints(term),
+            **_span_columns(start, end),
+            "open": bools(is_open),
+        }
+    )
+    return _drop_unless_terms(run, frame, "term")
 
 
 def leadership(run: Recording) -> pd.DataFrame:
-    found = history_of(run.recorder).leaderships(run.end)
-    leader, term, start, end, still, most = columns(found, *Leadership._fields)
-    named = {"leader": category(leader, run.peers), **_places(run, leader), "term": ints(term)}
-    frame = pd.DataFrame({**named, **_span(start, end), "open": bools(still), "followers_max": ints(most)})
-    return _if_terms(run, frame, "term")
+    leaderships = periods_of(run.recorder).leaderships(run.end)
+    leader, term, start, end, is_open, followers_max = columns(leaderships, *LeaderSpan._fields)
+    frame = pd.DataFrame(
+        {
+            "leader": category(leader, run.peers),
+            **_place_column(run, leader),
+            "term": ints(term),
+            **_span_columns(start, end),
+            "open": bools(is_open),
+            "followers_max": ints(followers_max),
+        }
+    )
+    return _drop_unless_terms(run, frame, "term")
 
 
 def elections(run: Recording) -> pd.DataFrame:
-    found = history_of(run.recorder).elections(run.end)
-    peer, term, pre, start, end, yes, no, outcome, why = columns(found, *Election._fields)
-    named = {"peer": category(peer, run.peers), "term": ints(term), "pre": bools(pre)}
-    votes = {"votes_for": ints(yes), "votes_against": ints(no), "outcome": category(outcome, ELECTION_OUTCOMES)}
-    return pd.DataFrame({**named, **_span(start, end), **votes, "why": reasons(why), "reason": codes(why)})
+    held = periods_of(run.recorder).elections(run.end)
+    peer, term, pre_vote, start, end, votes_for, votes_against, outcome, reason = columns(held, *Election._fields)
+    return pd.DataFrame(
+        {
+            "peer": category(peer, run.peers),
+            "term": ints(term),
+            "pre": bools(pre_vote),
+            **_span_columns(start, end),
+            "votes_for": ints(votes_for),
+            "votes_against": ints(votes_against),
+            "outcome": category(outcome, ELECTION_OUTCOMES),
+            "why": reasons(reason),
+            "reason": codes(reason),
+        }
+    )
 
 
 def votes(run: Recording) -> pd.DataFrame:
     rows = []
     for row in run.recorder.rows:
-        if row[1] == "vote":
+        if row[KIND] == "vote":
             rows.append(row)
-        elif row[1] == "election":  # a candidate votes for itself
-            rows.append((row[0], "vote", row[2], row[2], row[3], row[4], True, ""))
-    time, _, voter, candidate, term, pre, granted, why = _unzip(rows, 8)
+        elif row[KIND] == "election":  # a candidate votes for itself
+            time, _, peer, term, pre_vote, _ = row
+            rows.append((time, "vote", peer, peer, term, pre_vote, True, ""))
+    time, _, voter, candidate, term, pre_vote, granted, reason = _unzip(rows, 8)
     return pd.DataFrame(
         {
             "time": floats(time),
             "term": ints(term),
-            "pre": bools(pre),
+            "pre": bools(pre_vote),
             "candidate": category(candidate, run.peers),
             "voter": category(voter, run.peers),
             "granted": bools(granted),
-            "reason": codes(why),
-            "why": reasons(why),
+            "reason": codes(reason),
+            "why": reasons(reason),
         }
     )
 
 
 def voters(run: Recording) -> pd.DataFrame:
-    found = spans.voter_spans(run.recorder.rows, run.recorder.meta.get("voters") or (), run.end)
-    peer, now, before, start, end, still = columns(found, *spans.VoterSpan._fields)
-    named = {"peer": category(peer, run.peers), "voters": texts(now), "before": texts(before)}
-    return pd.DataFrame({**named, **_span(start, end), "open": bools(still)})
+    voter_spans = spans.voter_spans(run.recorder.rows, run.recorder.meta.get("voters") or (), run.end)
+    peer, names, old_names, start, end, is_open = columns(voter_spans, *spans.VoterSpan._fields)
+    return pd.DataFrame(
+        {
+            "peer": category(peer, run.peers),
+            "voters": texts(names),
+            "before": texts(old_names),
+            **_span_columns(start, end),
+            "open": bools(is_open),
+        }
+    )
 
 
 def bonds(run: Recording) -> pd.DataFrame:
-    found = spans.bond_spans(run.recorder.rows, run.end)
-    a, b, start, end, still, reason = columns(found, *spans.BondSpan._fields)
-    named = {"a": category(a, run.peers), "b": category(b, run.peers)}
+    a, b, start, end, is_open, reason = columns(spans.bond_spans(run.recorder.rows, run.end), *spans.BondSpan._fields)
     return pd.DataFrame(
-        {**named, **_span(start, end), "open": bools(still), "reason": reasons(reason), "code": codes(reason)}
+        {
+            "a": category(a, run.peers),
+            "b": category(b, run.peers),
+            **_span_columns(start, end),
+            "open": bools(is_open),
+            "reason": reasons(reason),
+            "code": codes(reason),
+        }
     )
 
 
 def timers(run: Recording) -> pd.DataFrame:
     time, peer, due, ran_out = columns(timer_settings(run.recorder), *TimerSetting._fields)
-    timeout = floats(due) - floats(time)
-    named = {"time": floats(time), "peer": category(peer, run.peers), "due": floats(due)}
-    return pd.DataFrame({**named, "timeout": timeout, "ran_out": bools(ran_out)})
+    return pd.DataFrame(
+        {
+            "time": floats(time),
+            "peer": category(peer, run.peers),
+            "due": floats(due),
+            "timeout": floats(due) - floats(time),
+            "ran_out": bools(ran_out),
+        }
+    )
 
 
 def faults(run: Recording) -> pd.DataFrame:
-    found = recorded_faults(run.recorder.rows, run.peers, run.end)
-    verb, peer, args, start, end, still = columns(found, "verb", "peer", "args", "start", "end", "open")
-    named = {"time": floats(start), "verb": texts(verb), "peer": category(peer, run.peers)}
-    args_text = texts([split(a) if v == "partition" else ", ".join(map(short_repr, a)) for v, a in zip(verb, args)])
-    return pd.DataFrame({**named, "args": args_text, **_span(start, end), "open": bools(still)})
+    all_faults = recorded_faults(run.recorder.rows, run.peers, run.end)
+    verb, peer, args, start, end, is_open = columns(all_faults, "verb", "peer", "args", "start", "end", "open")
+    return pd.DataFrame(
+        {
+            "time": floats(start),
+            "verb": texts(verb),
+            "peer": category(peer, run.peers),
+            "args": texts(list(map(_arguments_text, verb, args))),
+            **_span_columns(start, end),
+            "open": bools(is_open),
+        }
+    )
+
+
+def _arguments_text(verb: str, args: tuple[Any, ...]) -> str:
+    return partition_text(args) if verb == "partition" else ", ".join(map(short_repr, args))
 
 
 def commands(run: Recording) -> pd.DataFrame:
-    found = spans.submissions(run.recorder.rows)
-    ident, origin, text, count, begun = columns(found, "ident", "origin", "command", "count", "submitted")
-    indexed, done, term, index, outcome, why = columns(found, "indexed", "committed", "term", "index", "outcome", "why")
+    progress = spans.submissions(run.recorder.rows)
+    ident, origin, text, count, submitted = columns(progress, "ident", "origin", "command", "count", "submitted")
+    indexed, committed_at, term, index, outcome, reason = columns(
+        progress, "indexed", "committed", "term", "index", "outcome", "why"
+    )
     return pd.DataFrame(
         {
             "ident": ints(ident),
             "origin": category(origin, run.peers),
-            **_places(run, origin),
+            **_place_column(run, origin),
             "command": texts(text),
             "count": ints(count),
-            "submitted": floats(begun),
+            "submitted": floats(submitted),
             "indexed": floats(indexed),
-            "committed": floats(done),
+            "committed": floats(committed_at),
             "term": ints(term),
             "index": ints(index),
-            "latency": floats(done) - floats(begun),
+            "latency": floats(committed_at) - floats(submitted),
             "outcome": category(outcome, spans.COMMAND_OUTCOMES),
-            "why": reasons(why),
-            "reason": codes(why),
+            "why": reasons(reason),
+            "reason": codes(reason),
         }
     )
 
@@ -161,145 +219,163 @@ def commands(run: Recording) -> pd.DataFrame:
 def messages(run: Recording, details: bool) -> pd.DataFrame:
     number, sent, arrival, src, dst, message = _unzip(run.recorder.sent, 6)
     kind, term, entries = _outlines(message)
-    numbers, arrived = ints(number), floats(arrival)
-    fates = run.recorder.fates
-    names = list(FATES) + sorted({what for what, _ in fates.values()}.difference(FATES))
-    fate = np.where(arrived <= run.end, FATES.index("delivered"), FATES.index("on its way")).astype(np.int32)
-    marked = ints(list(fates))
-    place = np.minimum(np.searchsorted(numbers, marked), max(0, len(numbers) - 1))
-    kept = numbers[place] == marked if len(numbers) else np.zeros(len(marked), bool)
-    fate[place[kept]] = np.array([names.index(what) for what, _ in fates.values()], np.int32)[kept]
-    there = (fate == names.index("delivered")) | (fate == names.index("duplicate"))
+    numbers, arrivals = ints(number), floats(arrival)
+    fate = _fates(run, numbers, arrivals)
+    has_arrived = fate.isin(["delivered", "duplicate"]) & (arrivals <= run.end)
     frame = pd.DataFrame(
         {
             "number": numbers,
             "sent": floats(sent),
-            "arrived": np.where(there & (arrived <= run.end), arrived, np.nan),
+            "arrived": np.where(has_arrived, arrivals, np.nan),
             "src": category(src, run.peers),
             "dst": category(dst, run.peers),
             "kind": category(kind, RAFT_MESSAGES),
             "term": ints(term),
             "entries": ints(entries),
-            "fate": coded(fate, names),
+            "fate": fate,
         }
     )
     for name, column in recorded(run.recorder).text_columns(message).items():
         frame[name] = texts(column)
-    frame = _if_terms(run, frame, "term", "entries")
-    return pd.concat([frame, _fields(run, frame)], axis=1) if details else frame
+    frame = _drop_unless_terms(run, frame, "term", "entries")
+    return pd.concat([frame, _field_columns(run, frame)], axis=1) if details else frame
 
 
-def _fields(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:
-    """A column for each field of the messages; missing where a message has no such field."""
-    fields = recorded(run.recorder).fields
-    found: dict[str, list[Any]] = defaultdict(lambda: [None] * len(frame))
-    for place, (*_, message) in enumerate(run.recorder.messages):
-        for name, value in fields(message).items():
-            found[name][place] = value
-    taken = {name: f"{name}_" if name in frame else name for name in found}
-    columns = {taken[name]: pd.Series(found[name], dtype=object) for name in sorted(found)}
-    return pd.DataFrame(columns, index=frame.index).convert_dtypes()
+def _fates(run: Recording, numbers: npt.NDArray[np.int64], arrivals: npt.NDArray[np.float64]) -> pd.Categorical:
+    """Returns the column ``fate``. The recorder has a fate only for a message that was not simply delivered."""
+    recorded_fates = [fate for fate, _ in run.recorder.fates.values()]
+    names = list(FATES) + sorted(set(recorded_fates).difference(FATES))
+    fate_codes = np.where(arrivals <= run.end, FATES.index("delivered"), FATES.index("on its way")).astype(np.int32)
+    if len(numbers):
+        with_fate = ints(list(run.recorder.fates))
+        positions = np.minimum(np.searchsorted(numbers, with_fate), len(numbers) - 1)
+        in_frame = numbers[positions] == with_fate
+        fate_codes[positions[in_frame]] = np.array([names.index(fate) for fate in recorded_fates], np.int32)[in_frame]
+    return coded(fate_codes, names)
+
+
+def _field_columns(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:
+    """Returns a column for each field of the messages. A value is missing where a message has no such field."""
+    fields_of = recorded(run.recorder).fields
+    values: dict[str, list[Any]] = defaultdict(lambda: [None] * len(frame))
+    for position, (*_, message) in enumerate(run.recorder.messages):
+        for field, value in fields_of(message).items():
+            values[field][position] = value
+    series = {_free_name(field, frame): pd.Series(values[field], dtype=object) for field in sorted(values)}
+    return pd.DataFrame(series, index=frame.index).convert_dtypes()
 
 
 def states(run: Recording) -> pd.DataFrame:
-    rows = [row for row in run.recorder.rows if row[1] == "values"]
-    values = [dict(row[3]) for row in rows]
-    frame = pd.DataFrame({"time": floats([row[0] for row in rows]), "peer": category([r[2] for r in rows], run.peers)})
-    for name in dict.fromkeys(name for shown in values for name in shown):
-        column = pd.Series([shown.get(name) for shown in values], dtype=object)
-        numbers = set(map(type, column)) <= {int, float, bool}
-        frame[f"{name}_" if name in frame else name] = column.infer_objects() if numbers else column
+    time, _, peer, values = _unzip(rows_of_kind(run.recorder.rows, "values"), 4)
+    snapshots = [dict(pairs) for pairs in values]
+    frame = pd.DataFrame({"time": floats(time), "peer": category(peer, run.peers)})
+    for attribute in dict.fromkeys(name for snapshot in snapshots for name in snapshot):
+        column = pd.Series([snapshot.get(attribute) for snapshot in snapshots], dtype=object)
+        is_numeric = set(map(type, column)) <= {int, float, bool}
+        frame[_free_name(attribute, frame)] = column.infer_objects() if is_numeric else column
     return frame
 
 
+def _free_name(name: str, frame: pd.DataFrame) -> str:
+    """Returns the name for a new column, with an underscore if the frame has such a column already."""
+    return f"{name}_" if name in frame else name
+
+
 def _outlines(messages: Iterable[Any]) -> tuple[list[str], list[int], list[int]]:
-    """Kinds, terms and numbers of entries of messages as recorded: flat, or objects."""
+    """Returns the kind, the term and the number of entries of each message, as three lists.
+
+    The recorder keeps frequent messages as tuples (``flat`` in ``raft/messages.py``). To unpack them would be slow.
+    """
     kinds: list[str] = []
     terms: list[int] = []
     counts: list[int] = []
     for message in messages:
-        if type(message) is tuple:
-            kind, term = message[0], message[1]
-            entries = message[4] if kind == "append" else 0
-            if kind == "append" and not entries:
-                kind = "heartbeat"
+        if type(message) is not tuple:
+            kind, term, entries = kind_of(message), message.term, carried(message)
+        elif message[0] == "append":
+            _, term, _, _, entries, _, _ = message
+            kind = "append" if entries else "heartbeat"
         else:
-            kind, term = kind_of(message), message.term
-            entries = carried(message)
+            kind, term = message[:2]
+            entries = 0
         kinds.append(kind)
         terms.append(term)
         counts.append(entries)
     return kinds, terms, counts
 
 
-def _unzip(items: Sequence[tuple[Any, ...]], width: int) -> Iterable[Sequence[Any]]:
-    return zip(*items) if items else repeat((), width)
+def _unzip(tuples: Sequence[tuple[Any, ...]], width: int) -> Iterable[Sequence[Any]]:
+    """Returns the ``width`` columns of the tuples, also if there are no tuples."""
+    return zip(*tuples) if tuples else repeat((), width)
 
 
 # Columns
 
 
-def _places(run: Recording, peers: Iterable[str]) -> dict[str, Any]:
-    """The column ``place``: where each of ``peers`` is. Without places there is none."""
+def _place_column(run: Recording, peers: Iterable[str]) -> dict[str, Any]:
+    """Returns the column ``place``, which says where each of ``peers`` is; nothing if the run has no places."""
     built = Latencies.of_run(run.meta)
-    found = {"place": category([built.places.get(str(peer)) for peer in peers], tuple(built.groups()))}
-    return found if built.places else {}
+    if not built.places:
+        return {}
+    return {"place": category([built.places.get(str(peer)) for peer in peers], tuple(built.groups()))}
 
 
-def _if_terms(run: Recording, frame: pd.DataFrame, *names: str) -> pd.DataFrame:
-    """The frame keeps these columns only if the protocol of the run has terms."""
-    terms = (row[1] == "state" and row[4] is not None for row in run.recorder.rows)
-    return frame if "term" in recorded(run.recorder).certain or any(terms) else frame.drop(columns=list(names))
+def _drop_unless_terms(run: Recording, frame: pd.DataFrame, *names: str) -> pd.DataFrame:
+    """Returns the frame, without the columns ``names`` if the protocol of the run has no terms."""
+    if "term" in recorded(run.recorder).certain:
+        return frame
+    has_terms = any(term is not None for _, _, _, _, term, _ in rows_of_kind(run.recorder.rows, "state"))
+    return frame if has_terms else frame.drop(columns=list(names))
 
 
-def category(values: Sequence[Any], known: Sequence[str]) -> pd.Categorical:
-    """``values`` as a categorical of the ``known`` ones, and of others that turn up; None is missing."""
-    names = list(known) + sorted(set(values).difference(known, (None,)))
+def category(values: Sequence[Any], usual: Sequence[str]) -> pd.Categorical:
+    """Returns a categorical column. Its categories are ``usual``, then the other values. None is missing."""
+    names = list(usual) + sorted(set(values).difference(usual, (None,)))
     codes: dict[Any, int] = {name: code for code, name in enumerate(names)}
     codes[None] = -1
     return coded(np.fromiter(map(codes.__getitem__, values), np.int32, len(values)), names)
 
 
 def coded(codes: npt.NDArray[np.int32], names: Sequence[str]) -> pd.Categorical:
-    """The categorical whose values are ``names[code]``; -1 is missing."""
+    """Returns the categorical column whose values are ``names[code]``. The code -1 is missing."""
     return pd.Categorical.from_codes(codes, categories=pd.Index(list(names), dtype="str"))
 
 
 def floats(values: Sequence[float | None]) -> npt.NDArray[np.float64]:
-    """Seconds; None is NaN."""
+    """Returns a column of seconds. None is NaN."""
     return np.array(values, dtype=np.float64)
 
 
 def ints(values: Sequence[int]) -> npt.NDArray[np.int64]:
-    """Indexes, terms and counts."""
+    """Returns a column of indexes, terms or counts."""
     return np.array(values, dtype=np.int64)
 
 
 def bools(values: Sequence[bool]) -> npt.NDArray[np.bool_]:
-    """Yes and no."""
+    """Returns a column of true and false."""
     return np.array(values, dtype=np.bool_)
 
 
 def texts(values: Sequence[str]) -> pd.Series[Any]:
-    """Sentences and other text."""
+    """Returns a column of text."""
     return pd.Series(values, dtype="str")
 
 
 def reasons(values: Sequence[Reason | str]) -> pd.Series[Any]:
-    """Reasons as sentences."""
+    """Returns a column with the sentence of each reason."""
     return texts([reason_text(value) for value in values])
 
 
 def codes(values: Sequence[Reason | str]) -> pd.Series[Any]:
-    """Reasons as codes."""
+    """Returns a column with the code of each reason."""
     return texts([reason_code(value) for value in values])
 
 
-def columns(items: Sequence[Any], *names: str) -> list[list[Any]]:
-    """The attributes ``names`` of all ``items``, a list each."""
-    return [list(map(attrgetter(name), items)) for name in names]
+def columns(records: Sequence[Any], *names: str) -> list[list[Any]]:
+    """Returns a list for each attribute in ``names``, with the values of all ``records``."""
+    return [list(map(attrgetter(name), records)) for name in names]
 
 
-def _span(start: Sequence[float], end: Sequence[float]) -> dict[str, npt.NDArray[np.float64]]:
-    begin, stop = floats(start), floats(end)
-    return {"start": begin, "end": stop, "duration": stop - begin}
+def _span_columns(start: Sequence[float], end: Sequence[float]) -> dict[str, npt.NDArray[np.float64]]:
+    starts, ends = floats(start), floats(end)
+    return {"start": starts, "end": ends, "duration": ends - starts}

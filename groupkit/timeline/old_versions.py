@@ -1,4 +1,4 @@
-"""Translates runs that earlier versions recorded: reasons in English, and calls of ``partition``."""
+"""Translates runs that earlier versions recorded: reasons in English, and the arguments of ``partition``."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
 
 def translate(recorder: Recorder) -> None:
-    """Bring a recorded run into the form of today. What has it already stays as it is."""
-    recorder.rows[:] = map(_row, recorder.rows)
-    recorder.inputs[:] = map(_input, recorder.inputs)
+    """Converts a recorded run to the present form, in place. What is in that form already stays as it is."""
+    recorder.rows[:] = map(_translated_row, recorder.rows)
+    recorder.inputs[:] = map(_translated_input, recorder.inputs)
     for *_, message in recorder.sent:
         if type(message) is SavedMessage:
             if type(message.payload.get("reason")) is str:
@@ -38,26 +38,27 @@ class OldRecorder(Recorder):
         translate(self)
 
 
-def _row(row: Row) -> Row:
-    place = PLACE_OF_REASON.get(row[1])
-    if row[1:4:2] == ("fault", "kill") and row[4] and type(row[4][0]) is str:
-        return *row[:4], (early_reason(row[4][0]),)
-    if place is not None and type(row[place]) is str:
-        return *row[:place], early_reason(row[place]), *row[place + 1 :]
+def _translated_row(row: Row) -> Row:
+    match row:
+        case (time, "fault", peer, "kill", (str() as text,)):
+            return time, "fault", peer, "kill", (early_reason(text),)
+        case (_, kind, *_, str() as text) if kind in ENDS_WITH_REASON:
+            return *row[:-1], early_reason(text)
     return row
 
 
-def _input(entry: Input) -> Input:
-    events, time, verb, *arguments = entry
-    if verb == "partition" and len(arguments) == 1 and not isinstance(arguments[0][0], str):
-        return events, time, verb, *arguments[0]  # the sides were one argument
-    if verb == "withdraw" and type(arguments[3]) is str:
-        return events, time, verb, *arguments[:3], early_reason(arguments[3])
-    return entry
+def _translated_input(call: Input) -> Input:
+    match call:
+        case (events, time, "partition", sides) if not isinstance(sides[0], str):  # all sides were one argument
+            return events, time, "partition", *sides
+        case (events, time, "withdraw", *request, str() as text) if len(request) == 3:
+            return events, time, "withdraw", *request, early_reason(text)
+    return call
 
+
+ENDS_WITH_REASON = frozenset({"election", "vote", "unseated", "rivals", "bond", "command"})  # kinds of rows
 
 # The reasons as version 0.1.0 worded them. These texts must never change.
-PLACE_OF_REASON = {"election": 5, "vote": 7, "unseated": 4, "rivals": 5, "bond": 5, "command": 5}
 EARLY_REASONS = {  # {n} stands for a number, {} for other text
     "heard nothing from {} for an election timeout": "leader_silent",
     "knows no leader": "no_leader",
@@ -101,11 +102,10 @@ EARLY_REASONS = {  # {n} stands for a number, {} for other text
 
 @cache
 def early_reason(text: str) -> Reason | str:
-    """The code and the values of a reason of version 0.1.0. Text that is not recognised stays as it is."""
-    for known, code in EARLY_REASONS.items():
-        pattern = re.escape(known).replace(r"\{n\}", r"(\d+)").replace(r"\{\}", "(.+)")
-        found = re.fullmatch(pattern, text)
-        if found:
-            numbers = [place == "{n}" for place in re.findall(r"\{n?\}", known)]
-            return code, *[int(value) if number else value for value, number in zip(found.groups(), numbers)]
+    """Returns the code and the values for a reason of version 0.1.0. Text that is not recognised stays as it is."""
+    for template, code in EARLY_REASONS.items():
+        pattern = re.escape(template).replace(r"\{n\}", r"(\d+)").replace(r"\{\}", "(.+)")
+        if matched := re.fullmatch(pattern, text):
+            gaps = re.findall(r"\{n?\}", template)
+            return code, *[int(value) if gap == "{n}" else value for gap, value in zip(gaps, matched.groups())]
     return text

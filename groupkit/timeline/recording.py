@@ -1,4 +1,4 @@
-"""The facts of a recorded run that every picture needs: its peers, its beginning, its end and its rules."""
+"""``Recording``, the base class of ``Timeline``: the peers, start, end and rules of a recorded run."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.incremental import seen_in
+from groupkit.timeline.schema import SENT_AT, TIME
 
 EXCERPT = "excerpt"  # in ``meta``: true if the beginning was left out on purpose, by ``Timeline.last``
 
@@ -18,7 +19,7 @@ class Dropped(NamedTuple):
 
 
 class Recording:
-    """A recorded run. ``Timeline`` adds frames, pictures and files."""
+    """The basic facts of a recorded run. ``Timeline`` adds frames, pictures and files."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
@@ -30,7 +31,7 @@ class Recording:
 
     @property
     def meta(self) -> dict[str, Any]:
-        """What the run was: seed, peers, configuration, rules, quorum, machine. Plain data."""
+        """The settings of the run as plain data: seed, peers, configuration, rules, quorum, machine."""
         return self._recorder.meta
 
     @property
@@ -42,13 +43,13 @@ class Recording:
 
     @property
     def start(self) -> float:
-        """Where the frames begin, in virtual seconds: 0, or later if the oldest rows are left out."""
+        """The time at which the frames begin, in virtual seconds: 0, or later if the oldest rows are left out."""
         rows = self._recorder.rows
-        return float(rows[0][0]) if rows and self._recorder.dropped_rows else 0.0
+        return float(rows[0][TIME]) if rows and self._recorder.dropped_rows else 0.0
 
     @property
     def end(self) -> float:
-        """Where the frames end, in virtual seconds: now, or the end of a run that was loaded."""
+        """The time at which the frames end, in virtual seconds: now, or the end of a run that was loaded."""
         return float(self._recorder.now())
 
     @property
@@ -72,16 +73,16 @@ class Recording:
             parts.append(f"{rows:,} rows, so frames begin at {self.start:.4g} s")
         if messages:
             kept = self._recorder.sent
-            since = f", so messages begin at {kept[0][1]:.4g} s" if kept else ""
+            since = f", so messages begin at {kept[0][SENT_AT]:.4g} s" if kept else ""
             parts.append(f"{messages:,} messages{since}")
         return f"The recorder dropped the oldest {' and '.join(parts)}." if parts else ""
 
 
 def rules_off(meta: dict[str, Any]) -> tuple[str, ...]:
-    """The names of the safety rules that were switched off in this run."""
+    """Returns the names of the safety rules that were switched off in a run."""
     return tuple(name for name, on in (meta.get("rules") or {}).items() if on is False)
 
 
 def rules_note(meta: dict[str, Any]) -> str:
-    """What every picture says about them, ``rules off: pre_vote``; empty if all rules are on."""
+    """Returns the note that every picture shows, such as ``rules off: pre_vote``; "" if all rules are on."""
     return f"rules off: {', '.join(rules_off(meta))}" if rules_off(meta) else ""

@@ -1,15 +1,24 @@
-"""Checks every value that is read from a timeline file, which may come from anybody.
+"""The fields of every kind of recorded row, and the checks of rows, messages and ``meta`` in a timeline file.
 
-A check takes a JSON value and returns the value to record. It raises ``ValueError`` with the value and what is allowed.
+A row is a plain tuple, ``(time, kind, peer, *details)``. The time is in virtual seconds. The peer is None if the row
+is about the whole network. ``ROWS`` names the details of each kind, in their order. docs/recording.md says when each
+kind is written. Read a row with ``match``, or unpack it::
+
+    case (time, "state", peer, role, term, leader):
+
+A pattern of a wrong length matches nothing, so ``tests/timeline/test_row_patterns.py`` compares all patterns with
+``ROWS``. Code that runs for every row of a run tests ``row[KIND]`` first, which is quicker than several patterns.
+
+A file may come from anybody, so each field has a check from ``value_checks.py``. A file with another kind is refused.
 """
 
 from __future__ import annotations
 
 import math
-from typing import Any
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.plain import decode
-from groupkit.timeline.analysis.links import SETTINGS
 from groupkit.timeline.value_checks import (
     Check,
     carried,
@@ -32,70 +41,145 @@ from groupkit.timeline.value_checks import (
     role,
     seconds,
     several,
+    table,
     term,
     text,
+    unchecked,
     whole,
     wrong,
 )
-from groupkit.timeline.verbs import DESCRIPTIONS
+from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS
 
-FATES = ("lost", "cut", "down", "no bond", "dropped", "duplicate")
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Row
+
+TIME: Final = 0  # the first three positions of every row
+KIND: Final = 1
+PEER: Final = 2
+SENT_AT: Final = 1  # the position of the time in a message: (number, sent, arrival, source, destination, message)
+CALLED_AT: Final = 1  # the position of the time in an input: (events before it, time, verb, *arguments)
+
 ROLES = ("follower", "candidate", "leader", "observer", "down")
+FATES = ("lost", "cut", "down", "no bond", "dropped", "duplicate")  # of a message that was not simply delivered
 
+RowFields = dict[str, dict[str, Check]]  # kind of row -> the name and the check of each detail
 
-place = fields(term, whole, whole)  # term, first index, count
-
-
-def link_setting(value: Any) -> tuple[Any, ...]:
-    """The other end of a link, which of its settings, and the new value."""
-    end, what, new = fields(name, one_of(*SETTINGS), lambda new: new)(value)
-    return end, what, range_of_seconds(new) if what == "latency" else seconds(new)
-
-
-# The check of each field of rows, faults and messages. A file with a kind that is not listed here is refused.
-
-ROWS: dict[str, tuple[Check, ...]] = {
-    "join": (text,),
-    "leave": (),
-    "state": (one_of(*ROLES), whole, optional(name)),
-    "election": (whole, flag, reason),
-    "vote": (name, whole, flag, flag, reason),
-    "defeated": (whole, flag, names_as_list),
-    "unseated": (whole, reason),
-    "rivals": (name, whole, reason),
-    "change": (several(name), several(name), optional_reason),
-    "changed": (several(name), several(name)),
-    "transfer": (name, optional_reason),
-    "voters": (several(name), several(name)),
-    "log": (whole, lambda entries: entries, whole, whole),  # files.py has checked the entries
-    "committed": (whole,),
-    "applied": (whole,),
-    "online": (flag,),
-    "bond": (name, flag, reason),
-    "command": (whole, text, lambda info: info),  # see COMMANDS
-    "query": (whole, text, decode),
-    "answer": (whole, decode),
-    "fault": (text, lambda args: args),  # see FAULTS
-    "violation": (text, reason, names, whole, whole),
-    "stall": (seconds,),
-    "pace": (pace,),
-    "print": (text,),
+ROWS: Final[RowFields] = {  # of groupkit's Raft
+    "join": {"group_id": text},
+    "leave": {},
+    "state": {"role": one_of(*ROLES), "term": whole, "leader": optional(name)},
+    "election": {"term": whole, "pre_vote": flag, "reason": reason},
+    "vote": {"candidate": name, "term": whole, "pre_vote": flag, "granted": flag, "reason": reason},
+    "defeated": {"term": whole, "pre_vote": flag, "refused_by": names_as_list},
+    "unseated": {"term": whole, "reason": reason},
+    "rivals": {"rival": name, "term": whole, "reason": reason},
+    # A reason in "change" or "transfer" means that it failed. ``old_voters`` is empty except during a joint change.
+    "change": {"add": names, "remove": names, "reason": optional_reason},
+    "changed": {"voters": names, "old_voters": names},
+    "transfer": {"target": name, "reason": optional_reason},
+    "voters": {"voters": names, "old_voters": names},
+    # The log was cut before ``first_index``. Each entry is (term, command, identity); files.py checks them.
+    "log": {"first_index": whole, "entries": unchecked, "last_term": whole, "last_index": whole},
+    "committed": {"index": whole},
+    "applied": {"index": whole},  # a snapshot has replaced the machine and the log
+    "online": {"is_online": flag},
+    "bond": {"other_peer": name, "is_up": flag, "reason": reason},
+    "command": {"number": whole, "event": text, "info": unchecked},  # see COMMAND_INFO
+    "query": {"number": whole, "consistency": text, "query": decode},
+    "answer": {"number": whole, "result": decode},
+    "fault": {"verb": text, "args": unchecked},  # the verb's ``Description`` lists the arguments
+    "violation": {"property": text, "reason": reason, "peers": names, "index": whole, "term": whole},
+    "stall": {"seconds": seconds},
+    "pace": {"pace": pace},
+    "print": {"text": text},
 }
-NODE_ROWS: dict[str, tuple[Check, ...]] = {  # of users' own protocols
+NODE_ROWS: Final[RowFields] = {  # of users' own protocols
     **{kind: ROWS[kind] for kind in ("log", "fault", "violation", "stall", "pace", "print")},
-    "state": (role, optional(number), optional(name)),
-    "committed": (number,),
-    "values": (several(fields(text, decode)),),
+    "state": {"role": role, "term": optional(number), "leader": optional(name)},
+    "committed": {"index": number},
+    "values": {"values": several(fields(text, decode))},  # (name, value) of each attribute that the node shows
 }
-OF_THE_WORLD = frozenset({"fault", "violation", "stall", "pace"})  # of no peer, or of a peer of any group
-COMMANDS: dict[str, Check] = {
-    "submitted": fields(whole, commands),
-    "indexed": place,
-    "committed": place,
-    **dict.fromkeys(("lost", "unknown", "offline", "reverted"), optional(reason)),
+COMMAND_INFO: Final[RowFields] = {  # event of a "command" row -> the fields of its ``info``
+    "submitted": {"count": whole, "commands": commands},
+    "indexed": {"term": term, "first_index": whole, "count": whole},
+    "committed": {"term": term, "first_index": whole, "count": whole},
 }
-ARGUMENTS: dict[str, Check] = {  # of faults, by the words of a ``Description``
-    **{check.__name__: check for check in (name, text, whole, integer, seconds, rate, reason, link_setting)},
+COMMAND_FAILURES: Final = ("lost", "unknown", "offline", "reverted")  # the other events: ``info`` is a reason, or None
+SHORT_ROWS: Final = {"violation": 2}  # kind -> how many details it has in early files
+NETWORK_KINDS: Final = frozenset({"fault", "violation", "stall", "pace"})  # their peer may be None, or of another group
+
+PICTURE_ROWS: Final = {  # never recorded: pictures add them between the recorded rows
+    "ballot": ("answers",),  # see analysis/ballots.py
+    "reset": ("due",),  # see analysis/timers.py
+    "timer": ("due_and_longest",),
+    "request": ("value",),  # see pictures/feed.py
+}
+
+
+def rows_of_kind(rows: Iterable[Row], kind: str) -> list[Row]:
+    """Returns the rows of one kind, in order."""
+    return [row for row in rows if row[KIND] == kind]
+
+
+# Rows in a file
+
+
+def checked_details(kind: str, peer: str | None, values: tuple[Any, ...], known_rows: RowFields) -> list[Any]:
+    """Checks the values of a row after its time, kind and peer, and returns them as they are recorded.
+
+    ``known_rows`` is ``ROWS`` or ``NODE_ROWS``.
+    """
+    checks = known_rows.get(kind)
+    if checks is None:
+        raise wrong(kind, f"a kind of row: {', '.join(known_rows)}")
+    if len(values) != len(checks) and len(values) != SHORT_ROWS.get(kind):
+        raise ValueError(f"a row of kind {kind} has {len(checks)} values after its peer, not {len(values)}")
+    details = [check(value) for check, value in zip(checks.values(), values)]
+    if kind == "log":
+        first_index, added, _, last_index = details
+        if first_index < 1 or last_index != first_index - 1 + len(added):
+            raise ValueError(
+                f"a log with {len(added)} entries from index {first_index} on cannot end at index {last_index}"
+            )
+    elif kind == "command":
+        submission, event, info = details
+        return [submission, event, _check_for(event, _COMMAND_CHECKS)(info)]
+    elif kind == "fault":
+        verb, args = details
+        return [verb, _check_for(verb, _NETWORK_FAULT_CHECKS if peer is None else _PEER_FAULT_CHECKS)(args)]
+    return details
+
+
+def _check_for(key: str, checks: dict[str, Check]) -> Check:
+    if key not in checks:
+        raise wrong(key, f"one of {', '.join(checks)}")
+    return checks[key]
+
+
+_COMMAND_CHECKS: Final[dict[str, Check]] = {
+    **{event: fields(*info.values()) for event, info in COMMAND_INFO.items()},
+    **dict.fromkeys(COMMAND_FAILURES, optional(reason)),
+}
+
+
+# The arguments of faults
+
+
+def _link_setting(value: Any) -> tuple[Any, ...]:
+    """Checks the arguments of a changed link: its destination, the name of the setting, and the new value."""
+    destination, setting, new = fields(name, one_of(*LINK_SETTINGS), unchecked)(value)
+    return destination, setting, range_of_seconds(new) if setting == "latency" else seconds(new)
+
+
+FAULT_ARGUMENTS: Final[dict[str, Check]] = {  # a word in a ``Description`` (sim/verbs.py) -> its check
+    "name": name,
+    "text": text,
+    "whole": whole,
+    "integer": integer,
+    "seconds": seconds,
+    "rate": rate,
+    "reason": reason,
+    "link_setting": _link_setting,
     "wipe": one_of("wipe"),
     "one_way": one_of("one way"),
     "side": several(name, least=1),
@@ -105,18 +189,26 @@ ARGUMENTS: dict[str, Check] = {  # of faults, by the words of a ``Description``
 }
 
 
-def arguments(words: str) -> Check:
-    """The check of a fault's arguments, as its ``Description`` gives them."""
-    checks = [ARGUMENTS[word.rstrip("?*+!")] for word in words.split()]
+def _arguments_check(words: str) -> Check:
+    """Returns the check for arguments that a ``Description`` gives as words, such as "name one_way?"."""
+    checks = [FAULT_ARGUMENTS[word.rstrip("?*+!")] for word in words.split()]
     if words.endswith(("*", "+", "!")):
         (check,) = checks
         return check if words.endswith("!") else several(check, least=words.count("+"))
     return fields(*checks, least=len(checks) - words.count("?"))
 
 
-FAULTS = {verb: arguments(one.peer_row) for verb, one in DESCRIPTIONS.items() if one.peer_row is not None}
-WORLD_FAULTS = {verb: arguments(one.world_row) for verb, one in DESCRIPTIONS.items() if one.world_row is not None}
-FIELDS: dict[str, Check] = {  # of messages; what is not named here may hold any value
+_PEER_FAULT_CHECKS: Final = {
+    verb: _arguments_check(fault.peer_row) for verb, fault in DESCRIPTIONS.items() if fault.peer_row is not None
+}
+_NETWORK_FAULT_CHECKS: Final = {
+    verb: _arguments_check(fault.world_row) for verb, fault in DESCRIPTIONS.items() if fault.world_row is not None
+}
+
+
+# Messages
+
+MESSAGE_FIELDS: Final[dict[str, Check]] = {  # of groupkit's Raft; other fields may hold any value
     **dict.fromkeys(("abstains", "forced", "granted", "observer", "ok", "pre"), flag),
     **dict.fromkeys(("commit", "count", "first", "index", "last_index", "prev_index", "round", "serial"), whole),
     **dict.fromkeys(("hint_term", "index_term", "last_term", "prev_term"), term),
@@ -128,7 +220,7 @@ FIELDS: dict[str, Check] = {  # of messages; what is not named here may hold any
     "entries": carried,
     "places": several(fields(whole, term, whole)),  # serial, term, index
 }
-NEEDED: dict[str, tuple[str, ...]] = {  # fields that frames and pictures read, by the kind of the message
+REQUIRED_FIELDS: Final = {  # kind of message -> the fields that frames and pictures read
     "append": ("entries",),
     "append_reply": ("ok",),
     "fetched": ("entries",),
@@ -137,51 +229,29 @@ NEEDED: dict[str, tuple[str, ...]] = {  # fields that frames and pictures read, 
 }
 
 
-def details(kind: str, peer: str | None, values: tuple[Any, ...], rows: dict[str, tuple[Check, ...]]) -> list[Any]:
-    """What a row of this ``kind`` says after its time, kind and peer. ``rows``: those that its protocol records."""
-    checks = rows.get(kind)
-    if checks is None:
-        raise wrong(kind, f"a kind of row: {', '.join(rows)}")
-    if len(values) != len(checks) and not (kind == "violation" and len(values) == 2):  # as in early files
-        raise ValueError(f"a row of kind {kind} has {len(checks)} values after its peer, not {len(values)}")
-    found = [check(value) for check, value in zip(checks, values)]
-    if kind == "log":
-        start, added, _, last = found
-        if start < 1 or last != start - 1 + len(added):
-            raise ValueError(f"a log with {len(added)} entries from index {start} on cannot end at index {last}")
-    elif kind == "command":
-        found[2] = _of(COMMANDS, found[1], found[2])
-    elif kind == "fault":
-        found[1] = _of(WORLD_FAULTS if peer is None else FAULTS, found[0], found[1])
-    return found
-
-
-def _of(checks: dict[str, Check], what: str, value: Any) -> Any:
-    if what not in checks:
-        raise wrong(what, f"one of {', '.join(checks)}")
-    return checks[what](value)
-
-
 def node_payload(kind: str, values: dict[str, Any]) -> dict[str, Any]:
-    """The fields of a message of a user's protocol, which may have any names and values."""
+    """Checks and returns the fields of a message of a user's protocol. They may have any names and values."""
     if type(kind) is not str or not kind.isidentifier():
         raise wrong(kind, "a kind of message")
-    return {name: decode(value) for name, value in values.items()}
+    return {field: decode(value) for field, value in values.items()}
 
 
 def raft_payload(kind: str, values: dict[str, Any]) -> dict[str, Any]:
-    """The fields of a message of groupkit's Raft."""
+    """Checks and returns the fields of a message of groupkit's Raft."""
     if type(kind) is not str or not kind.isidentifier() or len(kind) > 40:
         raise wrong(kind, "a kind of message")
-    missing = [name for name in NEEDED.get(kind, ()) if name not in values]
+    missing = [field for field in REQUIRED_FIELDS.get(kind, ()) if field not in values]
     if missing:
         raise ValueError(f"a {kind} message needs the field {missing[0]!r}")
-    return {name: FIELDS.get(name, decode)(value) for name, value in values.items()}
+    return {field: MESSAGE_FIELDS.get(field, decode)(value) for field, value in values.items()}
+
+
+# The facts about a run
 
 
 def meta(value: Any) -> dict[str, Any]:
-    """What the run was: see ``META``. Other plain values are kept, and nothing reads them."""
-    if type(value) is not dict or not _plain(value):
+    """Checks and returns the ``meta`` of a run. Keys that are not in ``META`` are kept, and nothing reads them."""
+    if type(value) is not dict or not _is_plain(value):
         raise wrong(value, "plain data about the run")
     for key, check in META.items():
         if key in value:
@@ -191,49 +261,42 @@ def meta(value: Any) -> dict[str, Any]:
     return value
 
 
-def _plain(value: Any, room: int = 10) -> bool:
-    """Names, numbers and lists and tables of them, at most so many levels deep."""
+def _is_plain(value: Any, levels: int = 10) -> bool:
+    """Whether all numbers in a JSON value are finite, and it is nested at most ``levels`` deep."""
     if isinstance(value, dict):
         value = list(value.values())
     if isinstance(value, list):
-        return room > 0 and all(_plain(one, room - 1) for one in value)
+        return levels > 0 and all(_is_plain(element, levels - 1) for element in value)
     return type(value) is not float or math.isfinite(value)
 
 
-def _settings(value: Any) -> Any:
-    """A group's configuration."""
-    for key in ("election_timeout", "election_timeout_jitter"):  # from which the length of timers is drawn
-        if key in _table(value):
+def _check_config(value: Any) -> None:
+    for key in ("election_timeout", "election_timeout_jitter"):  # pictures compute the length of timers from these
+        if key in table(value):
             seconds(value[key])
 
 
-def _rules(value: Any) -> None:
-    for on in _table(value).values():
-        flag(on)
+def _check_rules(value: Any) -> None:
+    for is_on in table(value).values():
+        flag(is_on)
 
 
-def _table(value: Any) -> dict[str, Any]:
-    if type(value) is dict:
-        return value
-    raise wrong(value, "a table")
-
-
-META: dict[str, Check] = {
+META: Final[dict[str, Check]] = {
     "seed": integer,
     "peers": names,
-    "config": _settings,
-    "rules": _rules,
+    "config": _check_config,
+    "rules": _check_rules,
     "quorum": one_of("members", "bonded"),
     "voters": several(text),
     "machine": text,
     "group": text,
     "latency": range_of_seconds,
     "latencies": several(fields(name, name, seconds, seconds)),
-    "places": lambda places: [(name(place), names(peers)) for place, peers in _table(places).items()],
+    "places": lambda places: [(name(place), names(peers)) for place, peers in table(places).items()],
     "cluster": flag,
     "apps": several(text),
     "origin": several(text),
     "attributes": several(text),
     "protocol": text,
-    "groups": lambda groups: [names(group) for group in _table(groups).values()],
+    "groups": lambda groups: [names(group) for group in table(groups).values()],
 }

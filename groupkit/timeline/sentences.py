@@ -1,4 +1,8 @@
-"""Recorded rows and reasons as English sentences. No other module words them."""
+"""The English sentences for recorded rows and reasons. No other module words them.
+
+Rows hold only codes and values, so a sentence can be changed without changing a digest or a file. ``REASONS`` has the
+text of each reason, and ``SENTENCES`` the function for each kind of row.
+"""
 
 from __future__ import annotations
 
@@ -15,25 +19,21 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 
-Details = tuple[Any, ...]
-
-
 def sentence(row: Row) -> str:
-    """``row`` as a sentence, without its time. A row of an unknown kind is shown as its values."""
+    """Returns a row as a sentence, without its time. A row of an unknown kind is shown as its values."""
     _, kind, peer, *details = row
-    say = SAY.get(kind)
-    if say is None:
+    if kind not in SENTENCES:
         return f"{peer or 'the world'}: {kind} {', '.join(map(short_repr, details))}".rstrip()
-    return say(peer, tuple(details))
+    return SENTENCES[kind](peer, *details)
 
 
 def reason_text(reason: Reason | str) -> str:
-    """``reason`` as text, such as ``("voted", "b", 3)``. Text is returned as it is: old files have it."""
+    """Returns the text of a reason such as ``("voted", "b", 3)``. Old files have text, which is returned as it is."""
     if isinstance(reason, str) or not reason:
         return str(reason or "")
     code, *values = reason
     cause = ""
-    if values[-2:-1] == [AFTER_LOST_WRITES]:
+    if values[-2:-1] == [AFTER_LOST_WRITES]:  # this mark and a peer's name may follow the values of a violation
         cause = f"; before that, {values[-1]} lost acknowledged writes that were not synced"
     try:
         return REASONS[code].format(*values) + cause
@@ -42,7 +42,7 @@ def reason_text(reason: Reason | str) -> str:
 
 
 def reason_code(reason: Reason | str) -> str:
-    """The code of ``reason``, a key of ``REASONS``; "" if there is none."""
+    """Returns the code of a reason, which is a key of ``REASONS``; "" if it has none."""
     return "" if isinstance(reason, str) or not reason else str(reason[0])
 
 
@@ -125,40 +125,68 @@ REASONS: Final[dict[str, str]] = {
     "invariant": "{}",
     "vote_lost": "{} had written term {} and its vote for {}, and reads term {} and {}",
 }
-# "machines_differ", where the rows before it show the cause
+# More exact texts for "machines_differ", if the earlier rows show the cause.
 AFTER_SAME_COMMANDS: Final = (
     "{} has another machine at index {} than {}, after the same commands: {}.apply depends on more than its "
     "command, or query(), snapshot() or restore() changes or loses a part of the state"
 )
+AFTER_SAME_COMMANDS_WITH_VALUES: Final = (
+    "{} has another machine at index {} than {}, after the same commands: {}. A query may have changed it, as reading "
+    "a defaultdict does; or {}.apply depends on more than its command; or snapshot() and restore() lose a part of the "
+    "state"
+)
 AFTER_OTHER_COMMANDS: Final = "{} has another machine at index {} than {}: they applied different commands"
-NEVER_BONDS: Final = frozenset({"not_authorized", "other_key", "other_machine", "other_config"})
+BOND_REFUSALS: Final = frozenset({"not_authorized", "other_key", "other_machine", "other_config"})
+
+
+# Parts of sentences
 
 
 def counted(count: int, noun: str, digits: str = "") -> str:
-    """``1 entry``, ``2 entries``. ``digits``: the format of the number."""
+    """Returns a count with its noun: ``1 entry``, ``2 entries``. ``digits`` is the format of the number."""
     if count == 1:
         return f"{count} {noun}"
-    return f"{count:{digits}} {noun[:-1] + 'ies' if noun.endswith('y') else noun + 's'}"
+    plural = noun[:-1] + "ies" if noun.endswith("y") else noun + "s"
+    return f"{count:{digits}} {plural}"
 
 
-def some(commands: Any, most: int = 3, text: Callable[[Any], str] = short_repr) -> str:
-    """The first few of ``commands`` as text, and how many more there are."""
+def first_few(commands: Any, most: int = 3, text: Callable[[Any], str] = short_repr) -> str:
+    """Returns the first ``most`` commands as text, and how many more there are."""
     shown = ", ".join(map(text, commands[:most]))
     return f"{shown}, … {len(commands) - most} more" if len(commands) > most else shown
 
 
+some = first_few  # TEMPORARY
+
+
 def with_majority(text: str, lost: bool, connected: int, voters: int) -> str:
-    """The sentence ``text`` of a row that has ended the majority of its group, or has brought it back."""
+    """Adds to the sentence ``text`` that the group has lost its majority, or has regained it."""
     count = f"{connected} of {counted(voters, 'voter')} {'is' if connected == 1 else 'are'} running and connected"
     return f"{text}; the majority is lost: only {count}" if lost else f"{text}; the majority is regained: {count}"
+
+
+def change_text(add: Sequence[str], remove: Sequence[str]) -> str:
+    """Returns a change of the voters as text, such as ``add d, remove a``."""
+    return ", ".join(f"{verb} {' '.join(peers)}" for verb, peers in (("add", add), ("remove", remove)) if peers)
+
+
+def partition_text(sides: Sequence[Sequence[str]]) -> str:
+    """Returns the sides of a partition as text, such as ``a b | c``."""
+    return " | ".join(" ".join(side) for side in sides)
 
 
 def _indexes(first: int, count: int) -> str:
     return f"index {first}" if count == 1 else f"indexes {first}–{first + count - 1}"
 
 
-def _state(peer: Any, details: Details) -> str:
-    role, term, leader = details
+def _with_reason(text: str, reason: Reason | str) -> str:
+    return f"{text}: {reason_text(reason)}" if reason else text
+
+
+# The sentence of each kind of row. The arguments are the peer and the details, as ``schema.py`` lists them.
+
+
+def _state(peer: str, role: str, term: int | None, leader: str | None) -> str:
     in_term = "" if term is None else f" in term {term}"
     if role == "leader":
         return f"{peer} leads" if term is None else f"{peer} leads term {term}"
@@ -167,187 +195,207 @@ def _state(peer: Any, details: Details) -> str:
     if role == "down":
         return f"{peer} is down"
     if role not in ("follower", "observer"):  # of a user's protocol, where "peer" stands for no role
-        what = f"{peer} runs{in_term}" if role == "peer" else f"{peer} is {role}{in_term}"
-        return f"{what}, its leader is {leader}" if leader else what
-    what = f"{peer}, an observer," if role == "observer" else str(peer)
-    return f"{what} follows {leader}{in_term}" if leader else f"{what} knows no leader{in_term}"
+        text = f"{peer} runs{in_term}" if role == "peer" else f"{peer} is {role}{in_term}"
+        return f"{text}, its leader is {leader}" if leader else text
+    subject = f"{peer}, an observer," if role == "observer" else str(peer)
+    return f"{subject} follows {leader}{in_term}" if leader else f"{subject} knows no leader{in_term}"
 
 
-def _values(peer: Any, details: Details) -> str:
-    return f"{peer} has {', '.join([f'{name}={short_repr(value, 60)}' for name, value in details[0]])}"
+def _values(peer: str, values: Sequence[tuple[str, Any]]) -> str:
+    return f"{peer} has {', '.join([f'{name}={short_repr(value, 60)}' for name, value in values])}"
 
 
-def _log(peer: Any, details: Details) -> str:
-    start, entries, term, index = details
-    if not entries:
-        return f"{peer}'s log ends at index {index} (term {term}) now" if index else f"{peer}'s log is empty now"
-    return f"{peer} logged {counted(len(entries), 'entry')} at {_indexes(start, len(entries))}, the last of term {term}"
+def _log(peer: str, first_index: int, entries: Sequence[Any], last_term: int, last_index: int) -> str:
+    if entries:
+        indexes = _indexes(first_index, len(entries))
+        return f"{peer} logged {counted(len(entries), 'entry')} at {indexes}, the last of term {last_term}"
+    if last_index:
+        return f"{peer}'s log ends at index {last_index} (term {last_term}) now"
+    return f"{peer}'s log is empty now"
 
 
-def _vote(peer: Any, details: Details) -> str:
-    candidate, term, pre, granted, reason = details
+def _committed(peer: str, index: int) -> str:
+    return f"{peer} knows indexes up to {index} as committed" if index else f"{peer} begins at 0"
+
+
+def _vote(peer: str, candidate: str, term: int, pre_vote: bool, granted: bool, reason: Reason | str) -> str:
     whom = "itself" if candidate == peer else candidate
-    if not granted:
-        what = f"{peer} would not vote for {whom}" if pre else f"{peer} refused {whom}"
+    if granted:
+        text = f"{peer} {'would vote' if pre_vote else 'voted'} for {whom} in term {term}"
     else:
-        what = f"{peer} would vote for {whom} in term {term}" if pre else f"{peer} voted for {whom} in term {term}"
-    return f"{what}: {reason_text(reason)}" if reason else what
+        text = f"{peer} {'would not vote for' if pre_vote else 'refused'} {whom}"
+    return _with_reason(text, reason)
 
 
-def _election(peer: Any, details: Details) -> str:
-    term, pre, why = details
-    what = f"{peer} asks who would vote for it in term {term}" if pre else f"{peer} stands for election in term {term}"
-    return f"{what}: {reason_text(why)}" if why else what
+def _election(peer: str, term: int, pre_vote: bool, reason: Reason | str) -> str:
+    action = "asks who would vote for it" if pre_vote else "stands for election"
+    return _with_reason(f"{peer} {action} in term {term}", reason)
 
 
-def _defeated(peer: Any, details: Details) -> str:
-    term, pre, refused = details
-    what = "would not win an election" if pre else f"cannot win term {term} any more"
-    return f"{peer} {what}: {', '.join(refused)} refused"
+def _defeated(peer: str, term: int, pre_vote: bool, refused_by: Sequence[str]) -> str:
+    outcome = "would not win an election" if pre_vote else f"cannot win term {term} any more"
+    return f"{peer} {outcome}: {', '.join(refused_by)} refused"
 
 
-def change_text(add: Sequence[str], remove: Sequence[str]) -> str:
-    """A change of the voters, such as ``add d, remove a``."""
-    return ", ".join(f"{what} {' '.join(peers)}" for what, peers in (("add", add), ("remove", remove)) if peers)
+def _rivals(peer: str, rival: str, term: int, reason: Reason | str) -> str:
+    return f"{peer} met a rival leader: {reason_text(reason)}; both go on to term {term}"
 
 
-def _change(peer: Any, details: Details) -> str:
-    add, remove, why = details
-    text = change_text(add, remove)
-    if why:
-        return f"{peer} did not change the voters ({text}): {reason_text(why)}"
-    return f"{peer} was asked to change the voters: {text}"
+def _change(peer: str, add: Sequence[str], remove: Sequence[str], reason: Reason | str) -> str:
+    change = change_text(add, remove)
+    if reason:
+        return f"{peer} did not change the voters ({change}): {reason_text(reason)}"
+    return f"{peer} was asked to change the voters: {change}"
 
 
-def _changed(peer: Any, details: Details) -> str:
-    now, before = details
-    if before:
-        return f"a majority of {' '.join(before)} and one of {' '.join(now)} must agree now"
-    return f"the voters are {' '.join(now)} now"
+def _changed(peer: str, voters: Sequence[str], old_voters: Sequence[str]) -> str:
+    if old_voters:
+        return f"a majority of {' '.join(old_voters)} and one of {' '.join(voters)} must agree now"
+    return f"the voters are {' '.join(voters)} now"
 
 
-def _transfer(peer: Any, details: Details) -> str:
-    target, why = details
-    return f"{peer} continues as leader: {reason_text(why)}" if why else f"{peer} hands its leadership over to {target}"
+def _transfer(peer: str, target: str, reason: Reason | str) -> str:
+    if reason:
+        return f"{peer} continues as leader: {reason_text(reason)}"
+    return f"{peer} hands its leadership over to {target}"
 
 
-def _voters(peer: Any, details: Details) -> str:
-    now, before = details
-    both = f"both {' '.join(before)} and {' '.join(now)}" if before else " ".join(now)
-    return f"{peer} counts the votes of {both}"
+def _voters(peer: str, voters: Sequence[str], old_voters: Sequence[str]) -> str:
+    if old_voters:
+        return f"{peer} counts the votes of both {' '.join(old_voters)} and {' '.join(voters)}"
+    return f"{peer} counts the votes of {' '.join(voters)}"
 
 
-def _bond(peer: Any, details: Details) -> str:
-    other, up, reason = details
-    never = bool(reason) and reason[0] in NEVER_BONDS
-    lost = f"{peer} does not bond with {other}" if never else f"{peer} lost its bond with {other}"
-    what = f"{peer} is bonded with {other}" if up else lost
-    return f"{what}: {reason_text(reason)}" if reason else what
+def _bond(peer: str, other_peer: str, is_up: bool, reason: Reason | str) -> str:
+    if is_up:
+        text = f"{peer} is bonded with {other_peer}"
+    elif reason_code(reason) in BOND_REFUSALS:
+        text = f"{peer} does not bond with {other_peer}"
+    else:
+        text = f"{peer} lost its bond with {other_peer}"
+    return _with_reason(text, reason)
 
 
-def _command(peer: Any, details: Details) -> str:
-    _, what, info = details
-    if what == "submitted":
+def _command(peer: str, number: int, event: str, info: Any) -> str:
+    if event == "submitted":
         count, commands = info
-        return f"{peer} was given {counted(count, 'command')}: {some(commands)}"
-    if what == "indexed" or what == "committed":
-        term, first, count = info
-        done = "has" if what == "indexed" else "knows as committed"
-        return f"{peer} {done} its {counted(count, 'command')} at {_indexes(first, count)} of term {term}"
-    says = {
+        return f"{peer} was given {counted(count, 'command')}: {first_few(commands)}"
+    if event in ("indexed", "committed"):
+        term, first_index, count = info
+        verb = "has" if event == "indexed" else "knows as committed"
+        return f"{peer} {verb} its {counted(count, 'command')} at {_indexes(first_index, count)} of term {term}"
+    failures = {
         "lost": f"{peer}'s commands are lost",
         "unknown": f"{peer} does not know what became of its commands",
         "offline": f"{peer}'s commands have reached no leader",
         "reverted": f"{peer}'s commands were acknowledged, and are lost now",
     }
-    return f"{says[what]}: {reason_text(info)}" if what in says else f"{peer}'s commands: {what} {short_repr(info)}"
+    if event in failures:
+        return f"{failures[event]}: {reason_text(info)}"
+    return f"{peer}'s commands: {event} {short_repr(info)}"
 
 
-def _fault(peer: Any, details: Details) -> str:
-    verb, args = details[0], tuple(details[1])
-    plain = {
-        "add_peer": "was added",
-        "freeze": "was frozen",
-        "thaw": "goes on",
-        "mend_disk": "has a disk that works again",
-        "isolate": "was cut from everybody",
-        "timeout_now": "was told to stand for election at once",
-    }
-    if verb in plain:
-        return f"{peer} {plain[verb]}"
-    if verb == "kill":
-        return f"{peer} was killed{f': {reason_text(args[0])}' if args else ''}"
-    if verb == "fail_disk":
-        return f"{peer}'s disk is full" + (f" after {args[0]} more write{'s'[: args[0] != 1]}" if args[0] else "")
-    if verb == "restart":
-        return f"{peer} was restarted{' with an empty disk' if args else ''}"
-    if verb == "cut":
-        return (
-            f"the link from {peer} to {args[0]} was cut" if args[1:] else f"the links of {peer} and {args[0]} were cut"
-        )
-    if verb == "heal":
-        return f"the links of {peer} and {args[0]} were healed" if args else "all links were healed"
-    if verb == "partition":
-        return f"the network was split: {split(args)}"
-    if verb == "drift":
-        return f"{peer}'s clock runs at rate {args[0]:g} now"
-    if verb == "link":
-        return f"the {args[1]} from {peer} to {args[0]} is {short_repr(args[2])} now"
-    if verb in _FAULTS:
-        return _FAULTS[verb](peer, args)
-    if verb == "set_latency":
-        return f"the latency of all links is {short_repr(args) if args else 'as it was built'} now"
-    if verb in ("align_timers", "spread_timers"):
-        return _timers(verb, args)
-    if verb == "random_faults":
-        return f"random faults begin, drawn from seed {args[0]}"
-    if verb == "end_random_faults":
-        return f"random faults end; {_repaired(args)}"
-    if verb in ("drop", "undrop"):
-        return f"messages are {'no longer ' if verb == 'undrop' else ''}dropped by the rule {args[0]}"
-    return f"{verb} {', '.join(map(short_repr, (peer, *args) if peer is not None else args))}".rstrip()
+def _fault(peer: str | None, verb: str, args: Sequence[Any]) -> str:
+    """Returns the sentence of a fault or a repair. A verb without a sentence is shown with its arguments."""
+    values = args if peer is None else (peer, *args)
+    return (
+        _peer_fault(peer, verb, args)
+        or _network_fault(peer, verb, args)
+        or f"{verb} {', '.join(map(short_repr, values))}".rstrip()
+    )
 
 
-def _timers(verb: str, args: Details) -> str:
-    if verb == "align_timers":
-        names = ", ".join(name for name, _ in args)
-        return f"the election timers of {names} were aligned: they run out at {args[0][1]:.4g} s"
-    told = ", ".join(f"{name} at {due:.4g} s" for name, due in args)
-    return f"the election timers were spread: {told}"
+def _peer_fault(peer: str | None, verb: str, args: Sequence[Any]) -> str:
+    """Returns the sentence for a verb about a peer, its timers or its disk; "" for other verbs."""
+    match verb, args:
+        case "add_peer", _:
+            return f"{peer} was added"
+        case "kill", ():
+            return f"{peer} was killed"
+        case "kill", (reason,):
+            return f"{peer} was killed: {reason_text(reason)}"
+        case "restart", wiped:
+            return f"{peer} was restarted{' with an empty disk' if wiped else ''}"
+        case "freeze", _:
+            return f"{peer} was frozen"
+        case "thaw", _:
+            return f"{peer} goes on"
+        case "drift", (rate,):
+            return f"{peer}'s clock runs at rate {rate:g} now"
+        case "timeout_now", _:
+            return f"{peer} was told to stand for election at once"
+        case "align_timers", ((_, due), *_):
+            names = ", ".join(name for name, _ in args)
+            return f"the election timers of {names} were aligned: they run out at {due:.4g} s"
+        case "spread_timers", _:
+            timers = ", ".join(f"{name} at {due:.4g} s" for name, due in args)
+            return f"the election timers were spread: {timers}"
+        case "fail_disk", (writes,):
+            return f"{peer}'s disk is full" + (f" after {counted(writes, 'more write')}" if writes else "")
+        case "slow_disk", (seconds,):
+            return f"{peer}'s disk takes {seconds:g} s for a write now"
+        case "unsynced_disk", (seconds,):
+            return f"{peer}'s disk acknowledges writes {seconds:g} s before it syncs them now"
+        case "lose_writes", (count,):
+            return f"{peer} lost {counted(count, 'acknowledged write')} that its disk had not synced"
+        case "mend_disk", _:
+            return f"{peer} has a disk that works again"
+    return ""
 
 
-_FAULTS: dict[str, Callable[[Any, Details], str]] = {
-    "slow_disk": lambda peer, a: f"{peer}'s disk takes {a[0]:g} s for a write now",
-    "unsynced_disk": lambda peer, a: f"{peer}'s disk acknowledges writes {a[0]:g} s before it syncs them now",
-    "lose_writes": lambda peer, a: f"{peer} lost {counted(a[0], 'acknowledged write')} that its disk had not synced",
-    "drop_message": lambda src, a: f"the {a[1]} from {src} to {a[0]} was dropped on its way (message {a[2]})",
-    "delay_message": lambda src, a: f"the {a[1]} from {src} to {a[0]} comes {a[3]:g} s later (message {a[2]})",
-    "duplicate_message": lambda src, a: f"the {a[1]} from {src} to {a[0]} comes twice (message {a[2]}, copy {a[3]})",
-}
+def _network_fault(peer: str | None, verb: str, args: Sequence[Any]) -> str:
+    """Returns the sentence for a verb about links, messages or random faults; "" for other verbs."""
+    match verb, args:
+        case "isolate", _:
+            return f"{peer} was cut from everybody"
+        case "cut", (other,):
+            return f"the links of {peer} and {other} were cut"
+        case "cut", (destination, _):
+            return f"the link from {peer} to {destination} was cut"
+        case "partition", sides:
+            return f"the network was split: {partition_text(sides)}"
+        case "heal", ():
+            return "all links were healed"
+        case "heal", (other,):
+            return f"the links of {peer} and {other} were healed"
+        case "link", (destination, setting, value):
+            return f"the {setting} from {peer} to {destination} is {short_repr(value)} now"
+        case "set_latency", latency:
+            return f"the latency of all links is {short_repr(tuple(latency)) if latency else 'as it was built'} now"
+        case "drop", (rule, _):
+            return f"messages are dropped by the rule {rule}"
+        case "undrop", (rule, _):
+            return f"messages are no longer dropped by the rule {rule}"
+        case "drop_message", (destination, kind, number):
+            return f"the {kind} from {peer} to {destination} was dropped on its way (message {number})"
+        case "delay_message", (destination, kind, number, delay, *_):
+            return f"the {kind} from {peer} to {destination} comes {delay:g} s later (message {number})"
+        case "duplicate_message", (destination, kind, number, copy, *_):
+            return f"the {kind} from {peer} to {destination} comes twice (message {number}, copy {copy})"
+        case "random_faults", (seed,):
+            return f"random faults begin, drawn from seed {seed}"
+        case "end_random_faults", repairs:
+            return f"random faults end; {_repairs_text(repairs)}"
+    return ""
 
 
-def _repaired(done: Details) -> str:
-    """What was repaired when random faults ended."""
-    says = {"restart": "{} was restarted", "thaw": "{} thawed", "heal": "the links of {} were healed"}
-    texts = [says[verb].format(" and ".join(peers)) for verb, peers in done]
+def _repairs_text(repairs: Sequence[tuple[str, Sequence[str]]]) -> str:
+    templates = {"restart": "{} was restarted", "thaw": "{} thawed", "heal": "the links of {} were healed"}
+    texts = [templates[verb].format(" and ".join(peers)) for verb, peers in repairs]
     return ", ".join(texts) or "nothing was left to mend"
 
 
-def split(sides: tuple[tuple[str, ...], ...]) -> str:
-    """The sides of a partition as text: ``a b | c``."""
-    return " | ".join(" ".join(side) for side in sides)
-
-
-SAY: dict[str, Callable[[Any, Details], str]] = {
+# Kind of row -> the function that words it. The frame ``events()`` has its categories in this order.
+SENTENCES: Final[dict[str, Callable[..., str]]] = {
     "state": _state,
     "log": _log,
-    "committed": lambda peer, d: f"{peer} knows indexes up to {d[0]} as committed" if d[0] else f"{peer} begins at 0",
-    "online": lambda peer, d: f"{peer} is {'online' if d[0] else 'offline'}",
+    "committed": _committed,
+    "online": lambda peer, is_online: f"{peer} is {'online' if is_online else 'offline'}",
     "vote": _vote,
     "election": _election,
     "defeated": _defeated,
-    "unseated": lambda peer, d: f"{peer} no longer leads term {d[0]}: {reason_text(d[-1])}",
-    "rivals": lambda peer, d: f"{peer} met a rival leader: {reason_text(d[-1])}; both go on to term {d[1]}",
+    "unseated": lambda peer, term, reason: f"{peer} no longer leads term {term}: {reason_text(reason)}",
+    "rivals": _rivals,
     "change": _change,
     "changed": _changed,
     "transfer": _transfer,
@@ -355,65 +403,36 @@ SAY: dict[str, Callable[[Any, Details], str]] = {
     "bond": _bond,
     "fault": _fault,
     "command": _command,
-    "query": lambda peer, d: f"{peer} was asked a {d[1]} query: {short_repr(d[2])}",
-    "answer": lambda peer, d: f"{peer} answered {short_repr(d[1])}",
-    "applied": lambda peer, d: f"{peer}'s machine was rebuilt up to index {d[0]}",
-    "stall": lambda _, d: f"the notebook was busy for {d[0]:.3g} s and the group's clock stood still",
-    "pace": lambda _, d: f"the pace is {short_repr(d[0])} now",
-    "violation": lambda _, d: f"violation of {d[0]}: {reason_text(d[1])}",
-    "join": lambda peer, _: f"{peer} joined",
-    "leave": lambda peer, _: f"{peer} left",
+    "query": lambda peer, number, consistency, query: f"{peer} was asked a {consistency} query: {short_repr(query)}",
+    "answer": lambda peer, number, result: f"{peer} answered {short_repr(result)}",
+    "applied": lambda peer, index: f"{peer}'s machine was rebuilt up to index {index}",
+    "stall": lambda _, seconds: f"the notebook was busy for {seconds:.3g} s and the group's clock stood still",
+    "pace": lambda _, pace: f"the pace is {short_repr(pace)} now",
+    "violation": lambda peer, property, reason, *_: f"violation of {property}: {reason_text(reason)}",
+    "join": lambda peer, *_: f"{peer} joined",
+    "leave": lambda peer: f"{peer} left",
     "values": _values,
-    "print": lambda peer, d: f"{peer} prints: {d[0]}",
+    "print": lambda peer, text: f"{peer} prints: {text}",
 }
 
 
-# Texts in pictures: commands, attributes, and the feed of sentences.
-
-# The kinds of rows that can appear in the feed.
-_IN_FEED = frozenset(
-    {
-        "vote", "election", "defeated", "unseated", "rivals", "change", "changed", "transfer", "fault", "violation",
-        "state", "log", "command", "print", "values", "request",
-    }
-)  # fmt: skip
-QUIET_ROLES = frozenset({"follower", "candidate", "observer", "down", "peer"})  # "peer": without a role
+# The feed beside a picture
 
 
-def worth_saying(row: Row) -> bool:
-    """Whether the feed shows this row: writes, commits, new leaders, the reasons for them, and what goes wrong. Of a
-    user's protocol it also shows other roles, changed attributes, and printed lines."""
-    if row[1] not in _IN_FEED:
-        return False
-    if row[1] == "vote":
-        return not (row[5] and row[6])  # a pre-vote that is granted changes nothing
-    if row[1] == "state":
-        return row[3] not in QUIET_ROLES
-    if row[1] == "log":
-        return not row[4]
-    return bool(row[1] != "command" or row[4] != "indexed")
+def feed_sentence(row: Row, committed_commands: Sequence[Any] = ()) -> str:
+    """Returns the sentence of a row in the feed, where commands and values are written in short.
 
-
-def said(row: Row) -> tuple[list[str], str, int]:
-    """The peers that the row is about, its sentence, and its term (0: none)."""
-    about = [str(name) for name in (row[2], row[3] if row[1] == "vote" else None) if name]
-    if row[1] == "violation" and row[5:]:
-        about = list(map(str, row[5]))
-    if row[1] == "request":
-        return about, f"a client asks {row[2]}: {value_text(row[3])}", 0
-    if row[1] == "values":
-        return about, f"{row[2]}: {', '.join([f'{name} = {value_text(value)}' for name, value in row[3]])}", 0
-    if row[1] == "command" and row[4] in ("submitted", "committed"):
-        return about, _client_text(row[2], row[4], row[5]), 0
-    term = row[4] if row[1] in ("state", "vote") else row[3] if row[1] == "election" else 0
-    return about, sentence(row), int(term or 0)
-
-
-def _client_text(peer: str, what: str, info: Details) -> str:
-    """A write or a commit. ``feed.py`` has added the commands to the commit."""
-    if what == "submitted":
-        return f"{peer} receives {some(info[1], text=command_text)} from a client"
-    term, first, count, *commands = info
-    where = _indexes(first, count)
-    told = some(commands[0], text=command_text) if commands else where
-    return f"{told} {'is' if count == 1 else 'are'} committed: {where}, term {term}"
+    A row about a commit does not have its commands. The sentence names them if ``committed_commands`` are given.
+    """
+    match row:
+        case (_, "request", peer, value):
+            return f"a client asks {peer}: {value_text(value)}"
+        case (_, "values", peer, values):
+            return f"{peer}: {', '.join([f'{name} = {value_text(value)}' for name, value in values])}"
+        case (_, "command", peer, _, "submitted", (_, commands)):
+            return f"{peer} receives {first_few(commands, text=command_text)} from a client"
+        case (_, "command", _, _, "committed", (term, first_index, count)):
+            indexes = _indexes(first_index, count)
+            subject = first_few(committed_commands, text=command_text) if committed_commands else indexes
+            return f"{subject} {'is' if count == 1 else 'are'} committed: {indexes}, term {term}"
+    return sentence(row)

@@ -1,4 +1,4 @@
-"""Commands and attributes as short texts."""
+"""Short texts for pictures: a command such as ``+3``, a log entry, and an attribute of a user's node."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 
 _COMMAND_LENGTH = 60  # characters of a command
 _VALUE_LENGTH = 60  # characters of an attribute
-_MOST_SORTED = 1000  # elements of a set: pictures ask for its text many times a second
+_MOST_SORTED = 1000  # a larger set is not sorted, since pictures ask for its text many times a second
 _BRACKETS: dict[type, str] = {tuple: "()", list: "[]", set: "{}", frozenset: "{}", dict: "{}"}
 # Commands of the ready-made machines in short. A file may hold commands whose classes are not loaded, so only their
 # text is looked at.
-_SHORT: Final = {
+_SHORT_FORMS: Final = {  # name of the class -> pattern of its arguments, template of the short text
     "Increment": (r"n=(.*)", "+{}"),
     "Decrement": (r"n=(.*)", "−{}"),
     "Reset": ("", "reset"),
@@ -31,31 +31,36 @@ _SHORT: Final = {
 
 
 def command_text(command: Any) -> str:
-    """A command in pictures: ``+3``, ``x=5``; others as Python writes them."""
+    """Returns a command in short, such as ``+3`` or ``x=5``. A command of a user's machine is written as in Python."""
     text = short_repr(command, 4 * _COMMAND_LENGTH)
-    name, bracket, rest = text.partition("(")
-    short = _SHORT.get(name.rpartition(".")[2])
     if text == "BLANK":
         return "no-op"
-    if name == "Voters":
+    class_name, _, arguments = text.partition("(")
+    if class_name == "Voters":
         return "voters"
-    if bracket and short and rest.endswith(")") and (found := re.fullmatch(short[0], rest[:-1])):
-        text = short[1].format(*map(_bare, found.groups())).replace("+-", "−").replace("−-", "+")
+    short_form = _SHORT_FORMS.get(class_name.rpartition(".")[2])
+    if short_form and arguments.endswith(")"):
+        pattern, template = short_form
+        if matched := re.fullmatch(pattern, arguments[:-1]):
+            text = template.format(*map(_without_quotes, matched.groups())).replace("+-", "−").replace("−-", "+")
     return cut(text, _COMMAND_LENGTH)
 
 
-def _bare(text: str) -> str:
-    """Text that Python has written, without its quotes."""
+def _without_quotes(text: str) -> str:
     return text[1:-1] if len(text) > 2 and text[0] == text[-1] and text[0] in "'\"" else text
 
 
-def entry_of(entry: Sequence[Any]) -> tuple[int, str]:
-    """A log entry as ``(term, text)``."""
-    return int(entry[0]), command_text(entry[1])
+def term_and_text(entry: Sequence[Any]) -> tuple[int, str]:
+    """Returns the term of a log entry, and its command in short."""
+    term, command = entry[:2]
+    return int(term), command_text(command)
+
+
+entry_of = term_and_text  # TEMPORARY
 
 
 def value_text(value: Any, levels: int = 3) -> str:
-    """An attribute of a user's node for pictures: as Python writes it, but text without quotes, and – for None."""
+    """Returns an attribute of a user's node in short: as in Python, but text without quotes, and – for None."""
     kind = type(value)
     if value is None or kind is str:
         return "–" if value is None else cut(value, _VALUE_LENGTH)
@@ -67,4 +72,5 @@ def value_text(value: Any, levels: int = 3) -> str:
     texts = [value_text(item, levels - 1) for item in items]
     if kind is dict:
         texts = [f"{text}: {value_text(value[item], levels - 1)}" for text, item in zip(texts, items)]
-    return f"{_BRACKETS[kind][0]}{cut(', '.join(texts), _VALUE_LENGTH - 2)}{_BRACKETS[kind][1]}"
+    brackets = _BRACKETS[kind]
+    return brackets[0] + cut(", ".join(texts), _VALUE_LENGTH - 2) + brackets[-1]

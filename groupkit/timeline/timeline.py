@@ -1,21 +1,20 @@
-"""Timeline: a recorded run as pandas frames, as text and as files."""
+"""``Timeline``: a recorded run as pandas frames, pictures and files. The docstrings here describe the columns."""
 
 from __future__ import annotations
 
 import os
 import warnings
-from bisect import bisect_right
 from html import escape
 from typing import TYPE_CHECKING, Self
 
 from groupkit.arguments import require, seconds
-from groupkit.sim.recorder import Recorder, Waits
 from groupkit.timeline import files
 from groupkit.timeline.analysis import excerpts
-from groupkit.timeline.compare import Difference, difference, digest, planned_arrivals
+from groupkit.timeline.compare import Difference, difference, digest
 from groupkit.timeline.pictures import still
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.violation import Violation, violations
+from groupkit.whole_files import replacing
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class RowsLetGo(UserWarning):
-    """The recorder's memory is bounded, so a frame does not contain the beginning of this run."""
+    """Warns that a frame lacks the beginning of the run, which the recorder has dropped to bound its memory."""
 
 
 class Timeline(Recording):
@@ -44,6 +43,8 @@ class Timeline(Recording):
     (``rules_off``) and a ``note``. The note is empty unless the recorder has dropped the beginning of the run to keep
     its memory bounded; then each frame also gives the warning ``RowsLetGo``.
 
+    Examples
+    --------
     >>> cluster = Cluster(3, seed=7)
     >>> await cluster.clock.advance(5)
     >>> cluster.timeline.leadership()["leader"].tolist()
@@ -51,19 +52,32 @@ class Timeline(Recording):
     """
 
     def digest(self) -> str:
-        """SHA-256 over everything recorded, 64 hex digits: equal for equal runs, in any process, under any hash seed.
+        """Returns the SHA-256 of everything recorded, as 64 hex digits.
 
-        Rows about wall time (stalls, changes of pace) do not count. A loaded run has the digest of the run saved.
+        Equal runs have equal digests, in any process and under any hash seed. Rows about wall time (stalls, changes of
+        pace) do not count. A loaded run has the digest of the run that was saved.
         """
         return digest(self.recorder)
 
     def diff(self, other: Timeline) -> Difference:
-        """The first difference between this run and ``other``; it is false if there is none."""
+        """Returns the first difference between this run and another one.
+
+        Parameters
+        ----------
+        other : Timeline
+            The run to compare with.
+
+        Returns
+        -------
+        Difference
+            It is false if the runs do not differ.
+        """
         if not isinstance(other, Timeline):
             raise TypeError(f"diff takes another Timeline, not {other!r}")
 
-        in_course = difference(self.recorder, other.recorder, ids=False)  # says where another rule first matters
-        return in_course or difference(self.recorder, other.recorder)
+        # Any other rule changes the group's id in the first row. The first other event says more.
+        other_event = difference(self.recorder, other.recorder, ids=False)
+        return other_event or difference(self.recorder, other.recorder)
 
     @property
     def violations(self) -> list[Violation]:
@@ -71,15 +85,26 @@ class Timeline(Recording):
         return violations(self.recorder)
 
     def until(self, time: float) -> Timeline:
-        """The run up to and at ``time`` (virtual seconds), as a new timeline that does not grow."""
-        return Timeline(until(self.recorder, seconds(time, "until(seconds)", zero=True)))
+        """Returns the beginning of the run, as a new timeline that does not grow.
+
+        Parameters
+        ----------
+        time : float
+            Where the new timeline ends, in virtual seconds. What happened at that moment is included.
+        """
+        return Timeline(excerpts.until(self.recorder, seconds(time, "until(seconds)", zero=True)))
 
     def last(self, duration: float) -> Timeline:
-        """The last ``duration`` virtual seconds of the run, as a new timeline that does not grow.
+        """Returns the end of the run, as a new timeline that does not grow.
 
         Times stay those of the run. What had begun earlier, such as a leadership or a fault, begins at its ``start``.
         Its frames and plots cost the same however long the run is, so use it in a live plot. Only the first call reads
         the whole run.
+
+        Parameters
+        ----------
+        duration : float
+            The length of the new timeline, in virtual seconds.
         """
         start = self.end - seconds(duration, "last(seconds)")
         return Timeline(excerpts.since(self.recorder, start)) if start > self.start else self.until(self.end)
@@ -93,7 +118,7 @@ class Timeline(Recording):
         figsize: tuple[float, float] | None = None,
         ax: Axes | FigureBase | None = None,
     ) -> Axes:
-        """Draw the figure of the run with matplotlib: three lanes on one time axis.
+        """Draws the figure of the run with matplotlib: three lanes on one time axis.
 
         Above: who led in which term, and how long there was no leader. A leader without a majority is pale. In the
         middle: the committed index of the group. A peer has a thin line while it is behind, and a ring where it
@@ -104,15 +129,15 @@ class Timeline(Recording):
 
         Parameters
         ----------
-        start, end
+        start, end : float, optional
             The first and the last time, in virtual seconds. By default it shows the whole run.
-        around
+        around : float, optional
             A moment, such as that of a crash, in place of ``start`` and ``end``. It is shown with the time that an
             election takes.
-        figsize
+        figsize : (float, float), optional
             Width and height of a new figure, in inches.
-        ax
-            Axes, a figure or a subfigure to draw into, in place of a new figure.
+        ax : Axes, Figure or SubFigure, optional
+            Where to draw, in place of a new figure.
 
         Returns
         -------
@@ -124,117 +149,211 @@ class Timeline(Recording):
         return figure_of(self, start=start, end=end, around=around, figsize=figsize, ax=ax)
 
     def events(self) -> pd.DataFrame:
-        """Everything that happened, in order: ``time`` (s), ``kind``, ``peer`` (missing: the whole network) and
-        ``text``, a sentence that says what and why."""
+        """Returns a frame of everything that happened, in order.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``time`` (s), ``kind``, ``peer`` (missing: the whole network) and ``text``, a sentence that says what
+            happened and why.
+        """
         return self._frame("events")
 
     def committed(self, corners: bool = True, *, every: float | None = None) -> pd.DataFrame:
-        """Committed indexes: the frame's index is ``time`` (s), with a column for each peer and a row for each change.
+        """Returns a frame of the committed index of each peer over time. It is ready for ``.plot()``.
 
-        It is ready for ``.plot()``: a second row just before each change repeats the old values, so that straight lines
-        between the rows look like steps. ``corners=False`` leaves these rows out. A peer keeps its value while it is
-        down (see ``roles()``) and begins at 0 after a restart.
+        A peer keeps its value while it is down (see ``roles()``), and begins at 0 after a restart.
 
-        ``every=1.0`` gives a row for each full second instead, with the values at that time. Then ``.diff()`` is the
-        change in each second.
+        Parameters
+        ----------
+        corners : bool, default True
+            Whether a second row just before each change repeats the old values. Then straight lines between the rows
+            look like steps.
+        every : float, optional
+            Seconds between the rows, in place of a row for each change. ``every=1.0`` gives the values at each full
+            second, so ``.diff()`` is the change in each second.
+
+        Returns
+        -------
+        pandas.DataFrame
+            The index is ``time`` (s), with a row for each change. Each peer has a column.
         """
         return self._frame("committed", corners, every)
 
     def log(self, terms: bool = False, corners: bool = True, *, every: float | None = None) -> pd.DataFrame:
-        """The last log index of each peer, uncommitted entries included, in the shape of ``committed()``. With
-        ``terms=True`` it is the term of that entry. It falls when entries are removed."""
+        """Returns a frame of the last log index of each peer over time, uncommitted entries included.
+
+        The index falls when entries are removed.
+
+        Parameters
+        ----------
+        terms : bool, default False
+            Whether to give the term of the last entry, in place of its index.
+        corners : bool, default True
+            Whether a second row just before each change repeats the old values, so that ``.plot()`` draws steps.
+        every : float, optional
+            Seconds between the rows, in place of a row for each change.
+
+        Returns
+        -------
+        pandas.DataFrame
+            As ``committed()``: the index is ``time`` (s), and each peer has a column.
+        """
         return self._frame("log", terms, corners, every)
 
     def leadership(self) -> pd.DataFrame:
-        """A row for each time that a peer led a term: ``leader``, ``term``, ``start``, ``end``, ``duration`` (s),
-        ``open``, and ``followers_max``, the largest number of peers that followed it at once. In a cluster with places,
-        ``place`` is where the leader is."""
+        """Returns a frame with a row for each time that a peer led a term.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``leader``, ``term``, ``start``, ``end``, ``duration`` (s), ``open``, and ``followers_max``, the largest
+            number of peers that followed it at once. In a cluster with places, ``place`` is where the leader is.
+        """
         return self._frame("leadership")
 
     def roles(self) -> pd.DataFrame:
-        """A row for each stretch in which a peer had one role in one term: ``peer``, ``role`` (follower, candidate,
-        leader, observer, down; protocols of your own may have others), ``term``, ``start``, ``end``, ``duration`` (s),
-        ``open``."""
+        """Returns a frame with a row for each period in which a peer had one role in one term.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``peer``, ``role``, ``term``, ``start``, ``end``, ``duration`` (s) and ``open``. The roles are follower,
+            candidate, leader, observer and down. Protocols of your own may have others.
+        """
         return self._frame("roles")
 
     def elections(self) -> pd.DataFrame:
-        """A row for each candidacy: ``peer``, ``term``, ``pre`` (true for a pre-vote), ``start``, ``end``,
-        ``duration`` (s), ``votes_for`` and ``votes_against`` (its own vote included, and votes whose message was
-        lost), ``outcome`` (won, lost, timed out, open), ``why`` it began, and the ``reason`` for that as a code.
+        """Returns a frame with a row for each time that a peer stood for election.
 
-        Lost: too many peers refused, another leader or a later term appeared, or the candidate went down. Timed out:
-        the candidate started another election.
+        An election is *lost* if too many peers refused, another leader or a later term appeared, or the candidate went
+        down. It has *timed out* if the candidate started another election.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``peer``, ``term``, ``pre`` (true for a pre-vote), ``start``, ``end``, ``duration`` (s), ``votes_for``,
+            ``votes_against``, ``outcome`` (won, lost, timed out, open), ``why`` it began, and the ``reason`` for that
+            as a code. The votes include the candidate's own, and those whose message was lost.
         """
         return self._frame("elections")
 
     def votes(self) -> pd.DataFrame:
-        """Who voted for whom: a row for each answer to a candidate, also if its message was lost: ``time`` (s),
-        ``term``, ``pre`` (true for a pre-vote), ``candidate``, ``voter``, ``granted``, the ``reason`` as a code, such
-        as ``log_behind``, and ``why``, the same as a sentence.
+        """Returns a frame of who voted for whom: a row for each answer to a candidate, also if its message was lost.
 
-        A candidate votes for itself; that row has no reason. A peer that did not get the question has no row.
+        A candidate votes for itself; that row has no reason. A peer that did not get the request has no row.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``time`` (s), ``term``, ``pre`` (true for a pre-vote), ``candidate``, ``voter``, ``granted``, the ``reason``
+            as a code, such as ``log_behind``, and ``why``, the reason as a sentence.
         """
         return self._frame("votes")
 
     def timers(self) -> pd.DataFrame:
-        """A row for each time that an election timer was set: ``time`` (s), ``peer``, ``due`` (when it was to run out),
-        ``timeout`` (the seconds in between), and ``ran_out``: whether the peer then stood for election.
+        """Returns a frame with a row for each time that an election timer was set.
 
         Each message of the leader sets the timer again. After a crash, the last row of each peer shows who was to stand
-        first. Empty for a protocol of your own."""
+        first. The frame is empty for a protocol of your own.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``time`` (s), ``peer``, ``due`` (when the timer was to run out), ``timeout`` (the seconds in between), and
+            ``ran_out``: whether the peer then stood for election.
+        """
         return self._frame("timers")
 
     def messages(self, details: bool = False) -> pd.DataFrame:
-        """A row for each message: ``number``, ``sent``, ``arrived`` (s; NaN if it never did), ``src``, ``dst``,
-        ``kind``, ``term``, ``entries`` (the number of log entries or forwarded commands in it) and ``fate``:
-        delivered, on its way, lost, cut (the link was), down (the receiver was), no bond, dropped (by a rule or by
-        hand), duplicate (an extra copy, delivered). Messages of your own protocol have their fields as ``text``.
+        """Returns a frame with a row for each message.
 
-        ``details=True`` adds a column for each field of the messages, missing where a message has no such field. Of
-        groupkit's Raft these are indexes and terms (``prev_index``, ``commit``, …), yes or no (``granted``, ``ok``, …),
-        and the ``reason`` of a vote as a code and as a sentence (``why``). A field that is called like a column above
-        gets an underscore: ``kind_``.
+        Parameters
+        ----------
+        details : bool, default False
+            Whether to add a column for each field of the messages. It is missing where a message has no such field. In
+            groupkit's Raft the fields are indexes and terms (``prev_index``, ``commit``, …), yes or no (``granted``,
+            ``ok``, …), and the ``reason`` of a vote as a code and as a sentence (``why``). A field with the name of
+            another column gets an underscore: ``kind_``.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``number``, ``sent``, ``arrived`` (s; NaN if it never did), ``src``, ``dst``, ``kind``, ``term``,
+            ``entries`` (the number of log entries or forwarded commands in it) and ``fate``. The fates are: delivered,
+            on its way, lost, cut (the link was), down (the receiver was), no bond, dropped (by a rule or by hand), and
+            duplicate (an extra copy, delivered). Messages of your own protocol have their fields as ``text``.
         """
         return self._frame("messages", details)
 
     def bonds(self) -> pd.DataFrame:
-        """A row for each stretch in which a bond was up on both sides: ``a``, ``b``, ``start``, ``end``, ``duration``
-        (s), ``open``, the ``reason`` why it ended, as given by the side that lost it first, and its ``code``."""
+        """Returns a frame with a row for each period in which a bond was up on both sides.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``a``, ``b``, ``start``, ``end``, ``duration`` (s), ``open``, the ``reason`` why it ended, as given by the
+            side that lost it first, and the ``code`` of that reason.
+        """
         return self._frame("bonds")
 
     def faults(self) -> pd.DataFrame:
-        """A row for each fault verb, and for each stall of the notebook: ``time`` (s), ``verb``, ``peer`` (missing: the
-        whole network), ``args``, ``start``, ``end``, ``duration`` (s), ``open``.
+        """Returns a frame with a row for each fault or repair, and for each stall of the notebook.
 
-        A kill lasts until the restart, a freeze until the thaw, a drop until its rule is removed; a cut, partition or
-        isolation until the last link that it cut is healed; a fault of a disk until it is mended or gets another
-        value. Other verbs have duration 0.
+        A kill lasts until the restart, a freeze until the thaw, and a drop until its rule is removed. A cut, partition
+        or isolation lasts until the last link that it cut is healed. A fault of a disk lasts until it is mended or gets
+        another value. Other verbs have duration 0.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``time`` (s), ``verb``, ``peer`` (missing: the whole network), ``args``, ``start``, ``end``, ``duration``
+            (s) and ``open``.
         """
         return self._frame("faults")
 
     def commands(self) -> pd.DataFrame:
-        """A row for each submission: ``ident``, ``origin``, ``command`` (its text; of many the first three),
-        ``count``, ``submitted``, ``indexed``, ``committed`` (s; NaN: not so far), ``term`` and ``index`` of the first
-        (0: none so far), ``latency`` (s, from submitted to committed), ``outcome`` (pending, committed, lost, unknown,
-        offline, reverted), ``why``, and the ``reason`` as a code. ``committed`` is when the origin had applied it. In a
-        cluster with places, ``place`` is where the origin is."""
+        """Returns a frame with a row for each ``execute`` or ``feed``, of one command or of many.
+
+        Returns
+        -------
+        pandas.DataFrame
+            - ``ident``, ``origin``, ``command`` (its text; of many the first three) and ``count``. In a cluster with
+              places, ``place`` is where the origin is.
+            - ``submitted``, ``indexed`` and ``committed`` (s; NaN: not so far). ``committed`` is when the origin had
+              applied it.
+            - ``term`` and ``index`` of the first command (0: none so far).
+            - ``latency`` (s, from submitted to committed).
+            - ``outcome`` (pending, committed, lost, unknown, offline, reverted), ``why``, and the ``reason`` as a code.
+        """
         return self._frame("commands")
 
     def voters(self) -> pd.DataFrame:
-        """Who believed in which voters, and when: a row for each stretch with ``peer``, ``voters``, ``before``,
-        ``start``, ``end``, ``duration`` (s) and ``open``. Voters are names in order, with spaces between.
+        """Returns a frame with a row for each period in which a peer counted the votes of the same voters.
 
-        During a joint change ``before`` has the old voters, whose majority is needed too; otherwise it is empty."""
+        Returns
+        -------
+        pandas.DataFrame
+            ``peer``, ``voters``, ``before``, ``start``, ``end``, ``duration`` (s) and ``open``. Voters are names in
+            order, with spaces between. During a joint change ``before`` has the old voters, whose majority is needed
+            too; otherwise it is empty.
+        """
         return self._frame("voters")
 
     def states(self) -> pd.DataFrame:
-        """The attributes that a protocol of your own lists in ``shows``: a row for each change with ``time`` (s),
-        ``peer`` and a column for each attribute (``time_`` for one that is called ``time``). Empty for groupkit's own
-        Raft."""
+        """Returns a frame of the attributes that a protocol of your own lists in ``shows``, with a row for each change.
+
+        The frame is empty for groupkit's own Raft.
+
+        Returns
+        -------
+        pandas.DataFrame
+            ``time`` (s), ``peer``, and a column for each attribute (``time_`` for one that is called ``time``).
+        """
         return self._frame("states")
 
     def _frame(self, name: str, *options: object) -> pd.DataFrame:
-        """What the function ``name`` of ``frames.py`` makes. pandas is imported here, when it is first needed."""
+        """Calls the function ``name`` of ``frames.py``, and adds ``attrs``. pandas is imported only here."""
         require("pandas")
         from groupkit.timeline import frames
 
@@ -250,25 +369,45 @@ class Timeline(Recording):
         return frame
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Write the run to ``path``, as compressed JSON lines (see ``groupkit/timeline/files.py``)."""
+        """Writes the run to a file, as compressed JSON lines. ``Timeline.load`` reads it.
+
+        Parameters
+        ----------
+        path : str or path-like
+            The file to write. ``groupkit/timeline/files.py`` describes the format.
+        """
         files.save(self.recorder, path)
 
     def to_html(self, path: str | os.PathLike[str], *, at: float | None = None) -> None:
-        """Write the run to ``path`` as one HTML page that plays it in any browser, without a kernel or a network.
+        """Writes one HTML page that plays the run in any browser, without a kernel or a network.
 
-        The page opens at the beginning, or at the virtual time ``at``.
-        It has the run up to this moment. Of a very long run the oldest part is left out, and the page says so.
+        The page has the run up to this moment. Of a very long run the oldest part is left out, and the page says so.
+
+        Parameters
+        ----------
+        path : str or path-like
+            The file to write.
+        at : float, optional
+            The virtual time at which the page opens. By default it opens at the beginning.
         """
         from groupkit.timeline.pictures import html_page
 
-        with files.replacing(path) as partial:
+        with replacing(path) as partial:
             partial.write_text(html_page.page(self, at), encoding="utf-8", errors="replace", newline="\n")
 
     @classmethod
     def load(cls, path: str | os.PathLike[str]) -> Self:
-        """The run that was saved to ``path``, with equal frames and an equal digest. Commands are kept as text.
+        """Reads a run that ``save`` has written. It has equal frames and an equal digest; commands are kept as text.
 
-        A file that is not a complete timeline is refused with ``TimelineFileError``, which names the line.
+        Parameters
+        ----------
+        path : str or path-like
+            The file to read.
+
+        Raises
+        ------
+        TimelineFileError
+            If the file is not a complete timeline. The error names the line.
         """
         return cls(files.load(path))
 
@@ -278,29 +417,3 @@ class Timeline(Recording):
     def _repr_html_(self) -> str:
         text = "".join(f"<div>{escape(line)}</div>" for line in (still.headline(self), self.origin, self.note) if line)
         return f'<div class="groupkit-timeline"><strong>Timeline</strong>{text}{still.still(self)}</div>'
-
-
-def until(recorder: Recorder, time: float) -> Recorder:
-    """What ``recorder`` holds up to and at ``time`` (virtual seconds). Messages that were on their way still are."""
-    end = min(time, recorder.now())
-    later = [entry[3] for entry in recorder.inputs if entry[2] == "add_peer" and entry[1] > end]
-    meta = recorder.meta
-    if later:
-        meta = {**meta, "peers": [peer for peer in meta["peers"] if peer not in later]}
-    cut = Recorder(
-        lambda: end, meta, keep_rows=recorder.keep_rows, keep_messages=recorder.keep_messages,
-        events=lambda: -1,  # not known
-    )  # fmt: skip
-    cut.machine, cut.invariants = recorder.machine, recorder.invariants
-    place = bisect_right(recorder.rows, end, key=lambda row: row[0])
-    cut.rows = recorder.rows[:place]
-    planned = planned_arrivals(recorder.rows[place:])  # these messages are not delayed yet
-    sent = recorder.messages[: bisect_right(recorder.messages, end, key=lambda one: one[1])]
-    cut.sent = [(*one[:2], planned[one[0]], *one[3:]) if one[0] in planned else one for one in sent]
-    cut.fates = {number: fate for number, fate in recorder.fates.items() if fate[1] <= end}
-    for peer, (factor, times) in recorder.waits.items():
-        if peer not in later:
-            cut.waits[peer] = Waits(factor, times[: 2 * bisect_right(times[::2], end)])
-    cut.inputs = [entry for entry in recorder.inputs if entry[1] <= end]
-    cut.dropped_rows, cut.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
-    return cut

@@ -1,4 +1,8 @@
-"""Checks of single values in a timeline file."""
+"""Checks of single values in a timeline file. ``schema.py`` says which check applies to which field.
+
+A check takes a JSON value and returns the value to record. It raises ``ValueError`` with the value and what is allowed.
+``optional``, ``one_of``, ``several`` and ``fields`` build checks from others.
+"""
 
 from __future__ import annotations
 
@@ -10,101 +14,110 @@ from typing import Any
 from groupkit.plain import Stamp, cut, decode, packed
 
 Check = Callable[[Any], Any]
-MOST = 2**53  # up to here JavaScript, which plays pages, has exact whole numbers
-LONGEST = 1e12  # virtual seconds
+LARGEST_NUMBER = 2**53  # up to here JavaScript, which plays pages, has exact whole numbers
+LONGEST_TIME = 1e12  # virtual seconds
 
 
-def wrong(value: Any, what: str) -> ValueError:
-    """The error for a value that is not ``what``."""
-    return ValueError(f"{cut(repr(value), 60)} is not {what}")
+def wrong(value: Any, expected: str) -> ValueError:
+    """Returns the error for a value that is not what was ``expected``."""
+    return ValueError(f"{cut(repr(value), 60)} is not {expected}")
+
+
+def unchecked(value: Any) -> Any:
+    """Accepts any value. It is for fields whose check depends on another field."""
+    return value
 
 
 def whole(value: Any) -> int:
-    """An index, a term, a count."""
-    if type(value) is int and 0 <= value <= MOST:
+    """Accepts a whole number from 0 on: an index, a term or a count."""
+    if type(value) is int and 0 <= value <= LARGEST_NUMBER:
         return value
     raise wrong(value, "a whole number from 0 to 2**53")
 
 
 def flag(value: Any) -> bool:
+    """Accepts true or false."""
     if value is True or value is False:
         return value
     raise wrong(value, "true or false")
 
 
 def text(value: Any) -> str:
+    """Accepts any text."""
     if type(value) is str:
         return value
     raise wrong(value, "text")
 
 
 def role(value: Any) -> str:
-    """The role of a user's node. Files up to 0.3.0 have the ``repr`` of a member of a ``StrEnum``."""
+    """Accepts the role of a user's node. Files up to 0.3.0 have the ``repr`` of a member of a ``StrEnum``."""
     member = type(value) is dict and re.fullmatch(r"<[\w.]+: '(.*)'>", str(value.get("shown")))
     return member[1] if member else text(value)
 
 
 def reason(value: Any) -> Any:
-    """Why something happened: a code and plain values; text in files of versions 1 and 2."""
+    """Accepts a reason: a code and plain values, or text as in files of versions 1 and 2."""
     if type(value) is str:
         return value
     if type(value) is list and value and type(value[0]) is str and value[0].isidentifier():
-        return tuple([plain(one) for one in value])
+        return tuple([plain(part) for part in value])
     raise wrong(value, "a reason: a code and plain values")
 
 
 def optional_reason(value: Any) -> Any:
-    """A reason, or () for none."""
+    """Accepts a reason, or an empty list for none."""
     return () if value == [] else reason(value)
 
 
 def plain(value: Any) -> Any:
-    """Text or a number."""
+    """Accepts null, text, true, false or a finite number."""
     if value is None or type(value) in (str, int, bool) or (type(value) is float and math.isfinite(value)):
         return value
     raise wrong(value, "text or a number")
 
 
 def name(value: Any) -> str:
-    """The name of a peer."""
+    """Accepts the name of a peer."""
     if type(value) is str and 0 < len(value) <= 40 and value.isprintable():
         return value
     raise wrong(value, "a peer's name, 1 to 40 printable characters")
 
 
 def seconds(value: Any) -> float:
-    if (type(value) is float or type(value) is int) and 0 <= value <= LONGEST:
+    """Accepts a time or a duration."""
+    if (type(value) is float or type(value) is int) and 0 <= value <= LONGEST_TIME:
         return value
     raise wrong(value, "a number of seconds from 0 to 1e12")
 
 
 def rate(value: Any) -> float:
+    """Accepts a factor above 0, such as the rate of a clock."""
     if seconds(value) > 0:
         return value  # type: ignore[no-any-return]
     raise wrong(value, "a rate above 0")
 
 
 def number(value: Any) -> int:
-    """A term or an index of a user's protocol, which may begin at -1."""
-    if type(value) is int and abs(value) <= MOST:
+    """Accepts a term or an index of a user's protocol, which may begin at -1."""
+    if type(value) is int and abs(value) <= LARGEST_NUMBER:
         return value
     raise wrong(value, "a whole number from -2**53 to 2**53")
 
 
 def integer(value: Any) -> int:
-    """A seed, which may be below 0, or what a message has for "none"."""
+    """Accepts any whole number: a seed may be below 0, and a message may have -1 for "none"."""
     if type(value) is int:
         return value
     raise wrong(value, "a whole number")
 
 
 def pace(value: Any) -> float:
-    """The only number of a row that may be infinite."""
+    """Accepts a pace, the only number of a row that may be infinite."""
     return math.inf if value == {"float": "inf"} else seconds(value)
 
 
 def term(value: Any) -> int:
-    """The term of a log entry: under bonded quorum also whose term it is."""
+    """Accepts the term of a log entry. Under bonded quorum it also names its leader."""
     if type(value) is not dict:
         return whole(value)
     if list(value) != ["term"] or type(value["term"]) is not list or len(value["term"]) != 2:
@@ -114,80 +127,91 @@ def term(value: Any) -> int:
 
 
 def optional(check: Check) -> Check:
-    """null, or what ``check`` takes."""
+    """Returns a check that accepts null, and what ``check`` accepts."""
     return lambda value: None if value is None else check(value)
 
 
-def one_of(*known: str) -> Check:
-    """One of these texts."""
+def one_of(*allowed: str) -> Check:
+    """Returns a check that accepts only these texts."""
 
     def checked(value: Any) -> str:
-        if type(value) is str and value in known:
+        if type(value) is str and value in allowed:
             return value
-        raise wrong(value, f"one of {', '.join(known)}")
+        raise wrong(value, f"one of {', '.join(allowed)}")
 
     return checked
 
 
 def listed(value: Any) -> list[Any]:
+    """Accepts any list."""
     if type(value) is list:
         return value
     raise wrong(value, "a list")
 
 
+def table(value: Any) -> dict[str, Any]:
+    """Accepts any JSON object."""
+    if type(value) is dict:
+        return value
+    raise wrong(value, "a table")
+
+
 def several(check: Check, least: int = 0) -> Check:
-    """A tuple of any length."""
+    """Returns a check that accepts a list of at least ``least`` values, each of which passes ``check``."""
 
     def checked(value: Any) -> tuple[Any, ...]:
         if len(listed(value)) < least:
             raise wrong(value, f"a list of at least {least}")
-        return tuple([check(one) for one in value])
+        return tuple([check(element) for element in value])
 
     return checked
 
 
 def fields(*checks: Check, least: int | None = None) -> Check:
-    """A tuple with one value for each check. The last ones may be missing, down to ``least``."""
+    """Returns a check that accepts a list with a value for each check. The last may be missing, down to ``least``."""
     most = len(checks)
     fewest = most if least is None else least
 
     def checked(value: Any) -> tuple[Any, ...]:
         if not fewest <= len(listed(value)) <= most:
-            raise wrong(value, f"a list of {most if fewest == most else f'{fewest} to {most}'} values")
-        return tuple([check(one) for check, one in zip(checks, value)])
+            count = most if fewest == most else f"{fewest} to {most}"
+            raise wrong(value, f"a list of {count} values")
+        return tuple([check(field) for check, field in zip(checks, value)])
 
     return checked
 
 
 def names_as_list(value: Any) -> list[str]:
+    """Accepts names of peers that were recorded as a list. A plain JSON list would stand for a tuple."""
     if type(value) is dict and list(value) == ["list"]:
-        return [name(one) for one in listed(value["list"])]
+        return [name(peer) for peer in listed(value["list"])]
     raise wrong(value, "a list of names")
 
 
-identity = optional(fields(text, whole))
+identity = optional(fields(text, whole))  # of a command: its origin and serial number
 
 
 def entries(value: Any) -> tuple[Any, ...]:
-    """Log entries: term, command, identity."""
-    found = []
+    """Accepts log entries, each a list of term, command and identity."""
+    checked = []
     for entry in listed(value):
         if type(entry) is not list or len(entry) != 3:
             raise wrong(entry, "a log entry: term, command, identity")
-        found.append((term(entry[0]), packed(decode(entry[1])), identity(entry[2])))
-    return tuple(found)
+        entry_term, command, entry_identity = entry
+        checked.append((term(entry_term), packed(decode(command)), identity(entry_identity)))
+    return tuple(checked)
 
 
 def carried(value: Any) -> Any:
-    """What an append carried: the indexes of its entries, or the entries themselves."""
+    """Accepts what an append carried: the range of the indexes of its entries, or the entries themselves."""
     if type(value) is dict and list(value) == ["range"]:
         return range(*fields(whole, whole)(value["range"]))
     return entries(value)
 
 
 def commands(value: Any) -> tuple[Any, ...]:
-    """Commands as they were handed in."""
-    return tuple([packed(decode(one)) for one in listed(value)])
+    """Accepts the commands that a client submitted."""
+    return tuple([packed(decode(command)) for command in listed(value)])
 
 
 names = several(name)

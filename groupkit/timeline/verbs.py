@@ -1,4 +1,4 @@
-"""The descriptions of all fault verbs in a recording, Raft's included, and what follows from them."""
+"""The descriptions of all fault verbs, Raft's included, and what follows from them: repairs and labels."""
 
 from __future__ import annotations
 
@@ -17,31 +17,33 @@ RAFT_VERBS: Final[dict[str, Description]] = {
     "fail_disk": Description("whole", ended_by=("mend_disk",), stops=True, widget=False, label="failing disk"),
 }
 DESCRIPTIONS: Final = {**WORLD_VERBS, **RAFT_VERBS}
-CUTTING: Final = frozenset(verb for verb, one in DESCRIPTIONS.items() if one.cuts)
-LINK_VERBS: Final = CUTTING | {verb for verb, one in DESCRIPTIONS.items() if one.acts_on == "links"}
-PEER_VERBS: Final = tuple(verb for verb, one in DESCRIPTIONS.items() if one.acts_on == "peer")
+LINK_SETTINGS: Final = ("latency", "loss", "duplicate", "reorder")  # what the verb "link" can set
+CUTTING: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if described.cuts)
+LINK_VERBS: Final = CUTTING | {verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "links"}
+PEER_VERBS: Final = tuple(verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "peer")
 
 
 def undo(verb: str, peer: Any) -> list[Call]:
-    """The calls that end a cut, or a fault of ``peer``."""
+    """Returns the calls that end a fault of ``peer``, or a cut. The list is empty if the verb does not last."""
     described = DESCRIPTIONS[verb]
     if described.cuts:
         return [("heal",)]
     if described.normal:
         return [(verb, peer, *described.normal)]
     if described.ended_by and described.acts_on == "peer":
-        return [(described.ended_by[0], peer), *[("restart", peer)] * described.stops]
+        repair = (described.ended_by[0], peer)
+        return [repair, ("restart", peer)] if described.stops else [repair]
     return []
 
 
 def undo_all(peer: Any) -> list[Call]:
-    """The calls that end all faults of ``peer`` but cuts: repairs, then the restart, then the normal values."""
+    """Returns the calls that end all faults of ``peer`` except cuts: repairs, the restart, then the normal values."""
     calls = dict.fromkeys(call for verb in PEER_VERBS if verb not in CUTTING for call in undo(verb, peer))
     return sorted(calls, key=lambda call: (bool(DESCRIPTIONS[call[0]].normal), call[0] == "restart"))
 
 
 def faults_after(before: PeerFaults, verb: str, args: tuple[Any, ...]) -> PeerFaults:
-    """The lasting faults of a peer after a row about it."""
+    """Returns the lasting faults of a peer after a fault or a repair. ``before`` is not changed."""
     described = DESCRIPTIONS[verb]
     after = {name: value for name, value in before.items() if verb not in (name, *DESCRIPTIONS[name].ended_by)}
     if described.ended_by or (described.normal and args != described.normal):
@@ -50,10 +52,10 @@ def faults_after(before: PeerFaults, verb: str, args: tuple[Any, ...]) -> PeerFa
 
 
 def label_of(verb: str, args: tuple[Any, ...]) -> str:
-    """A lasting fault in a few words; "" if pictures have a sign for it."""
+    """Returns the label of a lasting fault, such as "frozen"; "" if pictures have a sign for it."""
     return DESCRIPTIONS[verb].label.format(*args)
 
 
 def labels_of(faults: PeerFaults) -> dict[str, str]:
-    """Verb -> label, of those faults that have one."""
+    """Returns the label of each fault that has one, by its verb."""
     return {verb: label for verb, args in faults.items() if (label := label_of(verb, args))}

@@ -1,18 +1,26 @@
-"""Violation: a safety property that did not hold, with the events that led to it."""
+"""``Violation``: a safety property that did not hold, with the events that led to it."""
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Sequence
 from dataclasses import dataclass, field, fields
 from html import escape
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
-from groupkit.timeline.analysis.causes import CAUSE, LEAST, MAIN, MOST, OTHER, _weighed
+from groupkit.timeline.analysis.causes import rows_leading_to
 from groupkit.timeline.pictures.colours import LIGHT
-from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code, reason_text, sentence
+from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, rows_of_kind
+from groupkit.timeline.sentences import (
+    AFTER_OTHER_COMMANDS,
+    AFTER_SAME_COMMANDS,
+    AFTER_SAME_COMMANDS_WITH_VALUES,
+    reason_code,
+    reason_text,
+    sentence,
+)
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -32,12 +40,7 @@ class Event(NamedTuple):
         return f"{self.time:.3f} s: {self.text}"
 
 
-MESSAGES = 150  # before the violation in its plot, at most
-WHAT_DIFFERS = (
-    "{} has another machine at index {} than {}, after the same commands: {}. A query may have changed it, as reading "
-    "a defaultdict does; or {}.apply depends on more than its command; or snapshot() and restore() lose a part of the "
-    "state"
-)
+MESSAGES_BEFORE = 150  # in the plot of a violation, at most
 
 
 @dataclass(frozen=True, repr=False)
@@ -59,22 +62,23 @@ class Violation(BrokenProperty):
                 difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
                 cause = self._why_machines_differ()
                 if cause is AFTER_SAME_COMMANDS:
-                    return WHAT_DIFFERS.format(peer, index, other, difference, machine)
+                    return AFTER_SAME_COMMANDS_WITH_VALUES.format(peer, index, other, difference, machine)
                 return f"{cause.format(peer, index, other) or reason_text(self.reason)}. {difference}"
             case ("machines_differ", peer, index, other, machine):  # the values are not known, as in earlier versions
                 return self._why_machines_differ().format(peer, index, other, machine) or reason_text(self.reason)
         return reason_text(self.reason)
 
     def _why_machines_differ(self) -> str:
-        """The sentence for the cause that the earlier rows show; "" if they show none."""
+        """Returns the template of the sentence for the cause that the earlier rows show; "" if they show none."""
         if self.recorder is None:
             return ""
         rows = self.recorder.rows
-        before = {reason_code(row[4]) for row in rows[: self._place(rows)] if row[1] == "violation"}
-        if "committed_other_entry" in before:
+        earlier = rows_of_kind(rows[: self._position(rows)], "violation")
+        earlier_codes = {reason_code(reason) for _, _, _, _, reason, *_ in earlier}
+        if "committed_other_entry" in earlier_codes:
             return AFTER_OTHER_COMMANDS
         is_complete = not self.recorder.dropped_rows and AFTER_LOST_WRITES not in self.reason
-        return AFTER_SAME_COMMANDS if is_complete and before <= {"invariant"} else ""
+        return AFTER_SAME_COMMANDS if is_complete and earlier_codes <= {"invariant"} else ""
 
     def __str__(self) -> str:
         by = f" by {' and '.join(self.peers)}" if self.peers else ""
@@ -82,18 +86,26 @@ class Violation(BrokenProperty):
 
     @classmethod
     def of(cls, broken: BrokenProperty, recorder: Recorder | None) -> Violation:
-        """The same violation, with the recorder of its run."""
+        """Returns a broken property as a ``Violation`` that refers to the recorder of its run."""
         return cls(**vars(broken), recorder=recorder)
 
     @property
     def events(self) -> tuple[Event, ...]:
-        """The 5 to 12 events that led to it, oldest first: what its peers logged, voted and committed at this index and
-        in this term, and their faults. Each has ``time`` (s), ``kind``, ``peer`` and ``text``. Events that the recorder
-        has dropped are missing."""
+        """The 5 to 12 events that led to the violation, oldest first.
+
+        They are what its peers logged, voted and committed at this index and in this term, and their faults. Each has
+        ``time`` (s), ``kind``, ``peer`` and ``text``. Events that the recorder has dropped are missing.
+        """
         rows = self._run().recorder.rows
-        place = self._place(rows)
-        itself = [row for row in rows[place + 1 : place + 2] if row[:2] == (self.time, "log") and row[2] in self.peers]
-        return cause([*rows[:place], *itself], self)  # a log is recorded after its check
+        position = self._position(rows)
+        earlier = rows[:position]
+        for row in rows[position + 1 : position + 2]:  # a log is checked first, and recorded after its violation
+            match row:
+                case (self.time, "log", peer, _, _, _, _) if peer in self.peers:
+                    earlier.append(row)
+        return tuple(
+            [Event(float(row[TIME]), row[KIND], row[PEER], sentence(row)) for row in rows_leading_to(self, earlier)]
+        )
 
     @property
     def timeline(self) -> Timeline:
@@ -101,16 +113,23 @@ class Violation(BrokenProperty):
         return self._run().until(self.time)
 
     def plot(self, *, ax: Axes | None = None, start: float | None = None, end: float | None = None) -> Axes:
-        """The messages around the violation, with its moment marked; see ``groupkit.plot.spacetime``.
+        """Draws the messages around the violation, with its moment marked; see ``groupkit.plot.spacetime``.
 
-        ``start`` and ``end`` are virtual seconds. Without them the window begins with the events that led to it, or
-        150 messages before it if that is later, and ends a little after it.
+        Parameters
+        ----------
+        ax : Axes, optional
+            Where to draw, in place of a new figure.
+        start : float, optional
+            The first time, in virtual seconds. By default the plot begins with the events that led to the violation, or
+            150 messages before it if that is later.
+        end : float, optional
+            The last time. By default the plot ends a little after the violation.
         """
         from groupkit.plot.spacetime_diagram import spacetime_around  # an exception in the order of imports
 
         run = self._run()
         if start is None:
-            before = [sent[1] for sent in run.recorder.sent if sent[1] <= self.time][-MESSAGES:]
+            before = [sent[SENT_AT] for sent in run.recorder.sent if sent[SENT_AT] <= self.time][-MESSAGES_BEFORE:]
             events = self.events
             start = max(before[0] if before else 0.0, events[0].time if events else 0.0)
             start = max(0.0, min(start, self.time - 0.05) - 0.01)
@@ -128,27 +147,29 @@ class Violation(BrokenProperty):
             )
         return Timeline(self.recorder)
 
-    def _place(self, rows: list[Any]) -> int:
-        """The place of its own row."""
-        place = bisect_left(rows, self.time, key=lambda row: row[0])
-        while place < len(rows) and rows[place][0] == self.time:
-            if rows[place][1] == "violation" and rows[place][4] == self.reason:
-                return place
-            place += 1
-        return place
+    def _position(self, rows: list[Row]) -> int:
+        """Returns the position of the violation's own row; if it has none, that of the first later row."""
+        position = bisect_left(rows, self.time, key=itemgetter(TIME))
+        while position < len(rows) and rows[position][TIME] == self.time:
+            match rows[position]:
+                case (_, "violation", _, _, reason, *_) if reason == self.reason:
+                    return position
+            position += 1
+        return position
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Pickled without its recorder."""
-        return Violation, tuple([getattr(self, one.name) for one in fields(BrokenProperty)])
+        """Pickles the violation without its recorder."""
+        return Violation, tuple([getattr(self, attribute.name) for attribute in fields(BrokenProperty)])
 
     def __repr__(self) -> str:
         return f"<{self.property} violated at {self.time:.3f} s{self._where()}>"
 
     def _where(self) -> str:
-        """By whom, in which term and at which index, as far as it is about any."""
+        """Returns the peers, the term and the index as text, as far as the violation has them."""
         peers = f" by {' and '.join(self.peers)}" if self.peers else ""
         term = f", term {self.term}" if self.term else ""
-        return f"{peers}{term}{f', index {self.index}' if self.index else ''}"
+        index = f", index {self.index}" if self.index else ""
+        return peers + term + index
 
     def _repr_html_(self) -> str:
         head = (
@@ -163,34 +184,17 @@ class Violation(BrokenProperty):
             f'<tr><td {style}>{event.time:.3f} s</td><td style="text-align:left">{escape(event.text)}</td></tr>'
             for event in self.events
         )
-        none = "" if rows else "<div>The recorder has dropped the events that led to it.</div>"
-        return f"<div>{head}<table>{rows}</table>{none}</div>"
+        dropped = "" if rows else "<div>The recorder has dropped the events that led to it.</div>"
+        return f"<div>{head}<table>{rows}</table>{dropped}</div>"
 
 
 def violations(recorder: Recorder) -> list[Violation]:
-    """The recorded violations, in order."""
-    found = []
-    for row in recorder.rows:
-        if row[1] == "violation":
-            property, reason, *rest = row[3:]
-            peers, index, term = rest or ((str(row[2]),), 0, 0)  # a file of an earlier version says less
-            found.append(Violation(property, tuple(peers), index, term, row[0], reason, recorder))
-    return found
-
-
-# The events that led to a violation
-
-
-def cause(rows: Sequence[Row], broken: BrokenProperty) -> tuple[Event, ...]:
-    """The events that led to ``broken``, in order; ``rows`` are those before it.
-
-    They are about its peers and the one that committed that index first: what they logged and committed at that index,
-    the votes and leaders of that term, and their faults. At most 12; if there are fewer than 5, the latest other rows
-    of these peers are added. A user's invariant names no peers: then they are the latest 12 events of all.
-    """
-    weighed = list(_weighed(rows, broken)) if broken.peers else [(place, MAIN) for place in range(len(rows))]
-    found = [place for place, weight in weighed if weight == MAIN][-MOST:]
-    found += [place for place, weight in weighed if weight == CAUSE][len(found) - MOST :] if len(found) < MOST else []
-    if len(found) < LEAST:
-        found += [place for place, weight in weighed if weight == OTHER][len(found) - LEAST :]
-    return tuple([Event(float(row[0]), row[1], row[2], sentence(row)) for row in map(rows.__getitem__, sorted(found))])
+    """Returns the recorded violations, in order."""
+    recorded = []
+    for row in rows_of_kind(recorder.rows, "violation"):
+        match row:
+            case (time, "violation", _, property, reason, peers, index, term):
+                recorded.append(Violation(property, tuple(peers), index, term, time, reason, recorder))
+            case (time, "violation", peer, property, reason):  # from an early file
+                recorded.append(Violation(property, (str(peer),), 0, 0, time, reason, recorder))
+    return recorded

@@ -32,14 +32,14 @@ class WideFrame(pd.DataFrame):
         return WideFrame
 
     def melt(self, *args: Any, **options: Any) -> Any:
-        """As ``pandas.DataFrame.melt``."""
+        """Works as ``pandas.DataFrame.melt``, and makes the column of the peers categorical."""
         long = super().melt(*args, **options)
-        labels = long.shape[1] - 2  # the values are in the last column
-        long.isetitem(labels, self._as_peers(long.iloc[:, labels]))
+        peer_column = len(long.columns) - 2  # the values are in the last column
+        long.isetitem(peer_column, self._as_peers(long.iloc[:, peer_column]))
         return long
 
     def stack(self, *args: Any, **options: Any) -> Any:
-        """As ``pandas.DataFrame.stack``."""
+        """Works as ``pandas.DataFrame.stack``, and makes the level of the peers categorical."""
         return pd.DataFrame.stack(self.set_axis(self._as_peers(self.columns), axis=1), *args, **options)
 
     def _as_peers(self, labels: Any) -> Any:
@@ -47,14 +47,14 @@ class WideFrame(pd.DataFrame):
         return labels.astype(peers) if set(labels.unique()) <= set(self._peers) else labels
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """A pickle holds a plain frame, so that it opens without groupkit."""
+        """Pickles a plain frame, so that the pickle opens without groupkit."""
         plain = pd.DataFrame(self)
         plain.attrs = self.attrs
         return pd.DataFrame, (), plain.__getstate__()
 
 
 def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool) -> pd.DataFrame:
-    """A row for each time at which a line changes; with ``corners`` also one just before, with the old values."""
+    """Returns a frame with a row for each change. With ``corners``, a row just before it has the old values."""
     times = np.unique(np.concatenate([[start, end], *(line.times for line in lines.values())]))
     apart = max(APART, 2 * math.ulp(end))
     index = _spread(times, 2 * apart)
@@ -66,18 +66,18 @@ def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool)
 
 
 def _spread(times: Times, least: float) -> Times:
-    """Rising ``times``, at least ``least`` apart. Earlier ones move back, so the result of a moment keeps its time."""
+    """Moves rising ``times`` at least ``least`` apart. Earlier ones move back: the last of a moment keeps its time."""
     spread = times.copy()
     for close in np.flatnonzero(np.diff(times) < least)[::-1]:
-        place = int(close)
-        while place >= 0 and spread[place] > spread[place + 1] - least:
-            spread[place] = spread[place + 1] - least
-            place -= 1
+        position = int(close)
+        while position >= 0 and spread[position] > spread[position + 1] - least:
+            spread[position] = spread[position + 1] - least
+            position -= 1
     return spread
 
 
 def sampled(lines: dict[str, Steps], start: float, end: float, every: float) -> pd.DataFrame:
-    """A row for each multiple of ``every`` from ``start`` to ``end``, with the values at that time."""
+    """Returns a frame with the values at each multiple of ``every`` from ``start`` to ``end``."""
     least = max(APART, (end - start) / MOST_SAMPLES)
     if every < least:
         raise ValueError(
@@ -90,7 +90,7 @@ def sampled(lines: dict[str, Steps], start: float, end: float, every: float) -> 
 
 
 def _frame(lines: dict[str, Steps], times: Times, index: Times) -> pd.DataFrame:
-    """The values at ``times``, in rows that have the labels ``index``."""
+    """Returns a frame with the values at ``times``, in rows that have the labels ``index``."""
     values = {
         name: np.array(line.values, np.int64)[np.searchsorted(line.times, times, side="right") - 1]
         for name, line in lines.items()

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Timeline, run, storm
-from groupkit.timeline.analysis.periods import DOWN, FAILED, history_of
+from groupkit.timeline.analysis.periods import DOWN, FAILED, periods_of
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
@@ -25,7 +25,7 @@ def read_by_a_page(page: Page, end: float) -> dict[str, Any]:
 
 
 def read_by_plots(timeline: Timeline) -> dict[str, Any]:
-    history, end = history_of(timeline.recorder), timeline.end
+    history, end = periods_of(timeline.recorder), timeline.end
     led = [(one.leader, one.start, one.end) for one in timeline.leadership().itertuples()]
     return {"led": rounded(led), **{n: rounded(history.bands(k, end)) for n, k in (("down", DOWN), ("failed", FAILED))}}
 

@@ -10,7 +10,7 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, Register, run
 from groupkit.timeline.schema import NODE_ROWS, ROWS
-from groupkit.timeline.sentences import REASONS, reason_text, sentence, some
+from groupkit.timeline.sentences import REASONS, first_few, reason_text, sentence
 from groupkit.timeline.short_texts import command_text
 
 REASON = "its log (term 1, index 3) is behind mine (term 1, index 5)"
@@ -143,9 +143,9 @@ def test_a_reason_of_another_version_is_shown_plainly() -> None:
 
 
 def test_of_many_commands_the_first_few_are_named() -> None:
-    assert some([1, 2, 3]) == "1, 2, 3"
-    assert some(list(range(1000))) == "0, 1, 2, … 997 more"
-    assert some([]) == ""
+    assert first_few([1, 2, 3]) == "1, 2, 3"
+    assert first_few(list(range(1000))) == "0, 1, 2, … 997 more"
+    assert first_few([]) == ""
 
 
 @pytest.mark.parametrize(

@@ -1,1 +1,16 @@
-"""analysis"""
+"""Derives facts from the rows of a run. Frames, plots and pictures show them.
+
+Most classes here are *readers*: ``take(row)`` applies the next row, and the attributes have the result so far.
+Start with ``state.py``.
+
+- ``state.py``: the state of all peers at one time.
+- ``links.py``, ``faults.py``: the links at one time; each fault from its start to its end.
+- ``periods.py``: who led, who was down, and how each election ended.
+- ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
+- ``steps.py``: committed indexes and log lengths over time.
+- ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.
+- ``majority.py``: when the group lost and regained its majority.
+- ``causes.py``: the rows that led to a violation.
+- ``incremental.py``: keeps readers up to date with a growing run. ``present.py`` is such a reader, for still pictures.
+- ``excerpts.py``: a part of a run, for ``Timeline.until`` and ``Timeline.last``.
+"""

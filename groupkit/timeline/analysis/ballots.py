@@ -1,18 +1,25 @@
-"""The answers that candidates have received, as rows for pictures."""
+"""The votes that have reached each candidate, as rows for pictures.
+
+A "vote" row says when a voter answered. A picture must show when the answer arrived, if it did, so this module reads
+the messages beside the rows.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from heapq import heappop, heappush
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+from groupkit.timeline.schema import KIND, SENT_AT, TIME
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
 
 
 class Ballot(NamedTuple):
-    """An election as its candidate sees it."""
+    """The answers that a candidate has received in one election, or with ``pre`` in one pre-vote."""
 
     term: int
     pre: bool
@@ -20,24 +27,24 @@ class Ballot(NamedTuple):
     refused: set[str]
 
     def counts(self, reply: Any) -> bool:
-        """Whether the candidate counts this answer: a refusal carries the term in which the voter is."""
+        """Whether the candidate counts this answer. A refused pre-vote carries the voter's term, which is one less."""
         asked = self.term if reply.granted or not self.pre else self.term - 1
         return bool(reply.pre == self.pre and reply.term == asked and not reply.abstains)
 
     def as_list(self) -> list[Any]:
-        """[pre-vote?, who granted, who refused]"""
+        """Returns ``[is it a pre-vote, who granted, who refused]``."""
         return [self.pre, sorted(self.granted), sorted(self.refused)]
 
 
 def with_ballots(rows: Iterable[Row], recorder: Recorder, end: float) -> Iterator[Row]:
-    """``rows`` (in order, up to ``end``, virtual seconds), and between them ``(time, "ballot", peer, answers)`` where a
-    candidate stood for election or received an answer: see ``Ballot.as_list``.
+    """Yields ``rows``, and between them ``(time, "ballot", peer, answers)`` where a ballot opens or gets an answer.
 
-    An election whose answers the recorder may have dropped is left out.
+    ``rows`` must be in order, up to ``end`` (virtual seconds). ``answers`` is ``Ballot.as_list()``. An election whose
+    answers the recorder may have dropped is left out.
     """
     count = _BallotCount(recorder)
     for row in rows:
-        yield from count.up_to(row[0])
+        yield from count.up_to(row[TIME])
         yield row
         yield from count.take(row)
     yield from count.up_to(end)
@@ -51,29 +58,33 @@ class _BallotCount:
         self._open: dict[str, Ballot] = {}
         self._coming: list[tuple[float, int, str, str, Any]] = []  # a heap: arrival, number, voter, candidate, answer
         self._frozen: dict[str, list[tuple[str, Any]]] = {}  # answers that wait for the thaw
-        self._place = 0  # in the recorder's messages: those before it have been looked at
+        self._position = 0  # of the first of the recorder's messages that was not read yet
 
     def take(self, row: Row) -> Iterator[Row]:
-        """Apply the next row."""
-        time, kind, peer = row[:3]
-        if kind == "election" and self._known(time):
-            if not self._open:
-                self._place = bisect_left(self._recorder.messages, time, lo=self._place, key=lambda one: one[1])
-            ballot = self._open[peer] = Ballot(int(row[3]), row[4], {str(peer)}, set())
-            yield time, "ballot", peer, ballot.as_list()
-        elif kind == "state" and row[3] != "candidate":
-            self._open.pop(peer, None)
-        elif kind == "fault" and row[3] == "freeze":
-            self._frozen[peer] = []
-        elif kind == "fault" and row[3] in ("thaw", "kill"):
-            held = self._frozen.pop(peer, ())
-            for voter, reply in held if row[3] == "thaw" else ():
-                yield from self._receive(time, voter, peer, reply)
+        """Applies the next row, and yields the "ballot" rows that follow from it."""
+        if row[KIND] not in ("election", "state", "fault"):
+            return
+        match row:
+            case (time, "election", peer, term, pre_vote, _) if self._has_messages_from(time):
+                if not self._open:
+                    messages = self._recorder.messages
+                    self._position = bisect_left(messages, time, lo=self._position, key=itemgetter(SENT_AT))
+                ballot = self._open[peer] = Ballot(int(term), pre_vote, {str(peer)}, set())
+                yield time, "ballot", peer, ballot.as_list()
+            case (_, "state", peer, role, _, _) if role != "candidate":
+                self._open.pop(peer, None)
+            case (_, "fault", peer, "freeze", _):
+                self._frozen[peer] = []
+            case (_, "fault", peer, "kill", _):
+                self._frozen.pop(peer, None)
+            case (time, "fault", peer, "thaw", _):
+                for voter, reply in self._frozen.pop(peer, ()):
+                    yield from self._receive(time, voter, peer, reply)
 
     def up_to(self, time: float) -> Iterator[Row]:
-        """The answers that arrived up to and at ``time``."""
+        """Yields a "ballot" row for each answer that arrived up to and at ``time``."""
         if self._open:
-            self._read(time)
+            self._read_messages(time)
         while self._coming and self._coming[0][0] <= time:
             arrival, _, voter, candidate, reply = heappop(self._coming)
             if candidate in self._frozen:
@@ -87,16 +98,21 @@ class _BallotCount:
             (ballot.granted if reply.granted else ballot.refused).add(str(voter))
             yield time, "ballot", candidate, ballot.as_list()
 
-    def _read(self, time: float) -> None:
-        sent, fates = self._recorder.messages, self._recorder.fates
-        while self._place < len(sent) and sent[self._place][1] <= time:
-            number, _, arrival, voter, candidate, message = sent[self._place]
-            self._place += 1
+    def _read_messages(self, time: float) -> None:
+        """Queues the answers to open ballots that were sent up to ``time``, and that arrive."""
+        messages, fates = self._recorder.messages, self._recorder.fates
+        while self._position < len(messages) and messages[self._position][SENT_AT] <= time:
+            number, _, arrival, voter, candidate, message = messages[self._position]
+            self._position += 1
             if message.kind != "vote_reply" or arrival is None or candidate not in self._open:
                 continue
-            if fates.get(number, ("duplicate",))[0] == "duplicate":  # a copy arrives like any other
+            fate, _ = fates.get(number, ("delivered", arrival))
+            if fate in ("delivered", "duplicate"):
                 heappush(self._coming, (arrival, number, voter, candidate, message))
 
-    def _known(self, time: float) -> bool:
-        recorder = self._recorder
-        return not recorder.dropped_messages or any(one[1] <= time for one in recorder.messages[:1])
+    def _has_messages_from(self, time: float) -> bool:
+        """Whether the recorder still has all messages that were sent from ``time`` on."""
+        if not self._recorder.dropped_messages:
+            return True
+        messages = self._recorder.messages
+        return bool(messages) and messages[0][SENT_AT] <= time

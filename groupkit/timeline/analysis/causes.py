@@ -1,59 +1,84 @@
-"""The rows that led to a violation."""
+"""Chooses the few rows that led to a violation, for ``Violation.events``.
+
+Each earlier row gets a weight. The peers that matter are those of the violation, and the one that first committed its
+index.
+
+- ``MAIN``: what they logged and committed at that index, the votes and leaders of that term, and lost writes.
+- ``CAUSE``: their faults, and their other elections and leaderships.
+- ``OTHER``: their remaining rows. These only fill a list that would be too short.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import Final
 
 from groupkit.sim.recorder import BrokenProperty, Row
+from groupkit.timeline.schema import KIND, PEER, rows_of_kind
 
-if TYPE_CHECKING:
-    pass
-
-MOST, LEAST = 12, 5
-MAIN, CAUSE, OTHER = 3, 2, 1  # how much a row has to do with the violation
-
-
-def _weighed(rows: Sequence[Row], broken: BrokenProperty) -> Iterator[tuple[int, int]]:
-    who = {*broken.peers, *_first_to_commit(rows, broken.index)}
-    reached: dict[str, int] = {}  # peer -> its committed index
-    for place, row in enumerate(rows):
-        if row[1] == "committed":
-            before, reached[row[2]] = reached.get(row[2], 0), row[3]
-            if row[2] in who:
-                yield place, MAIN if before < broken.index <= row[3] else OTHER
-        else:
-            weight = _weight(row, who, broken)
-            if weight:
-                yield place, weight
+MOST, LEAST = 12, 5  # rows that are chosen
+MAIN, CAUSE, OTHER, UNRELATED = 3, 2, 1, 0
+KIND_WEIGHTS: Final = {  # of rows whose details do not matter; a kind that is not here has OTHER
+    **dict.fromkeys(("unseated", "applied", "rivals"), CAUSE),
+    **dict.fromkeys(("online", "query", "answer"), UNRELATED),
+}
 
 
-def _first_to_commit(rows: Sequence[Row], index: int) -> Iterator[str]:
-    if index:
-        first = next((row[2] for row in rows if row[1] == "committed" and row[3] >= index), None)
-        if first is not None:
-            yield first
+def rows_leading_to(broken: BrokenProperty, rows: Sequence[Row]) -> list[Row]:
+    """Returns the latest ``rows`` of the highest weights, in order. ``rows`` are those before the violation.
+
+    A user's invariant names no peers. For it the result is the latest ``MOST`` rows.
+    """
+    if not broken.peers:
+        return list(rows[-MOST:])
+    weights = list(_weights(rows, broken))
+    chosen: list[int] = []
+    for weight, wanted in ((MAIN, MOST), (CAUSE, MOST), (OTHER, LEAST)):
+        missing = wanted - len(chosen)
+        if missing > 0:
+            chosen += [position for position in range(len(rows)) if weights[position] == weight][-missing:]
+    return [rows[position] for position in sorted(chosen)]
 
 
-def _weight(row: Row, who: set[str], broken: BrokenProperty) -> int:
-    _, kind, peer, *details = row
-    if kind == "fault" and details[0] == "lose_writes":
-        return MAIN
-    if kind == "fault":
-        named = {peer, *(name for name in details[1] if isinstance(name, str))}
-        return CAUSE if details[0] == "partition" or named & who else 0
-    if kind == "vote" and details[0] in broken.peers and peer not in broken.peers:
-        return MAIN if details[1] == broken.term and details[3] and not details[2] else 0  # it elected them
-    if peer not in who:
-        return 0
-    if kind == "log":
-        first, entries = details[:2]
-        touched = first <= broken.index and (not entries or broken.index < first + len(entries))
-        return MAIN if broken.index and touched else OTHER
-    if kind == "vote":
-        return (MAIN if details[1] == broken.term else CAUSE) if details[3] and not details[2] else OTHER
-    if kind == "state":
-        return MAIN if details[:2] == ["leader", broken.term] else CAUSE if details[0] == "leader" else OTHER
-    if kind == "election":
-        return OTHER if details[1] else CAUSE
-    return {"unseated": CAUSE, "applied": CAUSE, "rivals": CAUSE, "online": 0, "query": 0, "answer": 0}.get(kind, OTHER)
+def _weights(rows: Sequence[Row], broken: BrokenProperty) -> Iterator[int]:
+    """Yields the weight of each row."""
+    involved = {*broken.peers, *_first_to_commit(rows, broken.index)}
+    committed: dict[str, int] = {}  # by peer
+    for row in rows:
+        match row:
+            case (_, "committed", peer, index) if peer in involved:
+                yield MAIN if committed.get(peer, 0) < broken.index <= index else OTHER
+                committed[peer] = index
+            case (_, "fault", _, "lose_writes", _):
+                yield MAIN
+            case (_, "fault", peer, verb, args):
+                named = {peer, *(name for name in args if isinstance(name, str))}
+                yield CAUSE if verb == "partition" or named & involved else UNRELATED
+            case (_, "vote", voter, candidate, term, pre_vote, granted, _) if (
+                candidate in broken.peers and voter not in broken.peers
+            ):
+                elected_them = term == broken.term and granted and not pre_vote
+                yield MAIN if elected_them else UNRELATED
+            case _:
+                yield _weight_for_involved_peer(row, broken) if row[PEER] in involved else UNRELATED
+
+
+def _weight_for_involved_peer(row: Row, broken: BrokenProperty) -> int:
+    match row:
+        case (_, "log", _, first_index, entries, _, _) if broken.index:
+            changes_index = first_index <= broken.index and (not entries or broken.index < first_index + len(entries))
+            return MAIN if changes_index else OTHER
+        case (_, "vote", _, _, term, pre_vote, granted, _) if granted and not pre_vote:
+            return MAIN if term == broken.term else CAUSE
+        case (_, "state", _, "leader", term, _):
+            return MAIN if term == broken.term else CAUSE
+        case (_, "election", _, _, pre_vote, _) if not pre_vote:
+            return CAUSE
+    return KIND_WEIGHTS.get(row[KIND], OTHER)
+
+
+def _first_to_commit(rows: Sequence[Row], index: int) -> list[str]:
+    """Returns a list of the peer that first committed ``index``. It is empty if there is none, or for index 0."""
+    if not index:
+        return []
+    return [peer for _, _, peer, committed in rows_of_kind(rows, "committed") if committed >= index][:1]

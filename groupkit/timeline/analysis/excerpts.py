@@ -1,7 +1,8 @@
-"""The last seconds of a run as a recorder of their own, at a cost that does not grow with the run.
+"""A part of a run as a recorder of its own: ``until`` gives the beginning, and ``since`` the end.
 
-Such a recorder looks like one that has dropped its oldest rows: it begins with a few rows that say what holds then.
-To find them quickly, ``Checkpoints`` keeps such rows for every few hundred rows of the run.
+The end of a run looks like a recorder that has dropped its oldest rows: it begins with a few rows that summarise the
+state at that time. ``Checkpoints`` keeps such a summary every few hundred rows, so the cost of ``since`` does not grow
+with the run.
 """
 
 from __future__ import annotations
@@ -10,55 +11,100 @@ from bisect import bisect_left, bisect_right
 from operator import itemgetter
 from typing import Final
 
-from groupkit.sim.recorder import Recorder, Row, Waits
-from groupkit.timeline.analysis.incremental import Reading
+from groupkit.sim.recorder import Recorder, Row, Sent, Waits
+from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import RunState, summarise
+from groupkit.timeline.compare import planned_arrivals
 from groupkit.timeline.recording import EXCERPT, Recording
+from groupkit.timeline.schema import CALLED_AT, SENT_AT, TIME
 
-APART: Final = 200  # rows between two checkpoints, at least
+CHECKPOINT_ROWS: Final = 200  # between two checkpoints, at least
+
+
+def until(recorder: Recorder, time: float) -> Recorder:
+    """Returns what ``recorder`` held up to and at ``time``. Messages that were on their way then still are."""
+    end = min(time, recorder.now())
+    later_peers = [args[0] for _, called, verb, *args in recorder.inputs if verb == "add_peer" and called > end]
+    meta = recorder.meta
+    if later_peers:
+        meta = {**meta, "peers": [peer for peer in meta["peers"] if peer not in later_peers]}
+    excerpt = Recorder(
+        lambda: end, meta, keep_rows=recorder.keep_rows, keep_messages=recorder.keep_messages, events=_unknown_events
+    )
+    excerpt.machine, excerpt.invariants = recorder.machine, recorder.invariants
+    row_count = bisect_right(recorder.rows, end, key=itemgetter(TIME))
+    excerpt.rows = recorder.rows[:row_count]
+    messages = recorder.messages[: bisect_right(recorder.messages, end, key=itemgetter(SENT_AT))]
+    excerpt.sent = _without_delays(messages, recorder.rows[row_count:])
+    excerpt.fates = {number: (fate, when) for number, (fate, when) in recorder.fates.items() if when <= end}
+    for peer, (factor, times) in recorder.waits.items():
+        if peer not in later_peers:
+            excerpt.waits[peer] = Waits(factor, times[: 2 * bisect_right(times[::2], end)])
+    excerpt.inputs = [call for call in recorder.inputs if call[CALLED_AT] <= end]
+    excerpt.dropped_rows, excerpt.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
+    return excerpt
+
+
+def _without_delays(messages: list[Sent], later_rows: list[Row]) -> list[Sent]:
+    """Returns the messages with the arrival times that they had before ``later_rows`` delayed them."""
+    planned = planned_arrivals(later_rows)
+    if not planned:
+        return messages
+    return [
+        (number, sent, planned.get(number, arrival), source, destination, message)
+        for number, sent, arrival, source, destination, message in messages
+    ]
+
+
+def _unknown_events() -> int:
+    """The number of events at the end of an excerpt is not known."""
+    return -1
 
 
 class Checkpoints:
-    """``marks``: how many rows were taken, and the state after them as rows."""
+    """A reader that summarises the state every few hundred rows."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._state = RunState(Recording(recorder).peers)
         self._taken = 0
-        self.marks: list[tuple[int, list[Row]]] = [(0, [])]
+        self.summaries: list[tuple[int, list[Row]]] = [(0, [])]  # number of rows, and the state after them as rows
 
     def take(self, row: Row) -> None:
-        """Apply the next row."""
+        """Applies the next row."""
         self._state.take(row)
         self._taken += 1
-        taken, summary = self.marks[-1]
-        if self._taken - taken >= max(APART, 8 * len(summary)):  # they take little memory beside the run
-            self.marks.append((self._taken, self._state.rows(row[0])))
+        summarised, summary = self.summaries[-1]
+        # Large summaries are further apart, so that they take little memory beside the run.
+        if self._taken - summarised >= max(CHECKPOINT_ROWS, 8 * len(summary)):
+            self.summaries.append((self._taken, self._state.rows(row[TIME])))
 
 
-_CHECKPOINTS: Final = Reading(Checkpoints)
+_CHECKPOINTS: Final = ReaderCache(Checkpoints)
 
 
 def since(recorder: Recorder, start: float) -> Recorder:
-    """What ``recorder`` holds from ``start`` (virtual seconds) on. ``start`` is after its beginning."""
+    """Returns what ``recorder`` holds from ``start`` (virtual seconds) on. ``start`` must be after its beginning."""
     end, rows, sent = recorder.now(), recorder.rows, recorder.sent
-    first_row = bisect_left(rows, start, key=itemgetter(0))
-    first_sent = bisect_left(sent, start, key=itemgetter(1))
-    marks = _CHECKPOINTS.of(recorder).marks
-    taken, summary = marks[bisect_right(marks, first_row, key=itemgetter(0)) - 1]
-    summary = summarise([*summary, *rows[taken:first_row]], Recording(recorder).peers, start)
+    first_row = bisect_left(rows, start, key=itemgetter(TIME))
+    first_sent = bisect_left(sent, start, key=itemgetter(SENT_AT))
+    summaries = _CHECKPOINTS.of(recorder).summaries
+    summarised, summary = summaries[bisect_right(summaries, first_row, key=itemgetter(0)) - 1]
+    summary = summarise([*summary, *rows[summarised:first_row]], Recording(recorder).peers, start)
 
     complete = first_sent > 0 or not recorder.dropped_messages  # or else its frames must say what is missing
-    recent = Recorder(lambda: end, {**recorder.meta, EXCERPT: complete}, events=lambda: -1, unpack=recorder.unpack)
-    recent.machine, recent.invariants = recorder.machine, recorder.invariants
-    recent.rows, recent.dropped_rows = [*summary, *rows[first_row:]], recorder.dropped_rows + first_row
-    recent.sent, recent.dropped_messages = sent[first_sent:], recorder.dropped_messages + first_sent
-    recent.fates = {number: recorder.fates[number] for number, *_ in recent.sent if number in recorder.fates}
-    recent.waits = {peer: _waits_since(waits, start) for peer, waits in recorder.waits.items()}
-    recent.inputs = recorder.inputs[bisect_left(recorder.inputs, start, key=itemgetter(1)) :]
-    return recent
+    excerpt = Recorder(
+        lambda: end, {**recorder.meta, EXCERPT: complete}, events=_unknown_events, unpack=recorder.unpack
+    )
+    excerpt.machine, excerpt.invariants = recorder.machine, recorder.invariants
+    excerpt.rows, excerpt.dropped_rows = [*summary, *rows[first_row:]], recorder.dropped_rows + first_row
+    excerpt.sent, excerpt.dropped_messages = sent[first_sent:], recorder.dropped_messages + first_sent
+    excerpt.fates = {number: recorder.fates[number] for number, *_ in excerpt.sent if number in recorder.fates}
+    excerpt.waits = {peer: _waits_since(waits, start) for peer, waits in recorder.waits.items()}
+    excerpt.inputs = recorder.inputs[bisect_left(recorder.inputs, start, key=itemgetter(CALLED_AT)) :]
+    return excerpt
 
 
 def _waits_since(waits: Waits, start: float) -> Waits:
-    """The timers from the one on that ran at ``start``."""
+    """Returns the settings of an election timer, from the one that was running at ``start`` on."""
     later = bisect_right(range(0, len(waits.times), 2), start, key=waits.times.__getitem__)
     return Waits(waits.factor, waits.times[2 * max(0, later - 1) :])

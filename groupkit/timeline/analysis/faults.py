@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.links import UNKNOWN, Links, Pair, pairs_cut
+from groupkit.timeline.schema import KIND
 from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, LINK_VERBS
 
 if TYPE_CHECKING:
@@ -16,8 +17,11 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Fault:
-    """A fault verb. ``peer``: None if it is about the whole network. ``end`` is ``start`` for a verb of an instant;
-    otherwise the moment the fault was undone, see ``Description``. ``open``: it was not undone."""
+    """One fault or repair. ``peer`` is None if it is about the whole network.
+
+    ``end`` is the moment at which the fault was undone, or ``start`` for a verb that does not last; ``Description``
+    says which verbs last. ``open``: it has not been undone.
+    """
 
     verb: str
     peer: str | None
@@ -25,42 +29,44 @@ class Fault:
     start: float
     end: float
     open: bool
-    pairs: set[Pair] = field(default_factory=set)  # what it cut and is still cut
+    pairs: set[Pair] = field(default_factory=set)  # the directions that it cut, and that are still cut
 
     @property
     def subject(self) -> str | None:
-        """What it is about: a peer, or a rule that drops messages."""
+        """The peer that the fault is about, or the number of its rule that drops messages."""
         return str(self.args[-1]) if self.verb in ("drop", "undrop") else self.peer
 
     def ends(self, other: Fault) -> bool:
-        """Whether it undoes ``other``, or replaces it by another value."""
+        """Whether this verb undoes ``other``, or replaces it by another value."""
         ended_by = DESCRIPTIONS[other.verb].ended_by
-        again = bool(ended_by) and self.verb == other.verb and self.peer is not None
-        return (again or self.verb in ended_by) and self.subject == other.subject
+        replaces = bool(ended_by) and self.verb == other.verb and self.peer is not None
+        return (replaces or self.verb in ended_by) and self.subject == other.subject
 
     def finish(self, time: float) -> None:
-        """It was undone."""
+        """Notes that the fault was undone at ``time``."""
         self.end, self.open = time, False
 
 
 class Faults:
-    """``lasting``: the faults that are not undone at one time; ``links``: the links at that time."""
+    """A reader for the faults that have not been undone (``lasting``), and for the ``links``."""
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self._peers = list(peers)
         self.links = Links(self._peers, built)
         self.lasting: list[Fault] = []
 
-    def take(self, time: float, _: str, peer: str | None, verb: str, args: tuple[Any, ...]) -> Fault:
-        """Apply a row about a fault to the links. Returns the fault, which a later row may finish."""
-        fault = Fault(verb, peer, args, time, time, bool(DESCRIPTIONS[verb].ended_by) or verb in CUTTING)
+    def take(self, row: Row) -> Fault:
+        """Applies the next "fault" row. Returns its fault, which a later row may finish."""
+        time, _, peer, verb, args = row
+        lasts = bool(DESCRIPTIONS[verb].ended_by) or verb in CUTTING
+        fault = Fault(verb, peer, args, time, time, open=lasts)
         for other in self.lasting:
             if fault.ends(other):
                 other.finish(time)
                 if peer is None:  # of two equal rules, one was removed
                     break
         if verb in LINK_VERBS:
-            self.links.take((time, _, peer, verb, args))
+            self.links.take(row)
             for other in self.lasting:
                 if other.verb in CUTTING:
                     other.pairs.intersection_update(self.links.cut)
@@ -75,15 +81,16 @@ class Faults:
 
 
 def faults(rows: Iterable[Row], peers: Sequence[str], end: float) -> list[Fault]:
-    """Every fault verb and every stall, in order; ``end``: when the rows end (virtual seconds)."""
-    state = Faults(peers)
-    found = []
+    """Returns every fault, repair and stall, in order. A fault that is still open ends at ``end``."""
+    reader = Faults(peers)
+    all_faults = []
     for row in rows:
-        if row[1] == "fault":
-            found.append(state.take(*row))
-        elif row[1] == "stall":
-            found.append(Fault("stall", None, row[3:], row[0], row[0], False))
-    for fault in found:
+        if row[KIND] == "fault":
+            all_faults.append(reader.take(row))
+        elif row[KIND] == "stall":
+            time, _, _, seconds = row
+            all_faults.append(Fault("stall", None, (seconds,), time, time, open=False))
+    for fault in all_faults:
         if fault.open:
             fault.end = end
-    return found
+    return all_faults

@@ -7,41 +7,49 @@ from typing import Any, Generic, Protocol, TypeVar
 from weakref import WeakKeyDictionary
 
 from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.schema import KIND, PEER
 
 
 class Reader(Protocol):
-    """Finds something in the rows of a run. It must not refer to the recorder, which would then never be freed."""
+    """Derives facts from the rows of a run. It must not refer to the recorder, which would then never be freed."""
 
     def take(self, row: Row) -> None:
-        """Apply the next row."""
+        """Applies the next row."""
 
 
 ReaderT = TypeVar("ReaderT", bound=Reader)
 
 
-class Reading(Generic[ReaderT]):
-    """Keeps a reader for each recorder. ``begin`` makes a new one, also after rows were dropped or peers added."""
+class ReaderCache(Generic[ReaderT]):
+    """Keeps a reader for each recorder, and gives it only the rows that are new.
 
-    def __init__(self, begin: Callable[[Recorder], ReaderT]) -> None:
-        self._begin = begin
-        self._known: WeakKeyDictionary[Recorder, tuple[ReaderT, Any, int]] = WeakKeyDictionary()
+    ``make_reader`` makes the first reader of a recorder, and another one after rows were dropped or peers were added.
+    """
+
+    def __init__(self, make_reader: Callable[[Recorder], ReaderT]) -> None:
+        self._make_reader = make_reader
+        # For each recorder: its reader, what must not change for that reader, and how many rows it has taken.
+        self._readers: WeakKeyDictionary[Recorder, tuple[ReaderT, Any, int]] = WeakKeyDictionary()
 
     def of(self, recorder: Recorder, until: int | None = None) -> ReaderT:
-        """The reader that has taken ``recorder.rows[:until]``. All callers share it, so none may change it."""
+        """Returns the reader that has taken ``recorder.rows[:until]``. All callers share it, so none may change it."""
         until = len(recorder.rows) if until is None else until
-        run = recorder.dropped_rows, tuple(recorder.meta.get("peers", ()))
-        known = self._known.pop(recorder, None)  # an interrupt must not leave a reader that has taken half of the rows
-        if known is None or known[1] != run or known[2] > until:
-            known = self._begin(recorder), run, 0
-        reader, _, read = known
-        for row in recorder.rows[read:until]:
+        basis = recorder.dropped_rows, tuple(recorder.meta.get("peers", ()))
+        # It is out of the cache while it reads: an interrupt must not leave a reader that has taken half of the rows.
+        reader, old_basis, taken = self._readers.pop(recorder, (None, None, 0))
+        if reader is None or old_basis != basis or taken > until:
+            reader, taken = self._make_reader(recorder), 0
+        for row in recorder.rows[taken:until]:
             reader.take(row)
-        self._known[recorder] = reader, run, until
+        self._readers[recorder] = reader, basis, until
         return reader
 
 
+Reading = ReaderCache  # TEMPORARY
+
+
 class Seen:
-    """What occurs in the rows: ``peers`` (and None), ``roles``, and the highest ``committed`` index."""
+    """A reader for the ``peers`` (and None) and ``roles`` in the rows, and for the highest ``committed`` index."""
 
     def __init__(self) -> None:
         self.peers: set[str | None] = set()
@@ -49,12 +57,16 @@ class Seen:
         self.committed = 0
 
     def take(self, row: Row) -> None:
-        """Apply the next row."""
-        self.peers.add(row[2])
-        if row[1] == "state":
-            self.roles.add(row[3])
-        elif row[1] == "committed" and row[3] > self.committed:
-            self.committed = row[3]
+        """Applies the next row."""
+        self.peers.add(row[PEER])
+        kind = row[KIND]
+        if kind == "committed":
+            _, _, _, index = row
+            if index > self.committed:
+                self.committed = index
+        elif kind == "state":
+            _, _, _, role, _, _ = row
+            self.roles.add(role)
 
 
-seen_in = Reading(lambda _: Seen()).of
+seen_in = ReaderCache(lambda _: Seen()).of

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import combinations, permutations
+from itertools import chain, combinations, permutations, product
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.places import Latencies
-from groupkit.timeline.verbs import LINK_VERBS
+from groupkit.timeline.schema import KIND
+from groupkit.timeline.verbs import LINK_SETTINGS, LINK_VERBS
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 Pair = tuple[str, str]  # one direction of a link: source, destination
-UNKNOWN = Latencies((0.0, 0.0))  # where only changes matter
-SETTINGS = ("latency", "loss", "duplicate", "reorder")  # what can be set for a link
+UNKNOWN = Latencies((0.0, 0.0))  # for readers that need only the changes, and not the latencies as they were built
 
 
 class Links:
-    """The links that differ from how the network was built. ``cut``: direction -> "cut" or "partition"; ``tuned``:
-    direction -> its settings, if any of them was changed; ``built``: the latencies at first."""
+    """A reader for the links that differ from how the network was built. ``built`` has the latencies at first."""
 
     __slots__ = ("_latency", "_peers", "built", "cut", "tuned")
 
@@ -27,11 +26,11 @@ class Links:
         self._peers = list(peers)
         self.built = built
         self._latency: tuple[float, float] | None = None  # of all links, if it was set since
-        self.cut: dict[Pair, str] = {}
-        self.tuned: dict[Pair, dict[str, Any]] = {}
+        self.cut: dict[Pair, str] = {}  # direction -> why it is cut: "cut" or "partition"
+        self.tuned: dict[Pair, dict[str, Any]] = {}  # direction -> all its settings, if any of them was changed
 
-    def plain(self, pair: Pair) -> dict[str, Any]:
-        """The settings with which one direction was built."""
+    def built_settings(self, pair: Pair) -> dict[str, Any]:
+        """Returns the settings with which one direction was built."""
         return {"latency": list(self.built.between(*pair)), "loss": 0.0, "duplicate": 0.0, "reorder": 0.0}
 
     def carries(self, pair: Pair) -> bool:
@@ -39,29 +38,34 @@ class Links:
         return pair not in self.cut and (pair not in self.tuned or self.tuned[pair]["loss"] < 1)
 
     def copy(self) -> Links:
-        """The same links, to go on from here."""
+        """Returns a copy that takes further rows independently."""
         other = Links(self._peers, self.built)
         other.cut, other.tuned = dict(self.cut), {pair: dict(tuned) for pair, tuned in self.tuned.items()}
         return other
 
     def take(self, row: Row) -> bool:
-        """Apply the next row; returns whether a link may have changed."""
-        if row[1] != "fault" or row[3] not in LINK_VERBS:
+        """Applies the next row. Returns whether a link may have changed."""
+        if row[KIND] != "fault":
             return False
-        peer, verb, args = row[2], row[3], row[4]
+        _, _, peer, verb, args = row
+        if verb not in LINK_VERBS:
+            return False
         if verb == "link":
-            self._tune((peer, args[0]), args[1], args[2])
+            destination, setting, value = args
+            self._tune((peer, destination), setting, value)
         elif verb == "set_latency":
             self._latency = args or None
             for pair in permutations(self._peers, 2):
                 self._tune(pair, "latency", args or self.built.between(*pair))
         elif verb == "partition":
             self._partition(args)
-        elif verb == "add_peer":  # its links are whole, but to those on the other side of a partition
+        elif verb == "add_peer":  # its links are whole, except those to ``args``, the other side of a partition
             self.cut = {pair: why for pair, why in self.cut.items() if peer not in pair}
-            self.cut |= {pair: "partition" for other in args for pair in ((peer, other), (other, peer))}
+            self.cut |= {pair: "partition" for other in args for pair in _both_ways(peer, other)}
+        elif verb == "heal" and peer is None:
+            self.cut.clear()
         elif verb == "heal":
-            for pair in list(self.cut) if peer is None else ((peer, args[0]), (args[0], peer)):
+            for pair in _both_ways(peer, args[0]):
                 self.cut.pop(pair, None)
         else:
             for pair in pairs_cut(verb, peer, args, self._peers):
@@ -69,14 +73,14 @@ class Links:
         return True
 
     def _tune(self, pair: Pair, name: str, value: Any) -> None:
-        plain = self.plain(pair)
-        tuned = self.tuned.setdefault(pair, dict(plain))
+        built = self.built_settings(pair)
+        tuned = self.tuned.setdefault(pair, dict(built))
         tuned[name] = list(value) if name == "latency" else value
-        if tuned == plain:
+        if tuned == built:
             del self.tuned[pair]
 
     def _partition(self, sides: Sequence[Sequence[str]]) -> None:
-        """A later partition replaces an earlier one; links that were cut one by one stay cut."""
+        """Replaces an earlier partition by this one. Links that were cut one by one stay cut."""
         side_of = {peer: number for number, side in enumerate(sides) for peer in side}
         for a, b in permutations(self._peers, 2):
             if side_of.get(a) != side_of.get(b):
@@ -85,7 +89,7 @@ class Links:
                 del self.cut[a, b]
 
     def verbs_after(self, rows: Iterable[Row]) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
-        """The fault verbs (peer, verb, arguments) that lead to these links when ``rows`` were taken before."""
+        """Yields the faults and repairs (peer, verb, arguments) that must follow ``rows`` to lead to these links."""
         before = Links(self._peers, self.built)
         for row in rows:
             before.take(row)
@@ -96,26 +100,32 @@ class Links:
             before.take((0.0, "fault", None, "set_latency", self._latency))
             yield None, "set_latency", self._latency
         for src, dst in sorted({*before.tuned, *self.tuned}):
-            was, tuned = (links.tuned.get((src, dst)) or self.plain((src, dst)) for links in (before, self))
-            for name in SETTINGS:
+            was, tuned = (links.tuned.get((src, dst)) or self.built_settings((src, dst)) for links in (before, self))
+            for name in LINK_SETTINGS:
                 if tuned[name] != was[name]:
                     yield src, "link", (dst, name, tuple(tuned[name]) if name == "latency" else tuned[name])
 
     def as_lists(self) -> list[list[Any]]:
-        """For the browser: [source, destination, cut], and the four settings if one of them was changed."""
-        found = []
+        """Returns ``[source, destination, why it is cut]`` for the browser, and the settings if one was changed."""
+        links = []
         for pair in sorted({*self.cut, *self.tuned}):
-            tuned = self.tuned.get(pair)
-            found.append([*pair, self.cut.get(pair), *([tuned[name] for name in SETTINGS] if tuned else [])])
-        return found
+            settings = [self.tuned[pair][name] for name in LINK_SETTINGS] if pair in self.tuned else []
+            links.append([*pair, self.cut.get(pair), *settings])
+        return links
 
 
 def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
-    """The directions that a verb cuts."""
+    """Returns the directions that "partition", "isolate" or "cut" cuts."""
     if verb == "partition":
-        return {pair for one, two in combinations(args, 2) for a in one for b in two for pair in ((a, b), (b, a))}
+        apart = (product(side, other_side) for side, other_side in combinations(args, 2))
+        return {pair for a, b in chain.from_iterable(apart) for pair in _both_ways(a, b)}
     if peer is None:
         return set()
     if verb == "isolate":
-        return {pair for other in peers if other != peer for pair in ((peer, other), (other, peer))}
-    return {(peer, args[0])} if "one way" in args[1:] else {(peer, args[0]), (args[0], peer)}
+        return {pair for other in peers if other != peer for pair in _both_ways(peer, other)}
+    destination, *options = args
+    return {(peer, destination)} if "one way" in options else set(_both_ways(peer, destination))
+
+
+def _both_ways(a: str, b: str) -> tuple[Pair, Pair]:
+    return (a, b), (b, a)

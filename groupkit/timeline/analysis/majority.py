@@ -18,58 +18,60 @@ if TYPE_CHECKING:
 
 
 class MajorityChange(NamedTuple):
-    """The row at ``place`` ended the majority (``lost``) or brought it back. Of ``voters`` peers with a vote, at most
-    ``connected`` run and reach one peer."""
+    """The row at ``position`` ended the majority (``lost``), or brought it back.
 
-    place: int
+    Of ``voters`` peers with a vote, at most ``connected`` run and reach one peer.
+    """
+
+    position: int
     lost: bool
     connected: int
     voters: int
 
 
 def event_texts(run: Recording) -> list[str]:
-    """The sentence of each row. That of a row which ends the majority, or brings it back, says so."""
+    """Returns the sentence of each row. If a row ends the majority or brings it back, its sentence says so."""
     texts = [sentence(row) for row in run.recorder.rows]
-    for place, lost, connected, voters in majority_changes(run):
-        texts[place] = with_majority(texts[place], lost, connected, voters)
+    for position, lost, connected, voters in majority_changes(run):
+        texts[position] = with_majority(texts[position], lost, connected, voters)
     return texts
 
 
 def majority_changes(run: Recording) -> Iterator[MajorityChange]:
-    """Each loss of the majority, and each return. There are none without named voters, or before the first majority."""
+    """Yields each loss and each return of the majority, from the first majority on. It needs named voters."""
     if not run.meta.get("voters"):
         return
-    group = _Group(run)
+    group = _Connectivity(run)
     had_majority: bool | None = None
-    for place, row in enumerate(run.recorder.rows):
+    for position, row in enumerate(run.recorder.rows):
         if group.take(row):
             connected, voters = group.best_quorum()
             has_majority = 2 * connected > voters
             if had_majority is not None and has_majority != had_majority:
-                yield MajorityChange(place, not has_majority, connected, voters)
+                yield MajorityChange(position, not has_majority, connected, voters)
             if has_majority or had_majority is not None:
                 had_majority = has_majority
 
 
-class _Group:
-    """Who runs, who believes in which voters, and which links are cut."""
+class _Connectivity:
+    """A reader for the peers that run, the voters that each of them counts, and the links that are cut."""
 
     def __init__(self, run: Recording) -> None:
         self._first_voters: Sequence[str] = run.meta["voters"]
         self._links = Links(run.peers)
         self._members = set(run.peers if run.dropped.rows else ())  # the rows of their joining may be dropped
         self._stopped: set[str] = set()
-        self._beliefs: dict[str, list[Sequence[str]]] = {}  # two sets of voters during a joint change
+        self._voter_sets: dict[str, list[Sequence[str]]] = {}  # by peer; two during a joint change
 
     def take(self, row: Row) -> bool:
-        """Apply the next row; returns whether the majority may have changed."""
+        """Applies the next row. Returns whether the majority may have changed."""
         match row:
             case (_, "join", peer, *_):
                 self._members.add(peer)
             case (_, "leave", peer, *_):
                 self._members.discard(peer)
-            case (_, "voters", peer, now, before):
-                self._beliefs[peer] = [voters for voters in (now, before) if voters]
+            case (_, "voters", peer, new_voters, old_voters):
+                self._voter_sets[peer] = [voters for voters in (new_voters, old_voters) if voters]
             case (_, "fault", peer, "kill" | "freeze", _):
                 self._stopped.add(peer)
             case (_, "fault", peer, "restart" | "thaw", _):
@@ -79,12 +81,12 @@ class _Group:
         return True
 
     def best_quorum(self) -> tuple[int, int]:
-        """For the peer that is nearest to a majority: how many of its voters it reaches, and how many there are."""
+        """Returns how many of its voters the best-connected peer reaches, and how many voters it has."""
         running, cut = self._members - self._stopped, self._links.cut
         best = 0, len(self._first_voters)
         for peer in sorted(running):
             reached = {other for other in running if (peer, other) not in cut and (other, peer) not in cut}
-            sets = self._beliefs.get(peer) or [self._first_voters]
+            sets = self._voter_sets.get(peer) or [self._first_voters]
             quorum = min([(len(reached.intersection(voters)), len(voters)) for voters in sets], key=_fraction)
             best = max(best, quorum, key=_fraction)
             if _fraction(best) == 1:

@@ -1,6 +1,15 @@
-"""Who led, who was down or faulty, and which elections had no winner: found once, while the run goes.
+"""The periods of a run: who led, when there was no leader, who was down or faulty, and how each election ended.
 
-Frames, plots, pages and live widgets all show what ``History`` finds.
+``Periods`` reads each row once, while the run goes on. Frames, plots, pages and live widgets all show its results, so
+they cannot disagree.
+
+- A peer leads from the moment that it won until it no longer leads that term. In a protocol without roles, a peer leads
+  if it is its own ``leader``. There is no leader while there is no such peer.
+- Candidates that stand at the same time for the same term take part in one election. It had no winner if none of them
+  won. A candidate may fail before its rival wins; then its period is withdrawn, by giving it the length 0.
+- A pre-vote counts as failed only while there is no leader: a peer that is cut off from a healthy leader repeats it.
+
+A period keeps its number, and is never removed. So a live widget needs only the periods that have changed.
 """
 
 from __future__ import annotations
@@ -10,32 +19,34 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
-from groupkit.timeline.analysis.incremental import Reading
+from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import UNKNOWN, Links
 from groupkit.timeline.analysis.state import shown_role
 from groupkit.timeline.figure.bars import GAP, STILL_NO_LEADER, Sign, Signs
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import KIND, TIME
 from groupkit.timeline.verbs import PeerFaults, faults_after, labels_of
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.sim.recorder import Recorder, Row
 
-LEADER: Final = "leader"  # a peer led
-NOBODY: Final = "nobody"  # there was no leader
+# The kinds of periods. The JavaScript of the pictures uses the same words.
+LEADER: Final = "leader"  # a peer led. Details: its term
+NO_LEADER: Final = "nobody"  # there was no leader
 DOWN: Final = "down"  # a peer was down
-FAULTY: Final = "faulty"  # a peer was frozen, or had a faulty disk or clock
-FAILED: Final = "failed"  # an election had no winner
+FAULTY: Final = "faulty"  # a peer was frozen, or had a faulty disk or clock. Details: the labels by verb
+FAILED: Final = "failed"  # an election had no winner. Details: its term
 CUT: Final = "cut"  # at least one link was cut
-REVERTED: Final = "reverted"  # a committed index went back, which only a bonded quorum allows
-BAR: Final = "bar"  # of the figure; in place of a peer it has its subject
+REVERTED: Final = "reverted"  # a committed index went back (bonded quorum). Details: from which index, to which
+BAR: Final = "bar"  # a bar of the figure, with its subject in place of a peer. Details: the fields of its ``Sign``
 
 ABSTAINS: Final = ("catching_up",)  # the reason of a vote that counts neither way (bonded quorum)
 ELECTION_OUTCOMES: Final = ("won", "lost", "timed out", "open")
 
 
-class Leadership(NamedTuple):
-    """A peer led a term. ``followers_max``: how many others followed it at once, at most."""
+class LeaderSpan(NamedTuple):
+    """A period in which a peer led a term. ``followers_max``: how many others followed it at once, at most."""
 
     leader: str
     term: int
@@ -46,7 +57,7 @@ class Leadership(NamedTuple):
 
 
 class Band(NamedTuple):
-    """Something held from ``start`` to ``end``; ``label`` says what."""
+    """A labelled period from ``start`` to ``end``, for plots."""
 
     label: str
     start: float
@@ -73,10 +84,8 @@ class Election(NamedTuple):
     why: Reason | str
 
 
-class Finding:
-    """Something that lasted from ``start`` to ``end`` (None: it still lasts). ``details``: of a leader its term; of a
-    committed index that went back, from where to where; of a faulty peer, the labels of its faults by their verbs; of
-    a bar, its ``Sign``."""
+class Period:
+    """A period from ``start`` to ``end`` (None: it still lasts). Its ``details`` depend on its ``kind``, see above."""
 
     __slots__ = ("details", "end", "kind", "peer", "start")
 
@@ -88,19 +97,19 @@ class Finding:
         self.details = details
 
     def as_json(self, number: int) -> list[Any]:
-        """For pictures: [number, kind, peer, start, end, …]."""
+        """Returns ``[number, kind, peer, start, end, *details]``, for pictures."""
         end = None if self.end is None else round(self.end, 6)
         return [number, self.kind, self.peer, round(self.start, 6), end, *self.details]
 
 
 class Candidacy:
-    """One election as its candidate takes part in it, or one pre-vote."""
+    """One election or pre-vote of one candidate, while its votes are counted. ``Election`` is the final form."""
 
     __slots__ = ("end", "granted", "outcome", "peer", "pre", "refused", "start", "stood", "term", "why")
 
     def __init__(self, peer: str, start: float, term: int, pre: bool, why: Reason | str, stood: float) -> None:
         self.peer, self.start, self.term, self.pre, self.why = peer, start, term, pre, why
-        self.stood = stood  # when its pre-vote began, if it had won one
+        self.stood = stood  # when its pre-vote began, if it had won one; otherwise ``start``
         self.granted: tuple[str, ...] = (peer,)  # a long run has many candidacies, and sets are large
         self.refused: tuple[str, ...] = ()
         self.outcome = "open"
@@ -108,58 +117,64 @@ class Candidacy:
 
     @property
     def answers(self) -> dict[str, bool]:
-        """The vote of each peer."""
+        """The vote of each peer that has answered; true if it was granted."""
         return dict.fromkeys(sorted(self.refused), False) | dict.fromkeys(sorted(self.granted), True)
 
+    def as_election(self, now: float) -> Election:
+        """Returns the result so far. A candidacy that is still open ends ``now``."""
+        votes_for = len(set(self.granted))
+        votes_against = len(set(self.refused).difference(self.granted))
+        end = now if self.end is None else self.end
+        return Election(
+            self.peer, self.term, self.pre, self.start, end, votes_for, votes_against, self.outcome, self.why
+        )
 
-class History:
-    """What ``take`` finds in the rows of a run. ``found`` has every finding; ``changes`` has its number each time that
-    it begins, ends or is withdrawn.
 
-    A peer leads from the moment that it won until it no longer leads that term. In a protocol without roles, a peer
-    leads that is its own ``leader``. There is no leader while there is no such peer.
-
-    Candidates that stand at the same time for the same term take part in one election. It had no winner if none of them
-    won. A pre-vote counts only while there is no leader: a peer that is cut off from a healthy leader repeats it.
-    """
+class Periods:
+    """A reader that finds the periods of a run. ``periods_of`` keeps one for each recorder."""
 
     def __init__(
         self, peers: Sequence[str] = (), start: float = 0.0, built: Latencies = UNKNOWN, voters: Sequence[str] = ()
     ) -> None:
-        self.found: list[Finding] = []
-        self.changes: list[int] = []
+        self.by_number: list[Period] = []
+        self.changes: list[int] = []  # the number of a period, each time that it begins, ends or is withdrawn
         self.candidacies: list[Candidacy] = []
         self.leaders: set[str] = set()  # all that have led
         self.terms: set[int] = set()  # all that had a leader
         self._changed_at = [start]  # the time of each of ``changes``
         self._links = Links(peers, built)
-        self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the finding
-        self._leaders = 0  # how many peers lead now
+        self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the period
+        self._leader_count = 0  # how many peers lead now
         self._following: dict[str, tuple[str, int]] = {}  # peer -> leader and term
         self._followers: dict[tuple[str, int], int] = {}  # leader and term -> how many follow it now
-        self._most: dict[tuple[str, int], int] = {}  # leader and term -> how many followed it at once, at most
+        self._most_followers: dict[tuple[str, int], int] = {}  # the largest value in ``_followers`` so far
         self._newest: dict[str, Candidacy] = {}  # by candidate
-        self._asked: dict[tuple[str, int, bool], Candidacy] = {}  # votes after the end of an election are counted too
+        # By candidate, term and pre-vote. Those that have ended stay, since later votes are counted too.
+        self._asked: dict[tuple[str, int, bool], Candidacy] = {}
         self._won: dict[int, float] = {}  # term -> when it was won
-        self._committed: dict[str, int] = {}
+        self._committed: dict[str, int] = {}  # by peer
         self._faults: dict[str, PeerFaults] = {}
         self._signs = Signs(peers, built, voters)
-        self._begin(NOBODY, None, start)
+        self._begin(NO_LEADER, None, start)
         self._begin(BAR, GAP, start, *(STILL_NO_LEADER if start else self._signs.now[GAP]))
 
+    found = property(lambda self: self.by_number)  # TEMPORARY
+
     def take(self, row: Row) -> None:
-        """Apply the next row."""
-        take = _TAKE.get(row[1])
-        if take is not None:
-            take(self, *row)
-        if row[1] in Signs.KINDS:
+        """Applies the next row."""
+        kind = row[KIND]
+        handler = _HANDLERS.get(kind)
+        if handler is not None:
+            handler(self, row)
+        if kind in Signs.KINDS:
             before = self._signs.now
             self._signs.take(row)
-            self._change_bars(before, row[0])
+            self._change_bars(before, row[TIME])
         if len(self.changes) > len(self._changed_at):
-            self._changed_at += [row[0]] * (len(self.changes) - len(self._changed_at))
+            self._changed_at += [row[TIME]] * (len(self.changes) - len(self._changed_at))
 
     def _change_bars(self, before: dict[str, Sign], time: float) -> None:
+        """Ends the bars whose sign has changed or is gone, and begins the new ones."""
         for subject, sign in before.items():
             if self._signs.now.get(subject) != sign:
                 self._end(BAR, subject, time)
@@ -168,46 +183,50 @@ class History:
 
     # -- leaders, and peers that are down
 
-    def _state(self, time: float, _: str, peer: str, role: str, term: int | None, leader: str | None) -> None:
-        self._follow(peer, None if leader in (None, peer) or role == "down" else (str(leader), term or 0))
+    def _take_state(self, row: Row) -> None:
+        time, _, peer, role, term, leader = row
+        follows = leader not in (None, peer) and role != "down"
+        self._follow(peer, (str(leader), term or 0) if follows else None)
         leads = shown_role(peer, role, leader) == "leader"
-        led = self._lasting.get((LEADER, peer))
-        if led is not None and (not leads or self.found[led].details != (term,)):
+        leadership = self._lasting.get((LEADER, peer))
+        if leadership is not None and (not leads or self.by_number[leadership].details != (term,)):
             self._end(LEADER, peer, time)
-            self._leaders -= 1
-            led = None
+            self._leader_count -= 1
+            leadership = None
         candidacy = self._newest.get(peer)
         if candidacy is not None and candidacy.end is None:
             self._candidate_changed(candidacy, time, role, term or 0)
-        if leads and led is None:
-            self._leaders += 1
+        if leads and leadership is None:
+            self._leader_count += 1
             self.leaders.add(peer)
             if term:
                 self.terms.add(term)
-            self._end(NOBODY, None, time)
+            self._end(NO_LEADER, None, time)
             self._begin(LEADER, peer, time, term)
-        elif not self._leaders:
-            self._begin(NOBODY, None, time)
+        elif not self._leader_count:
+            self._begin(NO_LEADER, None, time)
         if role == "down":
             self._begin(DOWN, peer, time)
         else:
             self._end(DOWN, peer, time)
 
     def _follow(self, peer: str, after: tuple[str, int] | None) -> None:
+        """Notes which leader and term a peer follows now; None if it follows none."""
         before = self._following.pop(peer, None)
         if before is not None:
             self._followers[before] -= 1
         if after is not None:
             self._following[peer] = after
             count = self._followers[after] = self._followers.get(after, 0) + 1
-            self._most[after] = max(self._most.get(after, 0), count)
+            self._most_followers[after] = max(self._most_followers.get(after, 0), count)
 
     # -- elections
 
-    def _election(self, time: float, _: str, peer: str, term: int, pre: bool, why: Reason | str) -> None:
+    def _take_election(self, row: Row) -> None:
+        time, _, peer, term, pre, why = row
         before, stood = self._newest.get(peer), time
         if before is not None:
-            if before.pre and not pre and before.term == term:
+            if before.pre and not pre and before.term == term:  # the election itself follows a pre-vote
                 self._close(before, time, "won")
                 stood = before.start
             else:
@@ -215,26 +234,29 @@ class History:
         candidacy = self._newest[peer] = self._asked[peer, term, pre] = Candidacy(peer, time, term, pre, why, stood)
         self.candidacies.append(candidacy)
 
-    def _vote(self, _: float, __: str, voter: str, candidate: str, term: int, pre: bool, *answer: Any) -> None:
-        candidacy, (granted, why) = self._asked.get((candidate, term, pre)), answer
-        if candidacy is not None and why != ABSTAINS:
+    def _take_vote(self, row: Row) -> None:
+        _, _, voter, candidate, term, pre, granted, reason = row
+        candidacy = self._asked.get((candidate, term, pre))
+        if candidacy is not None and reason != ABSTAINS:
             if granted:
                 candidacy.granted += (voter,)
             else:
                 candidacy.refused += (voter,)
 
-    def _defeated(self, time: float, _: str, peer: str, *__: Any) -> None:
+    def _take_defeated(self, row: Row) -> None:
+        time, _, peer, _, _, _ = row
         if peer in self._newest:
             self._close(self._newest[peer], time, "lost")
 
     def _candidate_changed(self, candidacy: Candidacy, time: float, role: str, term: int) -> None:
-        """The candidate has a new role or term."""
+        """Closes an open candidacy if the new role or term of its candidate decides it."""
         if role not in ("leader", "candidate"):
             self._close(candidacy, time, "lost")
         elif term >= candidacy.term and (candidacy.pre or role == "leader"):
             self._close(candidacy, time, "won" if term == candidacy.term else "lost")
 
     def _close(self, candidacy: Candidacy, time: float, outcome: str) -> None:
+        """Gives a candidacy its outcome, unless it has one. Adds or withdraws the periods of a failed election."""
         if candidacy.end is not None:
             return
         candidacy.end, candidacy.outcome = time, outcome
@@ -243,36 +265,40 @@ class History:
                 self._won[candidacy.term] = time
                 self._withdraw(candidacy)
         elif self._won.get(candidacy.term, -1.0) < candidacy.start:  # otherwise another candidate has won this election
-            whole = candidacy.start, time
-            for stretch in self._without_leader(*whole) if candidacy.pre else [whole]:
-                self._add(Finding(FAILED, candidacy.peer, *stretch, candidacy.term))
+            failed = self._without_leader(candidacy.start, time) if candidacy.pre else [(candidacy.start, time)]
+            for start, end in failed:
+                self._add(Period(FAILED, candidacy.peer, start, end, candidacy.term))
 
     def _without_leader(self, start: float, end: float) -> Iterator[tuple[float, float]]:
-        """The parts of a stretch of time without a leader."""
-        for finding in reversed(self.found):
-            if finding.kind == NOBODY:
-                last = end if finding.end is None else min(end, finding.end)
-                if last > max(start, finding.start):
-                    yield max(start, finding.start), last
-                if finding.start <= start:
+        """Yields the parts of the time from ``start`` to ``end`` in which there was no leader, the newest first."""
+        for period in reversed(self.by_number):
+            if period.kind == NO_LEADER:
+                last = end if period.end is None else min(end, period.end)
+                if last > max(start, period.start):
+                    yield max(start, period.start), last
+                if period.start <= start:
                     return
 
     def _withdraw(self, winner: Candidacy) -> None:
-        """Others have failed in the election that ``winner`` has won now."""
-        for number in range(len(self.found) - 1, -1, -1):
-            finding = self.found[number]
-            known = finding.end if finding.kind == FAILED and finding.end is not None else finding.start
-            if known <= winner.stood:
+        """Withdraws the failures of other candidates in the election that ``winner`` has won now."""
+        for number in range(len(self.by_number) - 1, -1, -1):
+            period = self.by_number[number]
+            added_at = period.end if period.kind == FAILED and period.end is not None else period.start
+            if added_at <= winner.stood:
                 return
-            if finding.kind == FAILED and finding.details == (winner.term,):
-                finding.start = known
+            if period.kind == FAILED and period.details == (winner.term,):
+                period.start = added_at
                 self.changes.append(number)
 
     # -- faults and committed indexes
 
-    def _fault(self, time: float, _: str, peer: str | None, verb: str, args: tuple[Any, ...]) -> None:
-        if self._links.take((time, _, peer, verb, args)):
-            (self._begin if self._links.cut else self._end)(CUT, None, time)
+    def _take_fault(self, row: Row) -> None:
+        time, _, peer, verb, args = row
+        if self._links.take(row):
+            if self._links.cut:
+                self._begin(CUT, None, time)
+            else:
+                self._end(CUT, None, time)
         if peer is not None:
             before = self._faults.get(peer, {})
             self._faults[peer] = faults_after(before, verb, args)
@@ -282,98 +308,106 @@ class History:
             if labels:
                 self._begin(FAULTY, peer, time, labels)
 
-    def _commit(self, time: float, _: str, peer: str, index: int) -> None:
+    def _take_committed(self, row: Row) -> None:
+        time, _, peer, index = row
         before = self._committed.get(peer, 0)
         self._committed[peer] = index
         if index < before and (DOWN, peer) not in self._lasting:  # a peer that restarts begins at 0
-            self._add(Finding(REVERTED, peer, time, time, before, index))
+            self._add(Period(REVERTED, peer, time, time, before, index))
 
-    # -- findings
+    # -- adding and ending periods
 
-    def _add(self, finding: Finding) -> None:
-        self.changes.append(len(self.found))
-        self.found.append(finding)
+    def _add(self, period: Period) -> None:
+        self.changes.append(len(self.by_number))
+        self.by_number.append(period)
 
     def _begin(self, kind: str, peer: str | None, time: float, *details: Any) -> None:
+        """Begins a period, unless one of this kind and peer still lasts."""
         if (kind, peer) not in self._lasting:
-            self._lasting[kind, peer] = len(self.found)
-            self._add(Finding(kind, peer, time, None, *details))
+            self._lasting[kind, peer] = len(self.by_number)
+            self._add(Period(kind, peer, time, None, *details))
 
     def _end(self, kind: str, peer: str | None, time: float) -> None:
+        """Ends the period of this kind and peer, if one lasts."""
         number = self._lasting.pop((kind, peer), None)
         if number is not None:
-            self.found[number].end = time
+            self.by_number[number].end = time
             self.changes.append(number)
 
-    def since(self, start: float) -> dict[int, Finding]:
-        """The findings that had not ended before ``start``, by their number. Older ones are not looked at."""
+    # -- results. ``end`` is the time up to which rows were read: what still lasts is shown until then.
+
+    def since(self, start: float) -> dict[int, Period]:
+        """Returns the periods that had not ended before ``start``, by their number. Older ones cost no time."""
         numbers = {*self.changes[bisect_left(self._changed_at, start) :], *self._lasting.values()}
-        found = ((number, self.found[number]) for number in sorted(numbers))
-        return {number: one for number, one in found if one.end is None or one.end >= start}
+        periods = ((number, self.by_number[number]) for number in sorted(numbers))
+        return {number: period for number, period in periods if period.end is None or period.end >= start}
 
     def bands(self, kind: str, end: float, start: float = 0.0) -> list[Band]:
-        """The findings of one kind from ``start`` to ``end``, the time up to which rows were read. The label is the
-        peer."""
-        found = []
-        for one in self.since(start).values():
-            first, last = max(start, one.start), end if one.end is None else min(end, one.end)
-            if one.kind == kind and (first < last or (first == last and kind == DOWN)):
-                found.append(Band(str(one.peer or ""), first, last))
-        return found
+        """Returns the periods of one kind, cut to the time from ``start`` to ``end``. The label is the peer."""
+        bands = []
+        for period in self.since(start).values():
+            if period.kind == kind:
+                first = max(start, period.start)
+                last = end if period.end is None else min(end, period.end)
+                if first < last or (first == last and kind == DOWN):  # a restart at once is shown, too
+                    bands.append(Band(str(period.peer or ""), first, last))
+        return bands
 
     def faulty(self, end: float, start: float = 0.0) -> list[tuple[Band, dict[str, str]]]:
-        """As ``bands``: when a peer had the same faults, and their labels by verb."""
-        found = [one for one in self.since(start).values() if one.kind == FAULTY and one.start != one.end]
-        return [
-            (Band(str(one.peer), max(start, one.start), end if one.end is None else one.end), one.details[0])
-            for one in found
-        ]
+        """Returns a band for each period in which a peer had the same faults, with their labels by verb."""
+        bands = []
+        for period in self.since(start).values():
+            if period.kind == FAULTY and period.start != period.end:
+                (labels,) = period.details
+                last = end if period.end is None else period.end
+                bands.append((Band(str(period.peer), max(start, period.start), last), labels))
+        return bands
 
     @property
     def reverted(self) -> list[tuple[float, int, int, str]]:
-        """When committed indexes went back: time, from, to, peer."""
-        return [
-            (one.start, one.details[0], one.details[1], str(one.peer)) for one in self.found if one.kind == REVERTED
-        ]
+        """Each time that a committed index went back: (time, index before, index after, peer)."""
+        falls = []
+        for period in self.by_number:
+            if period.kind == REVERTED:
+                before, after = period.details
+                falls.append((period.start, before, after, str(period.peer)))
+        return falls
 
-    def leaderships(self, end: float, start: float = 0.0) -> list[Leadership]:
-        """Every leadership that had not ended before ``start``, in order of its start."""
-        found = []
-        for one in self.since(start).values():
-            if one.kind == LEADER:
-                leader, term = str(one.peer), one.details[0] or 0
-                last = end if one.end is None else one.end
-                most = self._most.get((leader, term), 0)
-                found.append(Leadership(leader, term, one.start, last, one.end is None, most))
-        return sorted(found, key=lambda one: (one.start, one.term))
+    def leaderships(self, end: float, start: float = 0.0) -> list[LeaderSpan]:
+        """Returns every leadership that had not ended before ``start``, in order of its start."""
+        spans = []
+        for period in self.since(start).values():
+            if period.kind == LEADER:
+                leader, term = str(period.peer), period.details[0] or 0
+                last = end if period.end is None else period.end
+                followers = self._most_followers.get((leader, term), 0)
+                spans.append(LeaderSpan(leader, term, period.start, last, period.end is None, followers))
+        return sorted(spans, key=lambda span: (span.start, span.term))
 
     def elections(self, end: float) -> list[Election]:
-        """Every candidacy and every pre-vote, in order."""
-        found = []
-        for one in self.candidacies:
-            votes = len(set(one.granted)), len(set(one.refused).difference(one.granted))
-            last = end if one.end is None else one.end
-            found.append(Election(one.peer, one.term, one.pre, one.start, last, *votes, one.outcome, one.why))
-        return found
+        """Returns every candidacy and every pre-vote, in order."""
+        return [candidacy.as_election(end) for candidacy in self.candidacies]
 
 
-def _new_history(recorder: Recorder) -> History:
+def _new_periods(recorder: Recorder) -> Periods:
     peers = [str(peer) for peer in recorder.meta.get("peers", ())]
     voters = [str(peer) for peer in recorder.meta.get("voters") or ()]
-    return History(peers, Recording(recorder).start, Latencies.of_run(recorder.meta), voters)
+    return Periods(peers, Recording(recorder).start, Latencies.of_run(recorder.meta), voters)
 
 
-def history_of(recorder: Recorder) -> History:
-    """What is found in a recorder's rows up to now. It goes on from where it ended the last time."""
-    return _HISTORIES.of(recorder)
+def periods_of(recorder: Recorder) -> Periods:
+    """Returns the periods of a run up to now. Only the rows since the last call are read."""
+    return _PERIODS.of(recorder)
 
 
-_HISTORIES: Final = Reading(_new_history)
-_TAKE: Final[dict[str, Callable[..., None]]] = {
-    "state": History._state,
-    "election": History._election,
-    "vote": History._vote,
-    "defeated": History._defeated,
-    "fault": History._fault,
-    "committed": History._commit,
+_PERIODS: Final = ReaderCache(_new_periods)
+_HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind of row
+    "state": Periods._take_state,
+    "election": Periods._take_election,
+    "vote": Periods._take_vote,
+    "defeated": Periods._take_defeated,
+    "fault": Periods._take_fault,
+    "committed": Periods._take_committed,
 }
+History = Periods  # TEMPORARY
+history_of = periods_of  # TEMPORARY

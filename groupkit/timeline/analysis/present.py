@@ -5,15 +5,15 @@ from __future__ import annotations
 from copy import copy
 
 from groupkit.sim.recorder import Recorder, Row
-from groupkit.timeline.analysis.incremental import Reading
-from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
+from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import KIND, PEER, TIME
 
 
 class Present:
-    """``state``: what holds after the rows so far. ``committed``: the index of each peer over time; ``group``: that of
-    the group."""
+    """A reader for the newest ``state``, and the committed index over time: of each peer, and of the ``group``."""
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
@@ -22,18 +22,19 @@ class Present:
         self.group = Steps([run.start], [0])
 
     def take(self, row: Row) -> None:
-        """Apply the next row."""
+        """Applies the next row."""
         self.state.take(row)
-        if row[1] in ("committed", "state") and row[2] in self.committed:
-            self.committed[row[2]].put(row[0], int(self.state.peers[row[2]].committed))
-            self.group.put(row[0], int(self.state.group.index))
+        if row[KIND] in INDEX_KINDS and row[PEER] in self.committed:
+            time, peer = row[TIME], row[PEER]
+            self.committed[peer].put(time, int(self.state.peers[peer].committed))
+            self.group.put(time, int(self.state.group.index))
 
     def peers(self) -> dict[str, PeerState]:
-        """The peers, with the roles that pictures show."""
+        """Returns a copy of the state of each peer, with the role that pictures show."""
         peers = {name: copy(peer) for name, peer in self.state.peers.items()}
         for name, peer in peers.items():
             peer.role = shown_role(name, peer.role, peer.leader)
         return peers
 
 
-present_of = Reading(Present).of
+present_of = ReaderCache(Present).of

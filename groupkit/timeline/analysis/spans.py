@@ -1,6 +1,6 @@
-"""Stretches of time in a run: roles, voters, bonds, submitted commands.
+"""The periods behind the frames ``roles()``, ``voters()`` and ``bonds()``, and the progress of submitted commands.
 
-The functions take the recorder's rows and ``end``, the time at which these end (virtual seconds). A stretch that had
+The functions take the recorder's rows and ``end``, the time at which these end (virtual seconds). A period that had
 not ended by then has ``open`` set, and ``end`` as its end.
 """
 
@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.analysis.periods import Band
-from groupkit.timeline.sentences import some
+from groupkit.timeline.schema import COMMAND_FAILURES, rows_of_kind
+from groupkit.timeline.sentences import first_few
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class RoleSpan(NamedTuple):
-    """A peer had one role in one term."""
+    """A period in which a peer had one role in one term."""
 
     peer: str
     role: str
@@ -30,7 +31,7 @@ class RoleSpan(NamedTuple):
 
 
 class BondSpan(NamedTuple):
-    """Both sides held the bond of ``a`` and ``b`` (a < b). ``reason``: why the first side lost it."""
+    """A period in which both ``a`` and ``b`` held their bond (a < b). ``reason``: why the first side lost it."""
 
     a: str
     b: str
@@ -41,8 +42,10 @@ class BondSpan(NamedTuple):
 
 
 class VoterSpan(NamedTuple):
-    """A peer believed in these voters: names in order, with spaces between. ``before``: the old ones, during a joint
-    change."""
+    """A period in which a peer counted the votes of the same voters.
+
+    ``voters`` are names in order, with spaces between. ``before`` has the old voters during a joint change.
+    """
 
     peer: str
     voters: str
@@ -53,89 +56,85 @@ class VoterSpan(NamedTuple):
 
 
 def role_spans(rows: Iterable[Row], end: float) -> list[RoleSpan]:
-    """Every stretch of one role in one term, in order of its start. A peer's stretches touch and never overlap."""
-    now: dict[str, tuple[str, int, float]] = {}
-    found: list[RoleSpan] = []
-    for row in rows:
-        if row[1] != "state":
-            continue
-        time, _, peer, role, term = row[:5]
-        term = term or 0
-        was = now.get(peer)
-        if was is not None:
-            if was[0] == role and was[1] == term:
+    """Returns every period of one role in one term, by its start. The periods of a peer touch and never overlap."""
+    current: dict[str, tuple[str, int, float]] = {}  # peer -> role, term, since when
+    spans: list[RoleSpan] = []
+    for time, _, peer, role, recorded_term, _ in rows_of_kind(rows, "state"):
+        term = recorded_term or 0
+        if peer in current:
+            old_role, old_term, start = current[peer]
+            if (old_role, old_term) == (role, term):  # only its leader has changed
                 continue
-            found.append(RoleSpan(peer, was[0], was[1], was[2], time, False))
-        now[peer] = (role, term, time)
-    found += [RoleSpan(peer, role, term, start, end, True) for peer, (role, term, start) in now.items()]
-    found.sort(key=lambda span: span.start)  # stable: at one instant, the order of happening
-    return found
+            spans.append(RoleSpan(peer, old_role, old_term, start, time, False))
+        current[peer] = (role, term, time)
+    spans += [RoleSpan(peer, role, term, start, end, True) for peer, (role, term, start) in current.items()]
+    spans.sort(key=lambda span: span.start)  # stable, so the periods of one moment keep their order
+    return spans
 
 
-def voter_spans(rows: Iterable[Row], first: Sequence[str], end: float) -> list[VoterSpan]:
-    """Every stretch in which a peer believed in one set of voters, in order of its start. ``first``: those that the
-    configuration names."""
-    now: dict[str, tuple[str, str, float]] = {}
-    found: list[VoterSpan] = []
-    for time, kind, peer, *details in rows:
-        if kind == "voters":
-            if peer in now:
-                found.append(VoterSpan(peer, *now[peer], time, False))
-            now[peer] = " ".join(details[0]), " ".join(details[1]), time
-        elif kind == "state" and first and peer not in now:
-            now[peer] = " ".join(first), "", time
-    found += [VoterSpan(peer, *span, end, True) for peer, span in now.items()]
-    found.sort(key=lambda span: span.start)
-    return found
+def voter_spans(rows: Iterable[Row], first_voters: Sequence[str], end: float) -> list[VoterSpan]:
+    """Returns every period in which a peer had the same voters, by its start. The configuration names the first."""
+    current: dict[str, tuple[str, str, float]] = {}  # peer -> voters, old voters, since when
+    spans: list[VoterSpan] = []
+    for row in rows:
+        match row:
+            case (time, "voters", peer, voters, old_voters):
+                if peer in current:
+                    spans.append(VoterSpan(peer, *current[peer], time, False))
+                current[peer] = " ".join(voters), " ".join(old_voters), time
+            case (time, "state", peer, _, _, _) if first_voters and peer not in current:
+                current[peer] = " ".join(first_voters), "", time
+    spans += [VoterSpan(peer, *span, end, True) for peer, span in current.items()]
+    spans.sort(key=lambda span: span.start)
+    return spans
 
 
 def union(bands: Iterable[Band]) -> list[Band]:
-    """The times covered by any of ``bands``, as bands that do not touch; a label lists the labels of its parts."""
-    found: list[Band] = []
+    """Merges bands that overlap or touch. The label of a merged band lists the labels of its parts."""
+    merged: list[Band] = []
     for band in sorted(bands, key=lambda b: (b.start, b.end)):
-        if found and band.start <= found[-1].end:
-            last = found[-1]
+        if merged and band.start <= merged[-1].end:
+            last = merged[-1]
             labels = last.label if band.label in last.label.split(", ") else f"{last.label}, {band.label}"
-            found[-1] = Band(labels, last.start, max(last.end, band.end))
+            merged[-1] = Band(labels, last.start, max(last.end, band.end))
         else:
-            found.append(band)
-    return found
+            merged.append(band)
+    return merged
 
 
 def bond_spans(rows: Iterable[Row], end: float) -> list[BondSpan]:
-    """Every stretch in which a bond was up on both sides, in order of its start."""
-    sides: dict[tuple[str, str], set[str]] = {}
-    since: dict[tuple[str, str], float] = {}
-    found: list[BondSpan] = []
-    for row in rows:
-        if row[1] != "bond":
-            continue
-        time, _, peer, other, up, reason = row
-        pair = (peer, other) if peer < other else (other, peer)
-        held = sides.setdefault(pair, set())
-        if up:
-            held.add(peer)
-            if len(held) == 2 and pair not in since:
+    """Returns every period in which a bond was up on both sides, by its start."""
+    sides_up: dict[tuple[str, str], set[str]] = {}
+    since: dict[tuple[str, str], float] = {}  # of the bonds that are up on both sides
+    spans: list[BondSpan] = []
+    for time, _, peer, other_peer, is_up, reason in rows_of_kind(rows, "bond"):
+        pair = (peer, other_peer) if peer < other_peer else (other_peer, peer)
+        sides = sides_up.setdefault(pair, set())
+        if is_up:
+            sides.add(peer)
+            if len(sides) == 2 and pair not in since:
                 since[pair] = time
         else:
-            held.discard(peer)
-            start = since.pop(pair, None)
-            if start is not None:
-                found.append(BondSpan(*pair, start, time, False, reason))
-    found += [BondSpan(*pair, start, end, True, "") for pair, start in since.items()]
-    found.sort(key=lambda span: (span.start, span.a, span.b))
-    return found
+            sides.discard(peer)
+            if pair in since:
+                spans.append(BondSpan(*pair, since.pop(pair), time, False, reason))
+    spans += [BondSpan(*pair, start, end, True, "") for pair, start in since.items()]
+    spans.sort(key=lambda span: (span.start, span.a, span.b))
+    return spans
 
 
 # Submitted commands
 
-COMMAND_OUTCOMES = ("pending", "committed", "lost", "unknown", "offline", "reverted")
+COMMAND_OUTCOMES = ("pending", "committed", *COMMAND_FAILURES)
 
 
 @dataclass(slots=True)
-class Submission:
-    """One ``execute`` or ``feed``, of one command or many, as its origin saw it. Times in virtual seconds, None: never.
-    ``term`` and ``index`` of the first command; 0: it has no place in the log."""
+class CommandProgress:
+    """How far one ``execute`` or ``feed`` has come, as its origin saw it. It may have one command or many.
+
+    Times are virtual seconds, or None for never. ``term`` and ``index`` are those of the first command, or 0 if it has
+    no place in the log.
+    """
 
     ident: int
     origin: str
@@ -149,33 +148,31 @@ class Submission:
     outcome: str = "pending"
     why: Reason | str = ""
 
-    def take(self, time: float, what: str, info: Any) -> None:
-        """Apply the next row about it."""
-        if what in ("indexed", "committed"):
+    def take(self, time: float, event: str, info: Any) -> None:
+        """Applies the next "command" row of this submission."""
+        if event in ("indexed", "committed"):
             self.term, self.index, self.count = info
-        if what == "indexed":
+        if event == "indexed":
             self.indexed = time
-        elif what == "committed":
+        elif event == "committed":
             self.committed = time
             if self.indexed is None:
                 self.indexed = time
         acknowledged = self.outcome == "committed"  # from then on only a bonded group can take it back
-        if what in COMMAND_OUTCOMES and (what == "reverted" or not acknowledged):
-            self.outcome = what
-            self.why = "" if what == "committed" or info is None else info
+        if event in COMMAND_OUTCOMES and (event == "reverted" or not acknowledged):
+            self.outcome = event
+            self.why = "" if event == "committed" or info is None else info
 
 
-def submissions(rows: Iterable[Row]) -> list[Submission]:
-    """Every submission, in order. ``submitted`` is None if the recorder dropped that row."""
-    found: dict[int, Submission] = {}
-    for row in rows:
-        if row[1] != "command":
+def submissions(rows: Iterable[Row]) -> list[CommandProgress]:
+    """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
+    by_number: dict[int, CommandProgress] = {}
+    for time, _, peer, number, event, info in rows_of_kind(rows, "command"):
+        if event == "submitted":
+            count, commands = info
+            by_number[number] = CommandProgress(number, peer, time, count, first_few(commands))
             continue
-        time, _, peer, ident, what, info = row
-        if what == "submitted":
-            found[ident] = Submission(ident, peer, time, info[0], some(info[1]))
-            continue
-        if ident not in found:
-            found[ident] = Submission(ident, peer, None, 1, "")
-        found[ident].take(time, what, info)
-    return list(found.values())
+        if number not in by_number:
+            by_number[number] = CommandProgress(number, peer, None, 1, "")
+        by_number[number].take(time, event, info)
+    return list(by_number.values())

@@ -1,26 +1,36 @@
-"""The state of a run at one time, folded from its recorded rows: peers, logs, links and faults."""
+"""The state of a run at one time, computed from its rows: peers, logs, links and faults.
+
+``RunState`` takes the rows in order. It can also give its state back as a few rows. These replace the old rows that a
+recorder drops, so a reader needs no special case for a run whose beginning is missing.
+
+The ``take`` methods run for every row of every picture. They test ``row[KIND]`` and unpack, since ``match`` is slower.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.sim.entries import first_of
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, Faults
 from groupkit.timeline.analysis.links import UNKNOWN
+from groupkit.timeline.schema import KIND, PEER, TIME
 from groupkit.timeline.verbs import DESCRIPTIONS, PeerFaults, faults_after
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 
-class RunState:
-    """What holds at one time of a run. ``take`` its rows in order; ``rows`` gives the same state as a few rows.
+INDEX_KINDS: Final = frozenset({"committed", "state"})  # of the rows that can change a committed index
 
-    ``peers``: name -> ``PeerState``; ``links``; ``group``: its committed index. Rows of kinds that are not known here,
-    and of peers that were not named, change nothing.
+
+class RunState:
+    """The state of a run at one time: ``peers`` by name, ``links``, and the committed index of the ``group``.
+
+    Rows of unknown kinds, and rows of peers that were not named, change nothing. ``built`` has the latencies with which
+    the network was built.
     """
 
     __slots__ = ("_faults", "group", "links", "peers")
@@ -33,57 +43,64 @@ class RunState:
 
     @classmethod
     def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
-        """The state after these rows."""
+        """Returns the state after these rows."""
         state = cls(peers, built)
         for row in rows:
             state.take(row)
         return state
 
     def take(self, row: Row) -> None:
-        """Apply the next row."""
-        peer = self.peers.get(row[2])
+        """Applies the next row."""
+        kind, peer = row[KIND], self.peers.get(row[PEER])
         if peer is not None:
             peer.take(row)
-            self.group.take(row)
-        if row[1] == "fault":
-            self._faults.take(*row)
+            if kind in INDEX_KINDS:
+                self.group.take(row)
+        if kind == "fault":
+            self._faults.take(row)
 
     @property
     def lasting_faults(self) -> list[Fault]:
-        """The faults that are not undone."""
+        """The faults that have not ended."""
         return self._faults.lasting
 
     def rows(self, time: float) -> list[Row]:
-        """The state as rows of the moment ``time`` (virtual seconds). Of a log only its end is in them."""
-        found: list[Row] = []
+        """Returns rows of the moment ``time`` that lead to this state. Of a log they have only the end."""
         peers = self.peers.items()
-        found += [(time, "log", n, p.log.last + 1, (), p.log.term, p.log.last) for n, p in peers if p.log.last]
-        found += [(time, "committed", n, p.committed) for n, p in peers if p.committed]  # before its peer is down
-        found += [(time, "state", n, p.role, p.term, p.leader) for n, p in peers if p.role]
-        found += [(time, "values", n, p.values) for n, p in peers if p.values]
-        found += [(time, "voters", n, *p.voters) for n, p in peers if p.voters is not None]
-        found += [(time, "online", n, True) for n, p in peers if p.online]
-        found += [(time, "bond", n, other, True, "") for n, p in peers for other in sorted(p.bonds)]
-        found += [(time, "fault", n, *one) for n, p in peers for one in p.faults.items() if DESCRIPTIONS[one[0]].normal]
-        broken = [(time, "fault", fault.peer, fault.verb, fault.args) for fault in self._faults.lasting]
-        return [*found, *broken, *((time, "fault", *verb) for verb in self.links.verbs_after(broken))]
+        logs = [(name, peer.log) for name, peer in peers if peer.log.last]
+        rows: list[Row] = [(time, "log", name, log.last + 1, (), log.term, log.last) for name, log in logs]
+        # "committed" comes before "state": a peer that is down ignores it.
+        rows += [(time, "committed", name, peer.committed) for name, peer in peers if peer.committed]
+        rows += [(time, "state", name, peer.role, peer.term, peer.leader) for name, peer in peers if peer.role]
+        rows += [(time, "values", name, peer.values) for name, peer in peers if peer.values]
+        rows += [(time, "voters", name, *peer.voters) for name, peer in peers if peer.voters is not None]
+        rows += [(time, "online", name, True) for name, peer in peers if peer.online]
+        rows += [(time, "bond", name, other, True, "") for name, peer in peers for other in sorted(peer.bonds)]
+        for name, peer in peers:  # faults that set a value, such as a drift, are not among the lasting ones
+            rows += [
+                (time, "fault", name, verb, args) for verb, args in peer.faults.items() if DESCRIPTIONS[verb].normal
+            ]
+        lasting = [(time, "fault", fault.peer, fault.verb, fault.args) for fault in self._faults.lasting]
+        link_changes = [(time, "fault", peer, verb, args) for peer, verb, args in self.links.verbs_after(lasting)]
+        return [*rows, *lasting, *link_changes]
 
 
 def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Row]:
-    """What still holds after ``rows``, as a few rows of the moment ``time``: the recorder keeps them when it drops the
-    others."""
+    """Returns the state after ``rows`` as a few rows of the moment ``time``, which a recorder keeps in their place."""
     return RunState.after(rows, peers).rows(time)
 
 
 def shown_role(peer: str, role: str, leader: str | None) -> str:
-    """The role of a peer in pictures. In a protocol without roles, a peer leads that is its own ``leader``."""
+    """Returns the role of a peer in pictures. In a protocol without roles, a peer leads if it is its own ``leader``."""
     return "leader" if role == "peer" and leader == peer else role
 
 
 class GroupIndex:
-    """``index``: the committed index of the group, the highest that a peer has reached. A restart does not lower it:
-    the peer forgets what is committed, but the entries stay. If a running peer takes its index back, which only a
-    bonded quorum allows, it is the highest that a running peer has then."""
+    """A reader for the committed ``index`` of the group: the highest that a peer has reached.
+
+    A restart does not lower it: the peer forgets what is committed, but the entries stay. Only a bonded quorum lets a
+    running peer take its index back. Then the index of the group is the highest that a running peer has.
+    """
 
     __slots__ = ("_down", "_running", "index")
 
@@ -93,78 +110,91 @@ class GroupIndex:
         self._down: set[str] = set()
 
     def copy(self) -> GroupIndex:
-        """The same, to go on from here."""
+        """Returns a copy that takes further rows independently."""
         other = GroupIndex()
         other.index, other._running, other._down = self.index, dict(self._running), set(self._down)
         return other
 
     def take(self, row: Row) -> None:
-        """Apply the next row."""
-        kind, peer = row[1], row[2]
-        if kind == "committed" and peer not in self._down:
-            before, self._running[peer] = self._running.get(peer, 0), row[3]
-            self.index = max(self._running.values()) if row[3] < before else max(self.index, row[3])
-        elif kind == "state" and row[3] == "down":
-            self._down.add(peer)
-            self._running.pop(peer, None)
+        """Applies the next row."""
+        kind = row[KIND]
+        if kind == "committed":
+            _, _, peer, index = row
+            if peer not in self._down:
+                went_back = index < self._running.get(peer, 0)
+                self._running[peer] = index
+                self.index = max(self._running.values()) if went_back else max(self.index, index)
         elif kind == "state":
-            self._down.discard(peer)
+            _, _, peer, role, _, _ = row
+            if role == "down":
+                self._down.add(peer)
+                self._running.pop(peer, None)
+            else:
+                self._down.discard(peer)
 
 
 class PeerState:
-    """One peer at one time. ``role``: "" before the first row about it. ``term``: None if its protocol has none.
-    ``committed`` stays while it is down and begins at 0 after a restart. ``bonds``: the peers to which its side of the
-    bond is up. ``faults``: those that last. ``values``: (name, value) of each attribute that a user's protocol shows.
-    ``voters``: those in which it believes, and during a joint change the old ones; None: those of the configuration."""
+    """The state of one peer at one time."""
 
     __slots__ = ("bonds", "committed", "faults", "leader", "log", "online", "role", "term", "values", "voters")
 
     def __init__(self) -> None:
-        self.role = ""
-        self.term: int | None = 0
+        self.role = ""  # "" before the first row about it
+        self.term: int | None = 0  # None if its protocol has no terms
         self.leader: str | None = None
-        self.committed = 0
+        self.committed = 0  # stays while the peer is down, and begins at 0 after a restart
         self.log = PeerLog()
         self.online = False
-        self.bonds: set[str] = set()
+        self.bonds: set[str] = set()  # the peers to which its side of the bond is up
         self.faults: PeerFaults = {}
-        self.values: tuple[tuple[str, Any], ...] = ()
+        self.values: tuple[tuple[str, Any], ...] = ()  # (name, value) of each attribute that a user's node shows
+        # The voters whose votes it counts, and during a joint change the old ones. None: those of the configuration.
         self.voters: tuple[tuple[str, ...], tuple[str, ...]] | None = None
 
     def take(self, row: Row) -> None:
-        """Apply the next row about this peer."""
-        kind = row[1]
+        """Applies the next row about this peer."""
+        kind = row[KIND]
         if kind == "log":
-            self.log.put(row[3], row[4], row[5], row[6])
-        elif kind == "applied":  # a snapshot has replaced the entries, which may have been of another history
-            self.log.put(1, (), self.log.term, self.log.last)
+            _, _, _, first_index, entries, last_term, last_index = row
+            self.log.put(first_index, entries, last_term, last_index)
         elif kind == "committed":
             if self.role != "down":
-                self.committed = row[3]
+                _, _, _, self.committed = row
         elif kind == "state":
-            if self.role == "down" != row[3]:
+            _, _, _, role, term, leader = row
+            if self.role == "down" and role != "down":
                 self.committed = 0
-            self.role, self.term, self.leader = row[3:6]
+            self.role, self.term, self.leader = role, term, leader
+        elif kind == "applied":  # a snapshot has replaced the entries, which may have been of another history
+            self.log.put(1, (), self.log.term, self.log.last)
         elif kind == "bond":
-            (self.bonds.add if row[4] else self.bonds.discard)(row[3])
+            _, _, _, other_peer, is_up, _ = row
+            if is_up:
+                self.bonds.add(other_peer)
+            else:
+                self.bonds.discard(other_peer)
         elif kind == "online":
-            self.online = row[3]
+            _, _, _, self.online = row
         elif kind == "values":
-            self.values = row[3]
+            _, _, _, self.values = row
         elif kind == "voters":
-            self.voters = row[3], row[4]
+            _, _, _, voters, old_voters = row
+            self.voters = voters, old_voters
         elif kind == "fault":
-            self.faults = faults_after(self.faults, row[3], row[4])
+            _, _, _, verb, args = row
+            self.faults = faults_after(self.faults, verb, args)
 
     @property
     def rate(self) -> float:
-        """The rate of its clock."""
+        """The rate of the peer's clock: 1.0 unless it drifts."""
         return float(self.faults.get("drift", DESCRIPTIONS["drift"].normal)[0])
 
 
 class PeerLog:
-    """The log of one peer at one time; it ends at index ``last`` with an entry of ``term``. It refers to the entries in
-    the rows: there may be millions."""
+    """The log of one peer at one time. It ends at the index ``last``, with an entry of ``term``.
+
+    It refers to the entries in the rows and does not copy them, since there may be millions.
+    """
 
     __slots__ = ("_pieces", "last", "term")
 
@@ -173,7 +203,7 @@ class PeerLog:
         self.last = self.term = 0
 
     def put(self, first: int, entries: Sequence[Any], term: int, last: int) -> None:
-        """Cut the log before ``first`` and add ``entries`` there; it ends at ``term`` and ``last`` now."""
+        """Cuts the log before the index ``first`` and adds ``entries``. Then it ends at ``term`` and ``last``."""
         while self._pieces and self._pieces[-1][0] >= first:
             self._pieces.pop()
         if self._pieces:
@@ -185,25 +215,22 @@ class PeerLog:
         self.term, self.last = term, last
 
     def entry(self, index: int) -> Any:
-        """As recorded, (term, command, identity); None if it was dropped or came in a snapshot, or after the end."""
-        place = bisect_right(self._pieces, index, key=lambda piece: piece[0]) - 1
-        if place < 0:
+        """Returns (term, command, identity) at an index; None after the end, in a snapshot, or if it was dropped."""
+        position = bisect_right(self._pieces, index, key=lambda piece: piece[0]) - 1
+        if position < 0:
             return None
-        start, entries = self._pieces[place]
+        start, entries = self._pieces[position]
         return entries[index - start] if index < start + len(entries) else None
 
     def newest(self, most: int) -> list[Any]:
-        """The last entries, at most so many."""
-        found: list[Any] = []
-        while len(found) < most and (entry := self.entry(self.last - len(found))) is not None:
-            found.append(entry)
-        return found[::-1]
+        """Returns the last entries, at most ``most``, oldest first."""
+        entries: list[Any] = []
+        while len(entries) < most and (entry := self.entry(self.last - len(entries))) is not None:
+            entries.append(entry)
+        return entries[::-1]
 
 
 def entries_at(rows: Iterable[Row], peers: Sequence[str], time: float) -> dict[str, PeerLog]:
-    """Each peer's log at ``time`` (virtual seconds)."""
-    state = RunState.after((row for row in rows if row[1] in ("log", "applied") and row[0] <= time), peers)
+    """Returns the log of each peer at ``time`` (virtual seconds)."""
+    state = RunState.after((row for row in rows if row[KIND] in ("log", "applied") and row[TIME] <= time), peers)
     return {name: peer.log for name, peer in state.peers.items()}
-
-
-# Indexes over time

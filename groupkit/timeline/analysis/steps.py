@@ -1,14 +1,15 @@
-"""Indexes over time, as step lines."""
+"""Indexes over time as step lines: the committed index of each peer, and the end of its log."""
 
 from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from groupkit.timeline.analysis.state import PeerState, RunState
+from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState
+from groupkit.timeline.schema import KIND, PEER, TIME
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -21,23 +22,26 @@ class Steps(NamedTuple):
     values: list[int]
 
     def at(self, time: float) -> int:
-        """The value at ``time``; 0 before the first."""
-        place = bisect_right(self.times, time)
-        return self.values[place - 1] if place else 0
+        """Returns the value at ``time``; 0 before the line begins."""
+        position = bisect_right(self.times, time)
+        return self.values[position - 1] if position else 0
 
     def at_each(self, times: Iterable[float]) -> list[int]:
-        """The value at each of ``times``, none of which is before the first."""
+        """Returns the value at each of ``times``, which must not be before the line begins."""
         return [self.values[bisect_right(self.times, time) - 1] for time in times]
 
     def between(self, start: float, end: float) -> Steps:
-        """A copy of the line from ``start`` to ``end``."""
+        """Returns a copy of the line from ``start`` to ``end``."""
         start = max(start, self.times[0])
         first, last = bisect_right(self.times, start), bisect_right(self.times, end)
         return Steps([start, *self.times[first:last]], [self.at(start), *self.values[first:last]])
 
     def put(self, time: float, value: int) -> None:
-        """Go to ``value`` at ``time``. Of several changes at one instant only the last is kept, but a step down is kept
-        in any case: the change after it moves on by the smallest time there is."""
+        """Adds a step to ``value`` at ``time``.
+
+        Of several changes at one moment only the last is kept. But a step down is always kept: the change after it
+        moves to the next larger float.
+        """
         times, values = self.times, self.values
         if values[-1] == value:
             return
@@ -54,27 +58,26 @@ class Steps(NamedTuple):
 
 
 def committed_steps(rows: Iterable[Row], peers: Sequence[str], start: float = 0.0) -> dict[str, Steps]:
-    """Each peer's committed index. A peer that is down keeps its last one; after its restart it begins again at 0."""
-    return _steps(rows, peers, start, ("committed", "state"), attrgetter("committed"))
+    """Returns the committed index of each peer. It stays while the peer is down, and begins at 0 after a restart."""
+    return _steps(rows, peers, start, INDEX_KINDS, attrgetter("committed"))
 
 
 def log_steps(
     rows: Iterable[Row], peers: Sequence[str], start: float = 0.0, *, terms: bool = False
 ) -> dict[str, Steps]:
-    """Each peer's last log index (``terms``: the term of that entry instead). A log is on the disk: it outlives a
-    kill."""
+    """Returns the last log index of each peer, or with ``terms`` the term of that entry. A log outlives a kill."""
     return _steps(rows, peers, start, ("log",), attrgetter("log.term" if terms else "log.last"))
 
 
 def _steps(
-    rows: Iterable[Row], peers: Sequence[str], start: float, kinds: tuple[str, ...], value: Callable[[PeerState], int]
+    rows: Iterable[Row], peers: Sequence[str], start: float, kinds: Container[str], value: Callable[[PeerState], int]
 ) -> dict[str, Steps]:
-    """What ``value`` gives for each peer over time; it changes only by rows of these ``kinds``."""
+    """Returns a line of ``value(peer)`` for each peer. Only rows of these ``kinds`` may change that value."""
     lines = {peer: Steps([start], [0]) for peer in peers}
     state = RunState(peers)
     for row in rows:
-        if row[1] in kinds and row[2] in lines:
-            peer = state.peers[row[2]]
+        if row[KIND] in kinds and (name := row[PEER]) in lines:
+            peer = state.peers[name]
             peer.take(row)
-            lines[row[2]].put(row[0], int(value(peer)))
+            lines[name].put(row[TIME], int(value(peer)))
     return lines

@@ -1,4 +1,8 @@
-"""The election timers of a recorded run, for the frame ``timers()`` and as rows for pictures."""
+"""The election timers of a recorded run, for the frame ``timers()`` and as rows for pictures.
+
+Every heartbeat resets a timer, so timers have no rows. ``recorder.waits`` has a flat array for each peer: when the
+timer was set, when it was due, when it was set again, and so on.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +11,11 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from heapq import merge
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.analysis.state import PeerState, RunState
+from groupkit.timeline.schema import KIND, TIME
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
@@ -20,7 +26,7 @@ TIMED_OUT = frozenset({"no_leader", "leader_silent", "no_winner"})  # reasons fo
 
 
 def election_timeouts(meta: dict[str, Any]) -> list[float]:
-    """The shortest and the longest election timeout of a run, in seconds; empty if its configuration has none."""
+    """Returns the shortest and the longest election timeout of a run, in seconds; [] if its configuration has none."""
     match meta.get("config"):
         case {"election_timeout": shortest, "election_timeout_jitter": jitter}:
             return [shortest, shortest + jitter]
@@ -37,7 +43,7 @@ class TimerSetting(NamedTuple):
 
 
 def timer_settings(recorder: Recorder) -> list[TimerSetting]:
-    """Every recorded setting of an election timer, in order of time."""
+    """Returns every recorded setting of an election timer, in order of time."""
     elections = defaultdict(list)
     for row in recorder.rows:
         match row:
@@ -45,14 +51,15 @@ def timer_settings(recorder: Recorder) -> list[TimerSetting]:
                 elections[peer].append(time)
     settings = []
     for peer, (_, times) in recorder.waits.items():
-        began, stood = times[::2], elections[peer]
-        for time, due, set_again in zip(began, times[1::2], [*began[1:], math.inf]):
-            place = bisect_left(stood, due)  # a frozen peer stands later than its timer was due
-            settings.append(TimerSetting(time, peer, due, place < len(stood) and stood[place] <= set_again))
+        set_times, election_times = times[::2], elections[peer]
+        for time, due, set_again in zip(set_times, times[1::2], [*set_times[1:], math.inf]):
+            position = bisect_left(election_times, due)  # a frozen peer stands later than its timer was due
+            ran_out = position < len(election_times) and election_times[position] <= set_again
+            settings.append(TimerSetting(time, peer, due, ran_out))
     return sorted(settings)
 
 
-class _Timer:
+class _ElectionTimer:
     """The election timer of one peer. ``due``: when it runs out, in virtual seconds."""
 
     __slots__ = ("due", "peer")
@@ -63,59 +70,66 @@ class _Timer:
 
     @property
     def runs(self) -> bool:
-        """Whether its peer stands for election when it runs out."""
+        """Whether the timer counts: its peer has a role in which it would stand for election."""
         return self.due is not None and self.peer.role not in WITHOUT_TIMER and bool(self.peer.role)
 
 
 def with_timers(
     rows: Iterable[Row], recorder: Recorder, start: float, end: float, before: RunState | None = None
 ) -> Iterator[Row]:
-    """``rows`` (in order, from ``start`` to ``end``, virtual seconds), and between them
-    ``(time, "timer", peer, (due, longest))`` where an election timer was reset or began to count: when it runs out, and
-    how long it can be at most, in seconds. ``before``: the state before the first row."""
-    timers = {peer: _Timer() for peer in recorder.waits}
+    """Yields ``rows``, and between them ``(time, "timer", peer, (due, longest))`` where a timer is reset or starts.
+
+    ``due`` is when the timer runs out, and ``longest`` how long it can be at most, in seconds. ``rows`` must be in
+    order, from ``start`` to ``end`` (virtual seconds). ``before`` is the state before the first row.
+    """
+    timers = {peer: _ElectionTimer() for peer in recorder.waits}
     for name, (_, times) in recorder.waits.items():
-        timer, place = timers[name], bisect_right(times[::2], start)
-        timer.due = times[2 * place - 1] if place else None
+        timer, settings_before = timers[name], bisect_right(times[::2], start)
+        timer.due = times[2 * settings_before - 1] if settings_before else None
         if before is not None and name in before.peers:
             timer.peer.role, timer.peer.faults = before.peers[name].role, before.peers[name].faults
         if timer.runs:
             yield _timer_row(recorder, start, name, timer)
     resets = [_resets(recorder, peer, start, end) for peer in recorder.waits]
-    for row in merge(*resets, rows, key=lambda row: row[0]):  # at one moment the timers come first, as it happened
-        time, kind, name = row[:3]
+    for row in merge(*resets, rows, key=itemgetter(TIME)):  # at one moment the resets come first, as in the run
+        kind = row[KIND]
         if kind == "reset":
-            timers[name].due = row[3]
+            time, _, name, due = row
+            timers[name].due = due
             if timers[name].runs:
                 yield _timer_row(recorder, time, name, timers[name])
             continue
         yield row
-        if name in timers and (kind == "state" or (kind == "fault" and row[3] == "drift")):
-            timer = timers[name]
-            ran = timer.runs
-            timer.peer.take(row)
-            if timer.runs and (kind == "fault" or not ran):
-                yield _timer_row(recorder, time, name, timer)
+        if kind not in ("state", "fault"):
+            continue
+        match row:
+            case (time, "state", name, _, _, _) | (time, "fault", name, "drift", _) if name in timers:
+                timer = timers[name]
+                was_running = timer.runs
+                timer.peer.take(row)
+                if timer.runs and (kind == "fault" or not was_running):  # a drift changes its longest length
+                    yield _timer_row(recorder, time, name, timer)
 
 
 def _resets(recorder: Recorder, peer: str, start: float, end: float) -> Iterator[Row]:
+    """Yields ``(time, "reset", peer, due)`` for each setting of the peer's timer after ``start``, up to ``end``."""
     times = recorder.waits[peer].times
-    began, dues = times[::2], times[1::2]
-    for place in range(bisect_right(began, start), bisect_right(began, end)):
-        yield began[place], "reset", peer, dues[place]
+    set_times, dues = times[::2], times[1::2]
+    for position in range(bisect_right(set_times, start), bisect_right(set_times, end)):
+        yield set_times[position], "reset", peer, dues[position]
 
 
-def _timer_row(recorder: Recorder, time: float, peer: str, timer: _Timer) -> Row:
+def _timer_row(recorder: Recorder, time: float, peer: str, timer: _ElectionTimer) -> Row:
     _, longest = election_timeouts(recorder.meta)
     return time, "timer", peer, (timer.due, longest * recorder.waits[peer].factor / timer.peer.rate)
 
 
 def newest_timers_from(recorder: Recorder, end: float, most: int) -> float:
-    """The time from which on at most ``most`` election timers were reset up to ``end`` (virtual seconds)."""
-    found: list[float] = []
+    """Returns the time from which on at most ``most`` election timers were reset, up to ``end`` (virtual seconds)."""
+    newest: list[float] = []
     for waits in recorder.waits.values():
-        began = waits.times[::2]
-        place = bisect_right(began, end)
-        found += began[max(0, place - most - 1) : place]
-    found.sort()
-    return found[-most] if len(found) > most else 0.0
+        set_times = waits.times[::2]
+        position = bisect_right(set_times, end)
+        newest += set_times[max(0, position - most - 1) : position]
+    newest.sort()
+    return newest[-most] if len(newest) > most else 0.0

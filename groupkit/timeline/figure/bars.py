@@ -6,10 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.timeline.analysis.faults import Fault
-from groupkit.timeline.analysis.links import SETTINGS, Links, Pair
+from groupkit.timeline.analysis.links import Links, Pair
 from groupkit.timeline.analysis.state import RunState, shown_role
+from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import counted
-from groupkit.timeline.verbs import labels_of
+from groupkit.timeline.verbs import LINK_SETTINGS, labels_of
 
 if TYPE_CHECKING:
     from groupkit.sim.places import Latencies
@@ -18,17 +19,17 @@ if TYPE_CHECKING:
 # The looks of bars.
 LEADS: Final = "leads"
 MINORITY: Final = "minority"  # it leads, but has no majority
-GAP: Final = "gap"  # nobody leads
+GAP: Final = "gap"  # no peer leads
 DOWN: Final = "down"
-FAULT: Final = "fault"  # any other one
+FAULT: Final = "fault"  # any other fault
 
-DURATION: Final = "{duration}"  # in a label of a gap
+DURATION: Final = "{duration}"  # in the label of a gap; the layout replaces it
 LISTED: Final = 5  # names or links in a label, at most
 NAME: Final = 12  # characters of a peer's name that was shortened
 
 
 class Sign(NamedTuple):
-    """What a bar shows. ``labels``: from the longest to the shortest; the first one that fits is written."""
+    """The look and the labels of a bar. The first label that fits is written, so the longest comes first."""
 
     look: str
     term: int | None
@@ -41,8 +42,10 @@ STILL_NO_LEADER: Final = Sign(GAP, None, (f"no leader for at least {DURATION}", 
 
 
 class Signs:
-    """Follows the rows of a run. ``now`` has the sign of each bar that holds, by its subject: one leadership, or one
-    kind of fault. So all peers that are down share a bar, and a new one begins when they change.
+    """A reader for the bars that hold at one moment. ``now`` has the ``Sign`` of each, by its subject.
+
+    A subject is one leadership, or one kind of fault. So all peers that are down share a bar, and a new one begins when
+    they change.
 
     ``voters``: those that the configuration names. Without them a majority is one of all peers.
     """
@@ -56,19 +59,19 @@ class Signs:
         self.now: dict[str, Sign] = {GAP: NO_LEADER}
 
     def take(self, row: Row) -> None:
-        """Apply the next row of one of ``KINDS``."""
+        """Applies the next row, whose kind must be in ``KINDS``."""
         self._state.take(row)
-        if row[1] == "fault":
-            self._faults = dict(_faults(self._state))
+        if row[KIND] == "fault":
+            self._faults = dict(_fault_signs(self._state))
         self.now = dict(self._leaders()) or {GAP: NO_LEADER}
         if down := [name for name, peer in self._state.peers.items() if peer.role == "down"]:
-            self.now[DOWN] = Sign(DOWN, None, _about(down, DOWN))
+            self.now[DOWN] = Sign(DOWN, None, _peer_labels(down, DOWN))
         self.now |= self._faults
 
     def _leaders(self) -> Iterator[tuple[str, Sign]]:
         for name, peer in self._state.peers.items():
             if shown_role(name, peer.role, peer.leader) == "leader":
-                yield f"{LEADS} {peer.term} {name}", _leader(name, peer.term, self._has_majority(name))
+                yield f"{LEADS} {peer.term} {name}", _leader_sign(name, peer.term, self._has_majority(name))
 
     def _has_majority(self, leader: str) -> bool:
         """Whether the leader can exchange messages with a majority of its voters that are in no later term."""
@@ -83,25 +86,25 @@ class Signs:
             and links.carries((leader, name))
             and links.carries((name, leader))
         }
-        everybody = [name for name, peer in peers.items() if peer.role not in ("", "observer")]
-        electorates = filter(None, peers[leader].voters or [self._voters or everybody])  # two during a joint change
+        non_observers = [name for name, peer in peers.items() if peer.role not in ("", "observer")]
+        electorates = filter(None, peers[leader].voters or [self._voters or non_observers])  # two during a joint change
         return leader in reached and all(2 * len(reached.intersection(voters)) > len(voters) for voters in electorates)
 
 
-def _leader(name: str, term: int | None, majority: bool) -> Sign:
+def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
     leads, short = f"{name} leads term {term}" if term else f"{name} leads", short_name(name)
     brief = (f"{short}, term {term}", f"{short} · {term}", short, f"term {term}") if term else (short,)
     if majority:
         return Sign(LEADS, term, (leads, *brief))
-    why = f"{leads} without a majority", f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
-    return Sign(MINORITY, term, (*why, *brief))
+    explained = f"{leads} without a majority", f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
+    return Sign(MINORITY, term, (*explained, *brief))
 
 
 # Faults
 
 
-def _faults(state: RunState) -> Iterator[tuple[str, Sign]]:
-    """A sign for each kind of fault that lasts, except that peers are down."""
+def _fault_signs(state: RunState) -> Iterator[tuple[str, Sign]]:
+    """Yields the subject and the sign of each kind of fault that lasts, except for peers that are down."""
     for kind, labels in (*_peer_faults(state), *_network_faults(state.lasting_faults), *_link_settings(state)):
         yield kind, Sign(FAULT, None, tuple(dict.fromkeys(labels)))
 
@@ -114,11 +117,14 @@ def _peer_faults(state: RunState) -> Iterator[tuple[str, Sequence[str]]]:
     for verb, labels in by_verb.items():
         names, kind = list(labels), verb.replace("_", " ")
         if verb == "freeze":
-            yield "frozen", _about(names, "frozen")
+            yield "frozen", _peer_labels(names, "frozen")
         elif len(set(labels.values())) == 1:
-            yield kind, (*_sentences(names, f": {labels[names[0]]}"), *_about(names, kind, ": "))
+            yield kind, (*_with_subjects(names, f": {labels[names[0]]}"), *_peer_labels(names, kind, ": "))
         else:
-            yield kind, (", ".join(f"{name}: {label}" for name, label in labels.items()), *_about(names, kind, ": "))
+            yield (
+                kind,
+                (", ".join(f"{name}: {label}" for name, label in labels.items()), *_peer_labels(names, kind, ": ")),
+            )
 
 
 def _network_faults(lasting: Sequence[Fault]) -> Iterator[tuple[str, Sequence[str]]]:
@@ -127,8 +133,8 @@ def _network_faults(lasting: Sequence[Fault]) -> Iterator[tuple[str, Sequence[st
         sizes = " | ".join(str(len(side)) for side in split.args)
         yield "split", (f"split: {sides}", f"split {sizes}", "split", sizes)
     if isolated := sorted({str(fault.peer) for fault in lasting if fault.verb == "isolate"}):
-        yield "isolated", _about(isolated, "isolated")
-    if links := _links(pair for fault in lasting if fault.verb == "cut" for pair in fault.pairs):
+        yield "isolated", _peer_labels(isolated, "isolated")
+    if links := _link_names(pair for fault in lasting if fault.verb == "cut" for pair in fault.pairs):
         yield "cut", (f"{', '.join(links)} cut", f"{counted(len(links), 'link')} cut", "cut", ", ".join(links))
     if any(fault.verb == "drop" for fault in lasting):
         yield "drops", ("a rule drops messages", "drops")
@@ -136,33 +142,37 @@ def _network_faults(lasting: Sequence[Fault]) -> Iterator[tuple[str, Sequence[st
 
 def _link_settings(state: RunState) -> Iterator[tuple[str, Sequence[str]]]:
     everywhere = len(state.peers) * (len(state.peers) - 1)
-    for setting in SETTINGS:
-        values = _changed(state.links, setting)
+    for setting in LINK_SETTINGS:
+        values = _changed_values(state.links, setting)
         if not values:
             continue
-        texts = {_setting(setting, value) for value in values.values()}
-        what = texts.pop() if len(texts) == 1 else setting
+        texts = {_setting_text(setting, value) for value in values.values()}
+        text = texts.pop() if len(texts) == 1 else setting
         if len(values) == everywhere:
-            yield setting, (what, setting)
+            yield setting, (text, setting)
         else:
-            links = _links(values)
-            listed = [f"{', '.join(links)}: {what}"] if len(links) <= LISTED else []
-            yield setting, (*listed, f"{counted(len(links), 'link')}: {what}", setting)
+            links = _link_names(values)
+            listed = [f"{', '.join(links)}: {text}"] if len(links) <= LISTED else []
+            yield setting, (*listed, f"{counted(len(links), 'link')}: {text}", setting)
 
 
-def _changed(links: Links, setting: str) -> Mapping[Pair, Any]:
-    """The directions in which a setting differs from how they were built, with its value."""
-    return {pair: tuned[setting] for pair, tuned in links.tuned.items() if tuned[setting] != links.plain(pair)[setting]}
+def _changed_values(links: Links, setting: str) -> Mapping[Pair, Any]:
+    """Returns the value of a setting in each direction in which it differs from how the link was built."""
+    return {
+        pair: tuned[setting]
+        for pair, tuned in links.tuned.items()
+        if tuned[setting] != links.built_settings(pair)[setting]
+    }
 
 
-def _setting(setting: str, value: Any) -> str:
+def _setting_text(setting: str, value: Any) -> str:
     if setting == "latency":
         return f"latency {'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in value))} ms"
     return f"{setting} {100 * value:.3g} %"
 
 
-def _links(directions: Iterable[Pair]) -> list[str]:
-    """``a–b`` for both directions, ``a→b`` for one."""
+def _link_names(directions: Iterable[Pair]) -> list[str]:
+    """Returns the names of links: ``a–b`` for both directions, ``a→b`` for one."""
     pairs = set(directions)
     return [f"{a}{'–' if (b, a) in pairs else '→'}{b}" for a, b in sorted(pairs) if a < b or (b, a) not in pairs]
 
@@ -170,13 +180,15 @@ def _links(directions: Iterable[Pair]) -> list[str]:
 # Names
 
 
-def _about(names: Sequence[str], kind: str, between: str = " ") -> tuple[str, ...]:
-    """The labels of a fault of some peers: ``a, b frozen``, and at last the kind or the names alone."""
-    alone = short_names([short_name(name) for name in names])
-    return (*_sentences(names, between + kind), *[kind] * (kind != DOWN), alone)  # a red bar says "down" by itself
+def _peer_labels(names: Sequence[str], kind: str, between: str = " ") -> tuple[str, ...]:
+    """Returns the labels for a fault of some peers: first ``a, b frozen``, and last the kind or the names alone."""
+    names_alone = short_names([short_name(name) for name in names])
+    kind_alone = [] if kind == DOWN else [kind]  # the red colour already means "down"
+    return (*_with_subjects(names, between + kind), *kind_alone, names_alone)
 
 
-def _sentences(names: Sequence[str], ending: str) -> list[str]:
+def _with_subjects(names: Sequence[str], ending: str) -> list[str]:
+    """Returns ``ending`` after each way to name the peers, the longest first."""
     subjects = [", ".join(names)] if len(names) <= LISTED else []
     subjects.append(short_names([short_name(name) for name in names]))
     subjects += [counted(len(names), "peer")] if len(names) > 1 else []
@@ -184,12 +196,12 @@ def _sentences(names: Sequence[str], ending: str) -> list[str]:
 
 
 def short_name(name: str) -> str:
-    """A long name loses its middle: those that begin alike often differ at the end."""
+    """Returns a name without its middle if it is long. Names that begin alike often differ at the end."""
     return name if len(name) <= NAME else f"{name[: NAME // 2]}…{name[1 - NAME // 2 :]}"
 
 
 def short_names(names: Sequence[str], most: int = 6) -> str:
-    """Names in short: ``a b d``, or ``a–f`` for letters in sequence. Past ``most`` parts it ends with the count."""
+    """Returns names in short: ``a b d``, or ``a–f`` for letters in sequence. Past ``most`` parts it gives the count."""
     parts: list[list[str]] = []
     for name in names:
         last = parts[-1][-1] if parts else ""

@@ -36,11 +36,11 @@ LEAST_LAG: Final = 4  # in both directions; a smaller one would hide behind the 
 NAMED_LAG: Final = 10  # a smaller one has no label
 NEAR: Final = 6.0  # marks that are closer share a label
 RADIUS: Final = 3.5  # of the mark of a restart
-HALF: Final = 7.0  # of the height of a label
+HALF: Final = 7.0  # half the height of a label
 
 
 class Lag(NamedTuple):
-    """A peer is behind, from the column ``first`` on. ``indexes``: its committed index in each of these columns."""
+    """A stretch in which a peer is behind. ``indexes``: its committed index in each column from ``first`` on."""
 
     peer: str
     first: int
@@ -56,13 +56,13 @@ class Box(NamedTuple):
     bottom: float
 
     def touches(self, other: Box) -> bool:
-        """Whether they overlap."""
+        """Whether the two boxes overlap."""
         across = self.left < other.right and other.left < self.right
         return across and self.top < other.bottom and other.top < self.bottom
 
 
 def index_range(commits: Commits, start: float, end: float) -> tuple[float, float]:
-    """The indexes that the lane spans. A peer lies outside if the group's line would be flat with it."""
+    """Returns the lowest and highest index of the lane. A peer that would make the group's line flat stays outside."""
     lines = [commits.group] if commits.original is None else [commits.group, commits.original]
     shown = [index for line in lines for index in line.between(start, end).values]
     shown += [index for fall in commits.falls if start <= fall.time <= end for index in (fall.before, fall.after)]
@@ -90,8 +90,10 @@ class CommitLane:
         self.labels: list[Box] = []
 
     def shapes(self, pale: float | None) -> list[Shape]:
-        """Everything in the lane, what lies behind first. A line that leaves the lane is dashed. ``pale``: the x of a
-        pale bar that needs an explanation."""
+        """Returns all shapes of the lane, from the back to the front. A line that leaves the lane is dashed.
+
+        ``pale`` is the x of a pale bar that needs an explanation, or None.
+        """
         lags = [lag for peer, line in self.commits.peers.items() for lag in self._lags(peer, line)]
         falls = [fall for fall in self.commits.falls if self.start <= fall.time <= self.end]
         restarts = self._restarts()
@@ -108,8 +110,10 @@ class CommitLane:
     # -- lines
 
     def _stairs(self, first: int, indexes: Sequence[int]) -> list[Point]:
-        """The corners of a line with these indexes from the column ``first`` on. Where it changes in every column, it
-        is a slope."""
+        """Returns the corners of a line with these indexes, from the column ``first`` on.
+
+        Where the index changes in every column, the line is a slope.
+        """
         ys = [self.index.clipped(index) for index in indexes]
         points = [(self.xs[first], ys[0])]
         for step in range(1, len(ys)):
@@ -121,6 +125,7 @@ class CommitLane:
         return [*points, (self.xs[first + len(ys) - 1], ys[-1])]
 
     def _line(self, points: list[Point], colour: str, width: float, dashed: bool = False) -> Line:
+        """Returns a line, and reserves its room so that no label touches it."""
         for (x, y), (next_x, next_y) in pairwise(points):
             self.lines.append(Box(x - 1.5, min(y, next_y) - 1.5, next_x + 1.5, max(y, next_y) + 1.5))
         return Line(points, colour, width, dashed)
@@ -130,7 +135,7 @@ class CommitLane:
             yield self._line(self._stairs(0, self.commits.original.at_each(self.times)), "faint", 1.4, dashed=True)
 
     def _grid(self) -> Iterator[Line]:
-        """A line at each round index, with gaps for the labels."""
+        """Yields a line at each round index, with gaps for the labels."""
         for tick in index_ticks(self.index):
             x, y = self.time.first, self.index.pixel(tick)
             for label in sorted(label for label in self.labels if label.top < y < label.bottom):
@@ -141,28 +146,29 @@ class CommitLane:
     # -- peers that are behind
 
     def _lags(self, peer: str, line: Steps) -> Iterator[Lag]:
+        """Yields the stretches in which a peer is visibly behind the group."""
         indexes = line.at_each(self.times)
         for first, last in _stretches(index == 0 for index in indexes):
             if first and last - first < LEAST_LAG:  # it has restarted, and learns the index at once
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
-        for first, last in _stretches(own < group for own, group in zip(indexes, self.group)):
+        for first, last in _stretches(peer_index < group_index for peer_index, group_index in zip(indexes, self.group)):
             lag = Lag(peer, first, indexes[first:last])
             if self._is_lag(lag, LEAST_LAG):
                 yield lag
 
     def _is_lag(self, lag: Lag, pixels: int) -> bool:
-        """Whether it is so many pixels long and deep."""
+        """Whether the lag is at least ``pixels`` long and deep."""
         depths = (self.group[column] - index for column, index in enumerate(lag.indexes, lag.first))
         return len(lag.indexes) >= pixels and max(depths) >= pixels * self.index.unit
 
     def _lag_points(self, lag: Lag) -> list[Point]:
-        """From the line of the group, and back to it."""
+        """Returns the corners of the line of a lag, from the line of the group and back to it."""
         last = lag.first + len(lag.indexes)
         before = self.group[max(0, lag.first - 1) : lag.first]
         return self._stairs(lag.first - len(before), [*before, *lag.indexes, *self.group[last : last + 1]])
 
     def _shade(self, lags: Sequence[Lag]) -> Iterator[Area]:
-        """Between the group and the peer that is furthest behind."""
+        """Yields the area between the group and the peer that is furthest behind."""
         lowest = list(self.group)
         for lag in lags:
             for column, index in enumerate(lag.indexes, lag.first):
@@ -171,15 +177,17 @@ class CommitLane:
             yield Area([*self._stairs(0, self.group), *reversed(self._stairs(0, lowest))], "ink", 0.06)
 
     def _lag_labels(self, lags: Sequence[Lag]) -> Iterator[Label]:
-        """One label for all peers whose lines run together, at the longest level piece of one of them."""
+        """Yields one label for all peers whose lines run together, at the longest level piece of one of them."""
         unnamed = [(self._longest_level(lag), lag) for lag in lags if self._is_lag(lag, NAMED_LAG)]
-        unnamed.sort(key=lambda entry: entry[0][0] - entry[0][1])
+        unnamed.sort(key=lambda level_and_lag: _length(level_and_lag[0]), reverse=True)
         while unnamed:
             (first, last), lag = unnamed[0]
             middle, early = (first + last) // 2, first + (last - first) // 5
             index = lag.indexes[middle - lag.first]
-            together = [other for other in lags if any(self._passes(other, c, index) for c in (early, middle))]
-            unnamed = [entry for entry in unnamed if entry[1] not in together]
+            together = [
+                other for other in lags if any(self._passes(other, column, index) for column in (early, middle))
+            ]
+            unnamed = [(level, other) for level, other in unnamed if other not in together]
             x, right, y = self.xs[middle], self.xs[last - 1], self.index.clipped(index)
             below, above = y + HALF + 3, y - HALF - 3
             places = [(x, below, "center"), (right, below, "right"), (self.xs[first], below, "left")]
@@ -187,28 +195,29 @@ class CommitLane:
             names = _names({other.peer for other in together})
             outside = index < self.index.low  # its line lies on the edge of the lane
             endings = (f" far behind, at {index}", f" at {index}") if outside else (" behind", "")
-            yield from self._place([who + ending for ending in endings for who in names], places, "quiet")
+            yield from self._place([subject + ending for ending in endings for subject in names], places, "quiet")
 
     def _longest_level(self, lag: Lag) -> tuple[int, int]:
-        """The first column of the longest level piece that is apart from the group's line, and the one after it."""
+        """Returns the first column of the longest level piece apart from the group's line, and the column after it."""
         levels, column = [], lag.first
         for index, piece in groupby(lag.indexes):
             last = column + len(list(piece))
             apart = [c for c in range(column, last) if self.group[c] - index >= LEAST_LAG * self.index.unit]
             levels += [(apart[0], apart[-1] + 1)] if apart else []
             column = last
-        return max(reversed(levels), key=lambda level: level[1] - level[0])
+        return max(reversed(levels), key=_length)
 
     def _passes(self, lag: Lag, column: int, index: int) -> bool:
+        """Whether the line of a lag passes ``index`` in this column, or is too near to it to be seen apart."""
         if not lag.first <= column < lag.first + len(lag.indexes):
             return False
-        own = lag.indexes[column - lag.first]
-        return own == index or (index >= self.index.low and abs(own - index) < LEAST_LAG * self.index.unit)
+        lag_index = lag.indexes[column - lag.first]
+        return lag_index == index or (index >= self.index.low and abs(lag_index - index) < LEAST_LAG * self.index.unit)
 
     # -- restarts, and indexes that fall
 
     def _restarts(self) -> list[tuple[Point, set[str]]]:
-        """The places on the lines of peers at which they restart."""
+        """Returns the points at which peers restart, each with its peers. Points that are close become one."""
         marks: list[tuple[Point, set[str]]] = []
         for restart in self.commits.restarts:
             if self.start <= restart.time <= self.end:
@@ -231,14 +240,14 @@ class CommitLane:
 
     def _restart_label(self, point: Point, peers: set[str]) -> Iterator[Label]:
         x, y = point
-        texts = [f"{who} restart{'s' * (len(peers) == 1)}" for who in _names(peers)]
+        texts = [f"{subject} restart{'s' * (len(peers) == 1)}" for subject in _names(peers)]
         places = [(x + 8, y, "left"), (x, y + HALF + 5, "center"), (x - 4, y + HALF + 5, "right")]
         if y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)]) < 1:  # the line of the group is not between
             places += [(x, y - HALF - 5, "center"), (x + 4, y - HALF - 5, "right")]
         yield from self._place(texts, places, "quiet")
 
     def _fall(self, fall: Fall) -> Iterator[Shape]:
-        """A red arrow."""
+        """Yields the red arrow of an index that falls."""
         x, top = self.time.pixel(fall.time), self.index.clipped(fall.before)
         tip = max(self.index.clipped(fall.after), top + 7)
         self.lines.append(Box(x - 4, top, x + 4, tip))
@@ -246,7 +255,7 @@ class CommitLane:
         yield Area([(x - 4.5, tip - 7), (x + 4.5, tip - 7), (x, tip + 1)], "red")
 
     def _fall_labels(self, falls: Sequence[Fall]) -> Iterator[Label]:
-        """The deepest falls first. Equal ones at about the same time share a label."""
+        """Yields the labels of falls, the deepest first. Equal falls at about the same time share a label."""
         unnamed = sorted(falls, key=lambda fall: fall.after - fall.before)
         while unnamed:
             time, _, before, after = unnamed[0]
@@ -254,8 +263,8 @@ class CommitLane:
             together = [fall for fall in near if (fall.before, fall.after) == (before, after)]
             unnamed = [fall for fall in unnamed if fall not in together]
             peers, change = {fall.peer for fall in together}, f"{before} → {after}"
-            texts = [f"{who} fall{'s' * (len(peers) == 1)} back: {change}" for who in _names(peers)]
-            texts += [f"{who}: {change}" for who in _names(peers)]
+            texts = [f"{subject} fall{'s' * (len(peers) == 1)} back: {change}" for subject in _names(peers)]
+            texts += [f"{subject}: {change}" for subject in _names(peers)]
             xs = [self.time.pixel(fall.time) for fall in together]
             top, tip = self.index.clipped(before), self.index.clipped(after)
             ys = ((top + tip) / 2, tip, top, tip + HALF + 4, top - HALF - 4)
@@ -265,7 +274,7 @@ class CommitLane:
     # -- labels
 
     def _end_labels(self) -> Iterator[Label]:
-        """The index at the end of the group's line; it may stand beside the lane. Then the name of the original."""
+        """Yields the last index of the group, which may stand beside the lane, and the label "original"."""
         text, x, y = str(self.group[-1]), self.xs[-1] + 7, self.index.clipped(self.group[-1])
         box = Box(x - 2, y - HALF, x + self.measure(text, FONT) * BOLD + 2, y + HALF)
         self.labels.append(box._replace(left=min(box.left, self.time.last), right=min(box.right, self.time.last)))
@@ -276,25 +285,25 @@ class CommitLane:
             yield from self._place(["original"], places, "quiet")
 
     def _upright(self, text: str, x: float) -> Iterator[Label]:
-        """At the top of the lane, or else at its bottom."""
+        """Yields an upright label at the top of the lane, or else at its bottom, if it has room."""
         length = self.measure(text, SMALL) + 8
         for top in (self.index.last, self.index.first - length):
-            if self._take(Box(x - HALF, top, x + HALF, top + length)):
+            if self._reserve(Box(x - HALF, top, x + HALF, top + length)):
                 yield Label(text, x, top + length / 2, "quiet", "upright", SMALL)
                 return
 
     def _place(self, texts: Sequence[str], places: Sequence[tuple[float, float, str]], colour: str) -> Iterator[Label]:
-        """The first of ``texts`` that has room at one of ``places``, (x, y, alignment); or nothing."""
+        """Yields the first of ``texts`` that has room at one of ``places``, which are (x, y, alignment)."""
         for text in texts:
             width = self.measure(text, FONT)
             for x, y, align in places:
                 left = x - width * {"left": 0.0, "center": 0.5, "right": 1.0}[align]
-                if self._take(Box(left - 2, y - HALF, left + width + 2, y + HALF)):
+                if self._reserve(Box(left - 2, y - HALF, left + width + 2, y + HALF)):
                     yield Label(text, x, y, colour, align)
                     return
 
-    def _take(self, box: Box) -> bool:
-        """Reserve the room for a label, if it is free. Returns whether it was."""
+    def _reserve(self, box: Box) -> bool:
+        """Reserves the room for a label, if it is free. Returns whether it was."""
         if box.left < self.time.first or box.right > self.time.last + 2:
             return False
         if box.top < self.index.last or box.bottom > self.index.first + 2:
@@ -307,17 +316,22 @@ class CommitLane:
 
 
 def _stretches(flags: Iterable[bool]) -> list[tuple[int, int]]:
-    """For each stretch of true flags, the place of its first one, and the place after its last one."""
-    stretches, place = [], 0
+    """Returns for each stretch of true flags its first position, and the position after its last one."""
+    stretches, position = [], 0
     for flag, stretch in groupby(flags):
         length = len(list(stretch))
         if flag:
-            stretches.append((place, place + length))
-        place += length
+            stretches.append((position, position + length))
+        position += length
     return stretches
 
 
+def _length(columns: tuple[int, int]) -> int:
+    first, after_last = columns
+    return after_last - first
+
+
 def _names(peers: set[str]) -> list[str]:
-    """The ways to name some peers, the longest first."""
+    """Returns the ways to name some peers, the longest first."""
     listed = [", ".join(sorted(peers))] if len(peers) <= 6 else []
     return listed + ([f"{len(peers)} peers"] if len(peers) > 2 else [])

@@ -1,11 +1,11 @@
-"""What the figure shows of a stretch of a run, whatever its size is."""
+"""Collects what the figure shows of a part of a run: bars, committed indexes and restarts, without any pixels."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from groupkit.timeline.analysis.periods import BAR, REVERTED, history_of
+from groupkit.timeline.analysis.periods import BAR, REVERTED, periods_of
 from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.steps import Steps
@@ -26,14 +26,14 @@ class Bar(NamedTuple):
 
 
 class Restart(NamedTuple):
-    """A peer that was down runs again."""
+    """The moment at which a peer that was down runs again."""
 
     time: float
     peer: str
 
 
 class Fall(NamedTuple):
-    """The committed index of a peer went back."""
+    """The moment at which the committed index of a peer went back."""
 
     time: float
     peer: str
@@ -61,22 +61,23 @@ class Content(NamedTuple):
 
 
 def content_of(run: Recording, start: float, end: float) -> Content:
-    """What happened from ``start`` to ``end`` (virtual seconds). A bar that reaches beyond them keeps its length."""
+    """Returns what happened from ``start`` to ``end`` (virtual seconds). A bar that reaches beyond them is not cut."""
     has = attributes_of(run.recorder)
-    findings = [finding for finding in history_of(run.recorder).since(start).values() if finding.start <= end]
+    periods = [period for period in periods_of(run.recorder).since(start).values() if period.start <= end]
     leaders: list[Bar] = []
     faults: list[Bar] = []
     restarts, falls = [], []
-    for finding in findings:
-        name = str(finding.peer)
-        if finding.kind == BAR:
-            bar = Bar(name, finding.start, run.end if finding.end is None else finding.end, *finding.details)
-            if bar.end > bar.start or bar.look == DOWN or finding.end is None:  # a restart at once is shown, too
-                (faults if bar.look in (DOWN, FAULT) else leaders).append(bar)
-        elif finding.kind == PEER_DOWN and finding.end is not None:
-            restarts.append(Restart(finding.end, name))
-        elif finding.kind == REVERTED:
-            falls.append(Fall(finding.start, name, *finding.details))
+    for period in periods:
+        name = str(period.peer)
+        if period.kind == BAR:
+            bar = Bar(name, period.start, run.end if period.end is None else period.end, *period.details)
+            if bar.end > bar.start or bar.look == DOWN or period.end is None:  # a restart at once is shown, too
+                lane = faults if bar.look in (DOWN, FAULT) else leaders
+                lane.append(bar)
+        elif period.kind == PEER_DOWN and period.end is not None:
+            restarts.append(Restart(period.end, name))
+        elif period.kind == REVERTED:
+            falls.append(Fall(period.start, name, *period.details))
     commits = None
     if "committed" in has:
         present = present_of(run.recorder)

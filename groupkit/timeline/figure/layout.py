@@ -1,4 +1,4 @@
-"""Where the lanes of the figure stand, and the shapes of their bars and axes. ``js/figure_layout.js`` does the same."""
+"""Lays out the lanes of the figure, with their bars and axes. ``js/figure_layout.js`` does the same."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from groupkit.timeline.figure.shapes import (
 )
 
 # Pixels
-ONLY_LEADER_ROW: Final = 30.0
+ONLY_LEADER_ROW: Final = 30.0  # the height of the leaders' lane if it has one row
 ROW: Final = 22.0  # of faults, and of several leaders at once
 NAMED_ROW: Final = 18.0  # of one kind of faults
 PADDING: Final = 5.0  # beside a label in a bar, together
 NAMES: Final = 52.0  # left of the lanes
 SPACE: Final = 8.0  # above and below the faults, together
-THINNEST: Final = 2.0  # bar
+THINNEST: Final = 2.0  # the least width of a bar
 TICKS: Final = 20.0  # below the time axis
 
 INDEX_NAMES: Final = ("committed index", "committed", "index")
@@ -67,7 +67,9 @@ class Layout:
 
     def __init__(self, content: Content, time: Scale, height: float) -> None:
         self.content, self.time, self.height = content, time, height
-        self.leader_rows = [] if content.leaders is None else _rows(_subjects(content.leaders, time), time) or [[]]
+        self.leader_rows: list[list[Bar]] = []
+        if content.leaders is not None:  # the lane is there even if it is empty
+            self.leader_rows = _rows(_subjects(content.leaders, time), time) or [[]]
         above = max(ONLY_LEADER_ROW, ROW * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
         kinds = _subjects(sorted(content.faults, key=lambda bar: (bar.look != DOWN, bar.subject)), time)
         self.fault_rows = _rows(kinds, time)
@@ -83,13 +85,13 @@ class Layout:
         self._space = SPACE * shrink
 
     def align_with(self, others: Sequence[Layout]) -> None:
-        """Put the middle lane where it is lowest in layouts of the same height."""
+        """Makes the middle lane as high as the room that ``others`` all have for it. They must have the same height."""
         top, bottom = max(other.top for other in others), min(other.bottom for other in others)
         if bottom - top >= self.height * (1 - MOST_FOR_BARS) / 2:
             self.top, self.bottom = top, bottom
 
     def bars(self, measure: Measure) -> Iterator[Shape]:
-        """The lanes of leaders and of faults, with their names."""
+        """Yields the lanes of leaders and of faults, with their names."""
         yield from self._leaders(measure)
         yield from self._faults(measure)
 
@@ -98,7 +100,7 @@ class Layout:
         yield from self._lane_name("leader", rows)
         for bars, edges in zip(self.leader_rows, rows):
             for bar in bars:
-                top, bottom = (rows[0][0], rows[-1][1]) if bar.look == GAP else edges  # a gap is in every row
+                top, bottom = _outer_edges(rows) if bar.look == GAP else edges  # a gap is in every row
                 yield from bar_shapes(bar, self.time, top, bottom, measure)
 
     def _faults(self, measure: Measure) -> Iterator[Shape]:
@@ -116,11 +118,12 @@ class Layout:
                 yield from bar_shapes(bar._replace(labels=labels), self.time, top, bottom, measure)
 
     def _lane_name(self, name: str, rows: Sequence[tuple[float, float]]) -> Iterator[Label]:
-        if rows and rows[-1][1] - rows[0][0] >= SMALL:
-            yield Label(name, self.time.first - 8, (rows[0][0] + rows[-1][1]) / 2, "quiet", "right")
+        top, bottom = _outer_edges(rows) if rows else (0.0, 0.0)
+        if bottom - top >= SMALL:
+            yield Label(name, self.time.first - 8, (top + bottom) / 2, "quiet", "right")
 
     def commits(self, index: Scale, measure: Measure) -> Iterator[Shape]:
-        """The middle lane: a light band while a leader has a majority, and the committed indexes."""
+        """Yields the middle lane: a light band while a leader has a majority, and the committed indexes."""
         bars = [bar for row in self.leader_rows for bar in row]
         bands = [(bar, *_ends(bar, self.time)) for bar in bars if bar.look == LEADS]
         for bar, left, right in bands:
@@ -130,15 +133,19 @@ class Layout:
             yield from lane.shapes(self._unexplained(bars, measure))
 
     def _unexplained(self, bars: Sequence[Bar], measure: Measure) -> float | None:
-        """If every pale bar is too short to say why it is pale: the middle of the longest, where nobody else leads."""
+        """Returns the x for a label "no majority" in the middle lane, or None.
+
+        It is needed if every pale bar is too short to say why it is pale. It stands at the middle of the longest one,
+        unless another peer leads there.
+        """
         pale = [_ends(bar, self.time) for bar in bars if bar.look == MINORITY]
-        left, right = max(pale, key=lambda ends: ends[1] - ends[0], default=(0.0, 0.0))
+        left, right = max(pale, key=_width, default=(0.0, 0.0))
         middle, others = (left + right) / 2, [_ends(bar, self.time) for bar in bars if bar.look == LEADS]
         alone = not any(first - SMALL / 2 < middle < last + SMALL / 2 for first, last in others)
         return middle if alone and SMALL <= right - left < measure("majority", TINY) + PADDING else None
 
     def time_axis(self, measure: Measure) -> Iterator[Shape]:
-        """The axis below all lanes."""
+        """Yields the time axis, below all lanes."""
         yield Line([(self.time.first, self.height), (self.time.last, self.height)], "faint", 1.0)
         for tick in time_ticks(self.time, measure):
             x = self.time.pixel(tick)
@@ -146,7 +153,7 @@ class Layout:
             yield Label(time_text(tick), x, self.height + 12, "quiet")
 
     def index_axis(self, index: Scale, measure: Measure) -> Iterator[Shape]:
-        """The numbers beside the middle lane, and its name."""
+        """Yields the numbers beside the middle lane, and its name."""
         numbers = {f"{tick:.0f}": index.pixel(tick) for tick in index_ticks(index)}
         for text, y in numbers.items():
             yield Label(text, self.time.first - 8, y, "quiet", "right")
@@ -156,7 +163,7 @@ class Layout:
 
 
 def _subjects(bars: Iterable[Bar], time: Scale) -> list[list[Bar]]:
-    """The visible bars of each subject."""
+    """Returns the visible bars, grouped by their subject."""
     subjects: dict[str, list[Bar]] = {}
     for bar in bars:
         if bar.start <= time.high and (bar.end > time.low or bar.start >= time.low):
@@ -165,7 +172,7 @@ def _subjects(bars: Iterable[Bar], time: Scale) -> list[list[Bar]]:
 
 
 def _rows(subjects: Iterable[list[Bar]], time: Scale) -> list[list[Bar]]:
-    """Few rows: the bars of one subject stand in the first row that has room for all of them."""
+    """Packs the bars into few rows: the bars of one subject stand in the first row that has room for all of them."""
     rows: list[list[Bar]] = []
     taken: list[set[int]] = []  # the pixels of each row that lie inside its bars; bars may touch
     for bars in subjects:
@@ -180,20 +187,31 @@ def _rows(subjects: Iterable[list[Bar]], time: Scale) -> list[list[Bar]]:
 
 
 def _row_edges(count: int, top: float, bottom: float, highest: float) -> list[tuple[float, float]]:
-    """The top and the bottom of the bars in each of ``count`` rows."""
+    """Returns the top and the bottom of the bars in each of ``count`` rows."""
     pitch = min(highest, (bottom - top) / max(1, count))
     margin = min(1.0, pitch / 8)
     return [(top + pitch * number + margin, top + pitch * (number + 1) - margin) for number in range(count)]
 
 
+def _outer_edges(rows: Sequence[tuple[float, float]]) -> tuple[float, float]:
+    """Returns the top of the first row and the bottom of the last one."""
+    (top, _), (_, bottom) = rows[0], rows[-1]
+    return top, bottom
+
+
+def _width(ends: tuple[float, float]) -> float:
+    left, right = ends
+    return right - left
+
+
 def _inside(bar: Bar, time: Scale) -> range:
-    """The pixels that a bar needs for itself. A fault needs one however short it is: another one would hide it."""
+    """Returns the pixels that a bar needs for itself. Even the shortest fault needs one, or another would hide it."""
     left, right = int(time.clipped(bar.start)), int(time.clipped(bar.end))
     return range(left + 1, max(right, left + 2) if bar.look in (DOWN, FAULT) else right)
 
 
 def _ends(bar: Bar, time: Scale) -> tuple[float, float]:
-    """The left and right edge of a bar. It leaves a pixel free, so that the next one can be told from it."""
+    """Returns the left and right edge of a bar. One pixel stays free between it and the next bar."""
     left = min(time.clipped(bar.start), time.last - THINNEST)
     return left, max(left + THINNEST, time.clipped(bar.end) - (bar.end < time.high))
 
@@ -201,7 +219,7 @@ def _ends(bar: Bar, time: Scale) -> tuple[float, float]:
 def bar_shapes(
     bar: Bar, time: Scale, top: float, bottom: float, measure: Measure, look: Look | None = None
 ) -> Iterator[Shape]:
-    """A bar with the first of its labels that fits."""
+    """Yields a bar, and the first of its labels that fits."""
     fill, opacity, ink = look or LOOKS[bar.look]
     left, right = _ends(bar, time)
     if opacity:
@@ -220,7 +238,7 @@ def bar_shapes(
 
 
 def _sizes(bar: Bar, lines: int, height: float) -> tuple[float, ...]:
-    """The font sizes to try. A gap has shorter labels that say as much, so it rather keeps one size."""
+    """Returns the font sizes to try. A gap has shorter labels that say as much, so it tries no smaller size."""
     if lines == 1:
         return (FONT if height >= FONT + 5 else SMALL,)
     return (SMALL,) if bar.look == GAP and height >= 2 * SMALL + 3 else (SMALL, TINY)

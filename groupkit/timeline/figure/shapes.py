@@ -63,22 +63,22 @@ Shape = Area | Line | Ring | Label
 
 
 def rectangle(left: float, top: float, right: float, bottom: float) -> list[Point]:
-    """The corners of a rectangle."""
+    """Returns the corners of a rectangle."""
     return [(left, top), (right, top), (right, bottom), (left, bottom)]
 
 
 def fitting(texts: Iterable[str], width: float, measure: Measure, size: float = FONT) -> str:
-    """The first of ``texts`` that is at most so wide; "" if none is."""
+    """Returns the first of ``texts`` that is at most ``width`` wide; "" if none is."""
     return next((text for text in texts if measure(text, size) <= width), "")
 
 
 def colour_of_term(term: int | None) -> str:
-    """The name of the colour of a term."""
+    """Returns the name of the colour of a term."""
     return f"term{(term - 1) % len(LIGHT.terms) + 1 if term else 0}"
 
 
 def palette(theme: Theme) -> dict[str, str]:
-    """The colours of a theme by their names."""
+    """Returns the colours of a theme by their names."""
     named = {name: colour for name, colour in theme._asdict().items() if isinstance(colour, str)}
     return named | {f"term{number}": colour for number, colour in enumerate((theme.none, *theme.terms))}
 
@@ -92,11 +92,11 @@ class Scale(NamedTuple):
     last: float
 
     def pixel(self, value: float) -> float:
-        """Where a value is."""
+        """Returns the pixel of a value."""
         return self.first + (value - self.low) / (self.high - self.low) * (self.last - self.first)
 
     def clipped(self, value: float) -> float:
-        """Where a value is, or else the nearer end of the scale."""
+        """Returns the pixel of a value, or the nearer end of the scale if the value is outside it."""
         return self.pixel(min(max(value, self.low), self.high))
 
     @property
@@ -105,7 +105,7 @@ class Scale(NamedTuple):
         return (self.high - self.low) / max(1.0, abs(self.last - self.first))
 
     def ticks(self, apart: float, least: float = 0.0) -> list[float]:
-        """Round values from 0 on that are at least ``apart`` pixels apart, and differ by at least ``least``."""
+        """Returns round values from 0 on that are at least ``apart`` pixels apart, and differ by at least ``least``."""
         rough = max(least, apart * self.unit)
         power = 10.0 ** math.floor(math.log10(rough))
         step = power * next((factor for factor in (1, 2, 5) if factor * power >= rough), 10)
@@ -114,23 +114,23 @@ class Scale(NamedTuple):
 
 
 def time_ticks(time: Scale, measure: Measure) -> list[float]:
-    """Round times whose labels have room."""
+    """Returns round times whose labels have room on the axis."""
     widest = max((measure(time_text(tick), FONT) for tick in time.ticks(48)), default=0.0)
     return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 11))
 
 
 def index_ticks(index: Scale) -> list[float]:
-    """Round indexes whose labels have room."""
+    """Returns round indexes whose labels have room on the axis."""
     return index.ticks(max(20, abs(index.last - index.first) / 6), least=1)
 
 
 def time_text(time: float) -> str:
-    """A time on the axis: ``12.5 s``."""
+    """Returns the label of a time on the axis, such as ``12.5 s``."""
     return f"{time:.9f}".rstrip("0").rstrip(".") + " s"
 
 
 def duration_text(seconds: float) -> str:
-    """A duration: ``240 ms``, ``2.2 s``, ``130 s``."""
+    """Returns a duration as text, such as ``240 ms``, ``2.2 s`` or ``130 s``."""
     if seconds < 0.9995:
         return f"{1000 * seconds:.0f} ms"
     return f"{seconds:.1f} s" if seconds < 99.95 else f"{seconds:.0f} s"

@@ -13,7 +13,7 @@ ANCHORS = {"left": "start", "center": "middle", "right": "end", "upright": "midd
 
 
 def text_width(text: str, size: float) -> float:
-    """At least the width of a text in the usual fonts: the font is not known until a page shows the picture."""
+    """Returns an upper estimate of the width of a text. The font is not known until a page shows the picture."""
     return size * sum(map(_letter_width, text))
 
 
@@ -26,13 +26,13 @@ def _letter_width(letter: str) -> float:
 
 
 def styles(theme: Theme) -> dict[str, str]:
-    """The CSS of the classes that ``element`` uses, by selector."""
+    """Returns the CSS of the classes that ``element`` uses, by selector."""
     colours = palette(theme).items()
     return {f".{kind}-{name}": f"{kind}:{colour}" for name, colour in colours for kind in ("fill", "stroke")}
 
 
 def element(shape: Shape) -> str:
-    """A shape as an element of SVG."""
+    """Returns a shape as an SVG element."""
     match shape:
         case Area(points, colour, opacity):
             return f'<path class="fill-{colour}" fill-opacity="{opacity:g}" d="{_path(points)}z"/>'

@@ -1,1 +1,10 @@
-"""pictures"""
+"""Pictures of a run that need no matplotlib: still ones as SVG, and the data for those that move in a browser.
+
+Start with ``json_data.py`` for pictures that move, and with ``still.py`` for the others.
+
+- ``json_data.py``: converts a run to JSON, for widgets and pages.
+- ``feed.py``: chooses the sentences that stand beside a picture.
+- ``html_page.py``: the page that ``Timeline.to_html`` writes.
+- ``still.py``, ``still_ring.py``: the still picture, and its ring of peers.
+- ``colours.py``: the colours of all pictures and plots.
+"""

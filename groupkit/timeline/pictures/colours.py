@@ -14,12 +14,12 @@ class Theme(NamedTuple):
     dark: bool
     terms: tuple[str, ...]
     none: str  # of term 0, or without a term
-    ink: str
+    ink: str  # text and lines
     quiet: str  # text that is less important
     faint: str  # axes and notes
     grid: str
-    paper: str
-    gold: str  # leads
+    paper: str  # the background
+    gold: str  # a leader
     red: str  # down, lost, reverted
     amber: str  # an election without a winner
     fault: str = "#606060"  # the bar of a fault
@@ -57,16 +57,16 @@ DARK = Theme(
 
 
 def theme(dark: bool) -> Theme:
-    """The theme for a dark or a light background."""
+    """Returns the theme for a dark or a light background."""
     return DARK if dark else LIGHT
 
 
 def ink_on_term(term: int, dark: bool = False) -> str:
-    """The colour of text on a term's colour: dark, but light on the dark grey of term 0."""
+    """Returns the colour for text on the colour of a term: dark, but light on the dark grey of term 0."""
     return DARK.ink if dark and term <= 0 else LIGHT.on_term
 
 
 def term_colour(term: int, dark: bool = False) -> str:
-    """The colour of a term: term 1 has the first of the cycle, term 7 again; term 0, "nothing yet", is grey."""
+    """Returns the colour of a term. Terms 1 and 7 have the first of the cycle. Term 0, "nothing yet", is grey."""
     chosen = theme(dark)
     return chosen.terms[(term - 1) % len(chosen.terms)] if term > 0 else chosen.none

@@ -20,10 +20,10 @@ BUNDLES: Final = Path(__file__).parents[1] / "bundles"
 
 
 def page(timeline: Recording, at: float | None = None) -> str:
-    """The whole page. Its content security policy allows its own scripts only, and no requests. Text that users chose
-    is escaped. Without JavaScript it shows the still picture.
+    """Returns the HTML page of a run, which opens at the virtual time ``at``.
 
-    The program and the run are compressed, which makes the page half as large.
+    Its content security policy allows its own scripts only, and no requests. Text that users chose is escaped. Without
+    JavaScript it shows the still picture. The program and the run are compressed, which makes the page half as large.
     """
     loader, program = _bundle("page_loader.min.js"), _bundle("replay_page.min.js")
     style = _bundle("replay_page.min.css")
@@ -57,23 +57,23 @@ def _bundle(name: str) -> str:
 
 
 def _allowed(script: str) -> str:
-    """The source expression of the policy that allows this script."""
+    """Returns the source expression of the content security policy that allows this script."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()}'"
 
 
 def _packed(text: str) -> str:
-    """Reversed by ``unpack`` in ``js/page_loader.js``."""
+    """Compresses a text. ``unpack`` in ``js/page_loader.js`` reverses it."""
     return base64.b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
 
 
 def _title(timeline: Recording) -> str:
     names = timeline.peers
-    who = ", ".join(names) if len(names) <= 7 else f"{len(names)} peers"
-    return f"A run of {who}: {timeline.end - timeline.start:.4g} s"
+    peers = ", ".join(names) if len(names) <= 7 else f"{len(names)} peers"
+    return f"A run of {peers}: {timeline.end - timeline.start:.4g} s"
 
 
 def _without_script(timeline: Recording) -> str:
-    """What the page shows until its script has started, or without JavaScript."""
+    """Returns the HTML that the page shows until its script has started, or without JavaScript."""
     off = rules_note(timeline.meta)
     rules = f'<p class="off">{html.escape(off)}</p>\n' if off else ""
     text = "".join(f"<p>{html.escape(line)}</p>\n" for line in (still.headline(timeline), timeline.note) if line)
@@ -84,6 +84,6 @@ def _without_script(timeline: Recording) -> str:
 
 
 def data(timeline: Recording) -> str:
-    """The run as JSON: plain ASCII, and safe inside a ``<script>`` whatever its peers and commands are called."""
+    """Returns the run as JSON in plain ASCII. It is safe inside a ``<script>``, whatever names it contains."""
     text = json.dumps(whole_run(timeline), separators=(",", ":"), allow_nan=False)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

@@ -1,19 +1,21 @@
-"""A run as plain JSON data, for everything that draws in a browser: live widgets, replays, and the page of a run.
+"""Converts a run to JSON data for everything that draws in a browser: live widgets, replays, and the page of a run.
 
-A picture begins with a frame that has the state of all peers at one time, and what happened since. Live widgets then
-get frames with what is new. Times are virtual seconds.
+A picture begins with a *frame* that has the state of all peers at one time, and what happened since. Live widgets then
+get frames with what is new. A frame is a dict, and not a pandas frame. Times are virtual seconds.
 
 | key | meaning |
 |---|---|
+| ``k``, ``n`` | the kind of the frame, "full" for the first one, and its number |
 | ``meta`` | facts about the run, see ``run_facts`` |
 | ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
 | ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
-| ``found`` | who led, who was down, and more: see ``Finding`` in ``periods.py`` |
+| ``found`` | who led, who was down, and more: see ``Period`` in ``analysis/periods.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
 | ``says`` | the feed, see ``feed.py`` |
+| ``line``, ``note`` | the run in one line, and what was left out |
 | ``origin`` | how a fork or a replay differs from its recording, or "" |
 | ``t`` | the time of the run |
 """
@@ -27,59 +29,48 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.sim.verbs import Description
 from groupkit.timeline.analysis.ballots import with_ballots
-from groupkit.timeline.analysis.periods import history_of
-from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
+from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_timeouts, newest_timers_from, with_timers
 from groupkit.timeline.pictures import still
 from groupkit.timeline.pictures.feed import FeedWriter
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
-from groupkit.timeline.short_texts import entry_of, value_text
+from groupkit.timeline.schema import CALLED_AT, KIND, SENT_AT, TIME
+from groupkit.timeline.short_texts import term_and_text, value_text
 from groupkit.timeline.verbs import PeerFaults, faults_after, label_of, undo
 
 Frame = dict[str, Any]
 
+# The limits of ``whole_run``.
 ROWS = 60_000  # of a longer run the newest
 MESSAGES = 40_000  # of more than that, heartbeats and their answers are left out, then the oldest
 TIMERS = 30_000  # of more election timers the newest
 SENTENCES = 6_000
 ENTRIES_SENT = 60  # of one row, the newest ones
-# The kinds of rows that change a picture.
-SENT = frozenset(
-    {
-        "state",
-        "applied",
-        "log",
-        "committed",
-        "bond",
-        "fault",
-        "stall",
-        "violation",
-        "values",
-        "voters",
-    }
-)
-DETAILS_SENT = {"bond": 5, "fault": 4, "violation": 4}  # kind of a row -> values of it that are used
+# The kinds of recorded rows that change a picture.
+SENT = frozenset({"state", "applied", "log", "committed", "bond", "fault", "stall", "violation", "values", "voters"})
+_WRITTEN = SENT | {"timer", "ballot"}
 
 
 def whole_run(timeline: Recording) -> Frame:
-    """The run up to this moment. ``note`` says what was left out to keep it small."""
+    """Returns the first frame, with the run up to this moment. ``note`` says what was left out to keep it small."""
     recorder, peers, end = timeline.recorder, timeline.peers, timeline.end
-    cut = max(0, len(recorder.rows) - ROWS)
-    before, rows = recorder.rows[:cut], recorder.rows[cut:]
+    first_row = max(0, len(recorder.rows) - ROWS)
+    before, rows = recorder.rows[:first_row], recorder.rows[first_row:]
     start, notes = timeline.start, [timeline.note] if timeline.note else []
-    if cut:
-        start = float(rows[0][0])
+    if first_row:
+        start = float(rows[0][TIME])
         notes.append(f"To stay small, this picture begins at {start:.4g} s.")
-    sent, left_out = _kept([one for one in recorder.messages if one[1] >= start])
+    sent, left_out = _within_limit([message for message in recorder.messages if message[SENT_AT] >= start])
     if left_out:
         notes.append(left_out)
-    timed = newest_timers_from(recorder, end, TIMERS)
-    if timed > start:
-        notes.append(f"To stay small, it shows election timers from {timed:.4g} s on.")
+    timers_from = newest_timers_from(recorder, end, TIMERS)
+    if timers_from > start:
+        notes.append(f"To stay small, it shows election timers from {timers_from:.4g} s on.")
     state = RunState.after(before, peers, Latencies.of_run(recorder.meta))
     shown = with_timers(with_ballots(rows, recorder, end), recorder, start, end, state)
-    inputs = [entry for entry in recorder.inputs if entry[1] >= start]
+    inputs = [call for call in recorder.inputs if call[CALLED_AT] >= start]
     return {
         "k": "full",
         "n": 0,
@@ -90,29 +81,32 @@ def whole_run(timeline: Recording) -> Frame:
         "meta": run_facts(recorder, peers),
         **beginning(state, recorder, start),
         "since": round(start, 6),
-        "rows": list(RowWriter(state).as_json([row for row in shown if row[1] != "timer" or row[0] >= timed])),
+        "rows": list(
+            RowWriter(state).as_json([row for row in shown if row[KIND] != "timer" or row[TIME] >= timers_from])
+        ),
         **messages_as_json(sent, recorder, brief=True),
         "says": FeedWriter({}).sentences(rows, inputs, SENTENCES),
     }
 
 
-def _kept(sent: list[Sent]) -> tuple[list[Sent], str]:
-    """The messages that a page of bearable size can hold, and a sentence about what is left out."""
+def _within_limit(sent: list[Sent]) -> tuple[list[Sent], str]:
+    """Returns at most ``MESSAGES`` of the messages, and a sentence about what is left out."""
     if len(sent) <= MESSAGES:
         return sent, ""
-    kept = [one for one in sent if kind_of(one[5]) not in ("heartbeat", "append_reply", "commit")]
-    gone = len(sent) - len(kept)
-    text = f"To stay small, {gone:,} heartbeats and answers to the leader are not drawn"
+    kept = [record for record in sent if kind_of(record[-1]) not in ("heartbeat", "append_reply", "commit")]
+    text = f"To stay small, {len(sent) - len(kept):,} heartbeats and answers to the leader are not drawn"
     if len(kept) > MESSAGES:
         kept = kept[-MESSAGES:]
-        text += f", and no messages before {kept[0][1]:.4g} s"
+        text += f", and no messages before {kept[0][SENT_AT]:.4g} s"
     return kept, f"{text}."
 
 
 def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
-    """What pictures need of the facts about a run. Empty are those that its protocol does not have; ``has``: which of
-    ``ATTRIBUTES`` its nodes have; ``records`` and ``messages``: its kinds of rows and of messages, see
-    ``protocols.py``; ``off``: the safety rules that are switched off."""
+    """Returns the facts about a run that pictures need. Those that its protocol does not have are empty.
+
+    ``has``: which of ``ATTRIBUTES`` its nodes have. ``records`` and ``messages``: its kinds of rows and of messages,
+    see ``protocols.py``. ``off``: the safety rules that are switched off.
+    """
     meta, has, protocol = recorder.meta, attributes_of(recorder), recorded(recorder)
     config, built = meta.get("config") or {}, Latencies.of_run(meta)
     return {
@@ -120,7 +114,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "has": [name for name in ATTRIBUTES if name in has],
         "records": list(protocol.rows),
         "messages": list(protocol.messages),
-        "menu": [_menu_item(verb, one) for verb, one in protocol.verbs.items() if one.menu],
+        "menu": [_menu_item(verb, described) for verb, described in protocol.verbs.items() if described.menu],
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(rules_off(meta)),
         "seed": meta.get("seed"),
@@ -134,12 +128,12 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
 
 
 def _menu_item(verb: str, described: Description) -> Frame:
-    """A fault in the menu of a peer. ``cause`` and ``undo`` are [text, verb, arguments after the peer]."""
+    """Returns the item for a fault in the menu of a peer. ``cause`` and ``undo`` are [text, verb, *arguments]."""
     text, *arguments = described.menu
     item: Frame = {"verb": verb, "cause": [text, verb, *arguments]}
     if described.undo_menu:
-        end, _, *normal = undo(verb, None)[0]
-        item["undo"] = [described.undo_menu, end, *normal]
+        repair, _, *normal = undo(verb, None)[0]
+        item["undo"] = [described.undo_menu, repair, *normal]
     return item
 
 
@@ -147,22 +141,21 @@ def _menu_item(verb: str, described: Description) -> Frame:
 
 
 def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
-    """What a picture needs before its first row: the peers and links in ``state``, and what was found that has not
-    ended before ``start`` (virtual seconds)."""
-    has, protocol, found = attributes_of(recorder), recorded(recorder), history_of(recorder).since(start)
+    """Returns what a picture needs before its first row: ``state``, and the periods that had not ended by ``start``."""
+    has, protocol = attributes_of(recorder), recorded(recorder)
     bonded = set(state.peers) if "bond" in protocol.rows else set()
     peers = {
         name: _peer_as_json(peer, has, shown_role(name, peer.role or protocol.first_role, peer.leader), bonded - {name})
         for name, peer in state.peers.items()
     }
     committed = {"group": state.group.index, "peers": {name: peer.committed for name, peer in state.peers.items()}}
-    lasting = [one.as_json(number) for number, one in found.items()]
-    return {"base": peers, "wires": state.links.as_lists(), "committed": committed, "found": lasting}
+    periods = [period.as_json(number) for number, period in periods_of(recorder).since(start).items()]
+    return {"base": peers, "wires": state.links.as_lists(), "committed": committed, "found": periods}
 
 
 def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
-    """A peer as ``ClusterState`` in ``js/state.js`` has it. What the protocol does not have is left out."""
-    found: Frame = {
+    """Returns a peer as ``ClusterState`` in ``js/state.js`` has it. ``others``: the peers that it could bond with."""
+    data: Frame = {
         "role": role,
         "term": peer.term if "term" in has else None,
         "leader": peer.leader,
@@ -171,17 +164,17 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
         "values": values_as_json(peer.values),
     }
     if peer.voters is not None:
-        found["voters"], found["before"] = peer.voters
+        data["voters"], data["before"] = peer.voters
     if "committed" in has:
-        found["committed"] = 0 if peer.role == "down" else peer.committed
+        data["committed"] = 0 if peer.role == "down" else peer.committed
     if "log" in has:
         entries = peer.log.newest(ENTRIES_SENT)
-        found |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries), "last": peer.log.last}
-    return found
+        data |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries), "last": peer.log.last}
+    return data
 
 
 def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
-    """The attributes that a node shows, as [name, text]."""
+    """Returns the attributes that a node shows, each as ``[name, text]``."""
     return [[str(name), value_text(value)] for name, value in values]
 
 
@@ -189,8 +182,11 @@ def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
 
 
 class RowWriter:
-    """Writes the rows that follow ``state``, and adds rows with the links, the faults of a peer and the committed index
-    of the group as they change."""
+    """Converts the rows that follow ``state`` to JSON.
+
+    It adds rows with what follows from them, so that the browser need not compute it: the committed index of the group
+    ("group"), the links ("wires"), and the lasting faults of a peer ("faults").
+    """
 
     def __init__(self, state: RunState) -> None:
         self._links = state.links.copy()
@@ -198,19 +194,23 @@ class RowWriter:
         self._faults = {name: peer.faults for name, peer in state.peers.items()}
 
     def as_json(self, rows: Iterable[Row]) -> Iterator[list[Any]]:
-        """Of the next rows, those that pictures use."""
+        """Takes the next rows, and yields those that pictures use."""
         for row in rows:
-            if row[1] in SENT or row[1] in ("timer", "ballot"):
+            kind = row[KIND]
+            if kind in _WRITTEN:
                 yield row_as_json(row)
-            index = self._group.index
-            self._group.take(row)
-            if self._group.index != index:
-                yield [round(row[0], 6), "group", None, self._group.index]
-            elif self._links.take(row):
-                yield [round(row[0], 6), "wires", None, self._links.as_lists()]
-            elif row[1] == "fault" and row[2] in self._faults:
-                faults = self._faults[row[2]] = faults_after(self._faults[row[2]], row[3], row[4])
-                yield [round(row[0], 6), "faults", row[2], _faults_as_json(faults)]
+            if kind in INDEX_KINDS:
+                index_before = self._group.index
+                self._group.take(row)
+                if self._group.index != index_before:
+                    yield [round(row[TIME], 6), "group", None, self._group.index]
+            elif kind == "fault":
+                time, _, peer, verb, args = row
+                if self._links.take(row):
+                    yield [round(time, 6), "wires", None, self._links.as_lists()]
+                elif peer in self._faults:
+                    faults = self._faults[peer] = faults_after(self._faults[peer], verb, args)
+                    yield [round(time, 6), "faults", peer, _faults_as_json(faults)]
 
 
 def _faults_as_json(faults: PeerFaults) -> dict[str, str]:
@@ -218,55 +218,64 @@ def _faults_as_json(faults: PeerFaults) -> dict[str, str]:
 
 
 def row_as_json(row: Row) -> list[Any]:
-    """``[time, kind, peer, …]``; of many log entries only the last."""
-    time, kind, peer, *details = row
-    if kind == "timer":
-        due, longest = details[0]
-        return [round(time, 6), kind, peer, [None, round(due, 4), round(longest, 4)]]
-    if kind == "state":
-        role, term, leader = details
-        return [round(time, 6), kind, peer, shown_role(peer, role, leader), term, leader]
-    if kind == "values":
-        return [round(time, 6), kind, peer, values_as_json(details[0])]
-    if kind == "log":
-        start, entries, term, index = details
-        skipped = max(0, len(entries) - ENTRIES_SENT)
-        return [round(time, 6), kind, peer, start, skipped, entries_as_json(entries[skipped:]), int(term), index]
-    return [round(time, 6), *row[1 : DETAILS_SENT.get(kind)]]
+    """Returns ``[time, kind, peer, …]`` with the details that pictures use. Of many log entries it has the last."""
+    match row:
+        case (time, "timer", peer, (due, longest)):
+            return [round(time, 6), "timer", peer, [None, round(due, 4), round(longest, 4)]]
+        case (time, "log", peer, first_index, entries, last_term, last_index):
+            skipped = max(0, len(entries) - ENTRIES_SENT)
+            newest = entries_as_json(entries[skipped:])
+            return [round(time, 6), "log", peer, first_index, skipped, newest, int(last_term), last_index]
+        case (time, "committed", peer, index):
+            return [round(time, 6), "committed", peer, index]
+        case (time, "state", peer, role, term, leader):
+            return [round(time, 6), "state", peer, shown_role(peer, role, leader), term, leader]
+        case (time, "values", peer, values):
+            return [round(time, 6), "values", peer, values_as_json(values)]
+        case (time, "bond", peer, other_peer, is_up, _):
+            return [round(time, 6), "bond", peer, other_peer, is_up]
+        case (time, "fault", peer, verb, _):
+            return [round(time, 6), "fault", peer, verb]
+        case (time, "violation", peer, property, *_):
+            return [round(time, 6), "violation", peer, property]
+    return [round(row[TIME], 6), *row[KIND:]]
 
 
 def entries_as_json(entries: Iterable[Any]) -> list[Any]:
-    """Entries of a log as [term, text]."""
-    return [list(entry_of(entry)) for entry in entries]
+    """Returns log entries, each as ``[term, text]``."""
+    return [list(term_and_text(entry)) for entry in entries]
 
 
 # Messages
 
 
 def messages_as_json(sent: Sequence[Sent], recorder: Recorder, brief: bool) -> Frame:
-    """These messages, their delays and their fates."""
-    numbers = {one[0] for one in sent}
+    """Returns the keys ``msgs``, ``late`` and ``fates`` of a frame, for these messages."""
+    numbers = dict.fromkeys(record[0] for record in sent)  # in order
     return {
-        "msgs": [message_as_json(one, recorder, brief) for one in sent],
-        "late": [late for late in late_as_json(recorder.rows) if late[0] in numbers],
-        "fates": [fate_as_json(one[0], *recorder.fates[one[0]]) for one in sent if one[0] in recorder.fates],
+        "msgs": [message_as_json(record, recorder, brief) for record in sent],
+        "late": [[number, *times] for number, *times in late_as_json(recorder.rows) if number in numbers],
+        "fates": [fate_as_json(number, *recorder.fates[number]) for number in numbers if number in recorder.fates],
     }
 
 
-def message_as_json(one: Sent, recorder: Recorder, brief: bool) -> list[Any]:
-    """[number, sent, arrival, source, destination, kind, term, answer, entries, its text (if ``brief``)]. The answer is
-    yes or no; of a message of a user's protocol, it is the only field that is true or false."""
-    number, sent, arrival, source, destination, message = one
+def message_as_json(record: Sent, recorder: Recorder, brief: bool) -> list[Any]:
+    """Returns ``[number, sent, arrival, source, destination, kind, term, answer, number of entries, text]``.
+
+    The answer is yes or no. In a message of a user's protocol, it is the only field that is true or false. The text is
+    "" unless ``brief`` is set.
+    """
+    number, sent, arrival, source, destination, message = record
     term, answer, text = recorded(recorder).outline(message, brief)
-    way = [number, round(sent, 6), None if arrival is None else round(arrival, 6), source, destination]
-    return [*way, kind_of(message), term, answer, carried(message), text]
+    route = [number, round(sent, 6), None if arrival is None else round(arrival, 6), source, destination]
+    return [*route, kind_of(message), term, answer, carried(message), text]
 
 
 def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:
-    """Messages that were delayed on their way: [number, when, arrival before, arrival now]."""
+    """Returns ``[number, when, arrival before, arrival now]`` for each message that these rows delayed."""
     return [[number, round(time, 6), round(before, 6), round(after, 6)] for time, number, before, after in delays(rows)]
 
 
 def fate_as_json(number: int, fate: str, time: float) -> list[Any]:
-    """What became of a message that was not delivered as planned: [number, fate, when]."""
+    """Returns ``[number, fate, when]`` for a message that was not delivered as planned."""
     return [number, fate, round(time, 6)]

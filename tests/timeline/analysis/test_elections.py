@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.analysis.periods import FAILED, history_of
+from groupkit.timeline.analysis.periods import FAILED, periods_of
 
 Make = Callable[..., Any]
 
 
 def elections(s: Any, end: float) -> list[tuple[Any, ...]]:
-    return [(e.peer, e.term, e.pre, e.start, e.end, e.outcome) for e in history_of(s.recorder).elections(end)]
+    return [(e.peer, e.term, e.pre, e.start, e.end, e.outcome) for e in periods_of(s.recorder).elections(end)]
 
 
 def test_a_pre_vote_and_the_election_it_led_to_are_won(story: Make) -> None:
@@ -22,7 +22,7 @@ def test_a_pre_vote_and_the_election_it_led_to_are_won(story: Make) -> None:
     s.row("vote", "b", "a", 1, False, True, "").row("vote", "c", "a", 1, False, False, "it voted for c")
     s.at(1.2).state("a", "leader", 1, "a")
     assert elections(s, 2.0) == [("a", 1, True, 1.0, 1.1, "won"), ("a", 1, False, 1.1, 1.2, "won")]
-    history = history_of(s.recorder)
+    history = periods_of(s.recorder)
     _, real = history.elections(2.0)
     assert (real.votes_for, real.votes_against, real.why) == (2, 1, "a majority")
     assert history.candidacies[1].answers == {"a": True, "b": True, "c": False}
@@ -58,19 +58,19 @@ def test_a_voter_counts_once_and_an_abstention_not_at_all(story: Make) -> None:
         s.row("vote", "b", "a", 1, False, granted, "")
     s.row("vote", "c", "a", 1, False, False, ("catching_up",))
     s.row("vote", "d", "a", 1, True, True, "")  # answers another question
-    (only,) = history_of(s.recorder).elections(2.0)
+    (only,) = periods_of(s.recorder).elections(2.0)
     assert (only.votes_for, only.votes_against) == (2, 0)
 
 
 def test_a_vote_after_the_end_is_counted_for_the_round_it_answers(story: Make) -> None:
     s = story("abc").at(1.0).row("election", "a", 1, False, "").at(1.1).state("a", "leader", 1, "a")
     s.at(1.2).row("vote", "c", "a", 1, False, True, "")
-    (only,) = history_of(s.recorder).elections(2.0)
+    (only,) = periods_of(s.recorder).elections(2.0)
     assert (only.votes_for, only.outcome, only.end) == (2, "won", 1.1)
 
 
 def failed(s: Any) -> list[tuple[float, float]]:
-    return [(band.start, band.end) for band in history_of(s.recorder).bands(FAILED, s.t)]
+    return [(band.start, band.end) for band in periods_of(s.recorder).bands(FAILED, s.t)]
 
 
 def test_an_election_has_a_winner_if_any_of_its_candidates_wins(story: Make) -> None:
@@ -91,7 +91,7 @@ def test_a_pre_vote_fails_only_while_nobody_leads(story: Make) -> None:
 
 
 def test_no_rows_no_elections(story: Make) -> None:
-    assert history_of(story().recorder).elections(1.0) == []
+    assert periods_of(story().recorder).elections(1.0) == []
 
 
 def test_an_election_that_another_candidate_won_has_not_failed(story: Make) -> None:

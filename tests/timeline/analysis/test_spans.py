@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.analysis.periods import DOWN, NOBODY, Band, Leadership, history_of
+from groupkit.timeline.analysis.periods import DOWN, NO_LEADER, Band, LeaderSpan, periods_of
 from groupkit.timeline.analysis.spans import (
     BondSpan,
     RoleSpan,
@@ -31,15 +31,15 @@ def test_roles_touch_and_a_change_of_leader_alone_is_no_new_stretch(story: Make)
 def test_a_leadership_counts_its_followers_at_their_most(story: Make) -> None:
     s = story("abc").at(1.0).state("a", "leader", 1, "a").state("b", "follower", 1, "a").state("c", "follower", 1, "a")
     s.at(2.0).state("b", "down", 1).at(3.0).state("a", "follower", 2).state("c", "leader", 2, "c")
-    assert history_of(s.recorder).leaderships(5.0) == [
-        Leadership("a", 1, 1.0, 3.0, False, 2),
-        Leadership("c", 2, 3.0, 5.0, True, 0),
+    assert periods_of(s.recorder).leaderships(5.0) == [
+        LeaderSpan("a", 1, 1.0, 3.0, False, 2),
+        LeaderSpan("c", 2, 3.0, 5.0, True, 0),
     ]
 
 
 def test_a_leader_that_wins_again_begins_a_new_leadership(story: Make) -> None:
     s = story("a").at(1.0).state("a", "leader", 1, "a").at(2.0).state("a", "leader", 2, "a")
-    assert [(r.term, r.start, r.end, r.open) for r in history_of(s.recorder).leaderships(3.0)] == [
+    assert [(r.term, r.start, r.end, r.open) for r in periods_of(s.recorder).leaderships(3.0)] == [
         (1, 1.0, 2.0, False),
         (2, 2.0, 3.0, True),
     ]
@@ -48,16 +48,16 @@ def test_a_leader_that_wins_again_begins_a_new_leadership(story: Make) -> None:
 def test_a_change_of_term_while_down_is_no_new_fall(story: Make) -> None:
     s = story("ab").at(1.0).state("a", "down", 1).at(2.0).state("a", "down", 2).at(3.0).state("a", "follower", 2)
     s.at(4.0).state("b", "down", 2)
-    assert history_of(s.recorder).bands(DOWN, 5.0) == [Band("a", 1.0, 3.0), Band("b", 4.0, 5.0)]
+    assert periods_of(s.recorder).bands(DOWN, 5.0) == [Band("a", 1.0, 3.0), Band("b", 4.0, 5.0)]
 
 
 def test_nobody_leads_between_leaderships(story: Make) -> None:
     s = story("abc").at(1.0).state("a", "leader", 1, "a").at(2.0).state("b", "leader", 2, "b")
     s.at(3.0).state("a", "follower", 2).at(4.0).state("b", "down", 2).at(6.0).state("c", "leader", 3, "c")
-    history = history_of(s.recorder)
-    assert history.bands(NOBODY, 8.0) == [Band("", 0.0, 1.0), Band("", 4.0, 6.0)]
-    assert history.bands(NOBODY, 8.0, 5.0) == [Band("", 5.0, 6.0)]
-    assert history_of(story("abc").recorder).bands(NOBODY, 3.0) == [Band("", 0.0, 3.0)]
+    history = periods_of(s.recorder)
+    assert history.bands(NO_LEADER, 8.0) == [Band("", 0.0, 1.0), Band("", 4.0, 6.0)]
+    assert history.bands(NO_LEADER, 8.0, 5.0) == [Band("", 5.0, 6.0)]
+    assert periods_of(story("abc").recorder).bands(NO_LEADER, 3.0) == [Band("", 0.0, 3.0)]
 
 
 def test_union_of_bands() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.state import entries_at
 from groupkit.timeline.analysis.steps import Steps, committed_steps, log_steps
 
@@ -45,9 +45,9 @@ def test_a_peer_that_is_down_keeps_its_index_and_begins_again_at_0(story: Make) 
     s.at(4.0).committed(6)
     lines = committed_steps(s.recorder.rows, "ab")
     assert lines["b"] == Steps([0.0, 1.0, 3.0, 4.0], [0, 5, 0, 6])
-    assert history_of(s.recorder).reverted == []
+    assert periods_of(s.recorder).reverted == []
     s.at(5.0).committed(4, "b")
-    assert history_of(s.recorder).reverted == [(5.0, 6, 4, "b")]
+    assert periods_of(s.recorder).reverted == [(5.0, 6, 4, "b")]
 
 
 def held(s: Any, time: float) -> dict[str, list[Any]]:
