@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from matplotlib.axes import Axes
 from matplotlib.colors import to_rgba
 from matplotlib.text import Text
 
 from groupkit.timeline.pictures.colours import Theme, theme
-
-if TYPE_CHECKING:
-    pass
 
 WIDTH = 9.0  # inches, of a figure made here
 GAP = 4.0  # points around a title

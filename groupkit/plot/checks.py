@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from matplotlib.axes import Axes
 
@@ -12,9 +12,6 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.timeline import Timeline
-
-if TYPE_CHECKING:
-    pass
 
 
 def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
@@ -15,13 +14,8 @@ from groupkit.timeline.analysis.periods import Band, periods_of
 from groupkit.timeline.figure.bars import short_names
 from groupkit.timeline.verbs import CUTTING
 
-if TYPE_CHECKING:
-    pass
-
 FAULT_DASHES = ("-", ":", "--", "-.", (0, (1, 3)))
 BAR = 0.018  # the height of a bar along the time axis, as a share of the axes' height
-
-
 LABEL_Y = BAR * 1.4  # of the text above such a bar
 
 

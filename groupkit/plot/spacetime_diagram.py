@@ -162,7 +162,9 @@ def _window_of_messages(
     sent = [record[SENT_AT] for record in timeline.recorder.sent]
     if start is not None:
         later = [time for time in sent if time >= start][:count]
-        return start, later[-1] + _usual_latency(timeline) * 1.5 if len(later) == count else timeline.end
+        if len(later) < count:
+            return start, timeline.end
+        return start, later[-1] + _usual_latency(timeline) * 1.5
     earlier = [time for time in sent if end is None or time <= end][-count:]
     if not earlier:
         return start, end
@@ -244,10 +246,10 @@ def _draw_lifelines(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
         draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - 0.015, 0.03), zorder=0.9, **look)
     crashes = [(band.start, lane_of[band.label]) for band in down]
     restarts = [(band.end, lane_of[band.label]) for band in down if band.end < scene.timeline.end]
-    legend = draw_peer_faults(scene, lane_of) + draw_marks(
-        scene, crashes, "crash", color=scene.theme.red, marker="X", markersize=8
-    )
-    return legend + draw_marks(scene, restarts, "restart", color=scene.theme.paper, marker="o")
+    legend = draw_peer_faults(scene, lane_of)
+    legend += draw_marks(scene, crashes, "crash", color=scene.theme.red, marker="X", markersize=8)
+    legend += draw_marks(scene, restarts, "restart", color=scene.theme.paper, marker="o")
+    return legend
 
 
 def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEntry]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.disks import AFTER_LOST_WRITES
+from groupkit.timeline.schema import KIND, PEER
 from groupkit.timeline.short_texts import command_text as command_text  # TEMPORARY
 from groupkit.timeline.short_texts import entry_of as entry_of  # TEMPORARY
 from groupkit.timeline.short_texts import value_text as value_text  # TEMPORARY
@@ -21,10 +22,11 @@ if TYPE_CHECKING:
 
 def sentence(row: Row) -> str:
     """Returns a row as a sentence, without its time. A row of an unknown kind is shown as its values."""
+    wording = SENTENCES.get(row[KIND])
+    if wording is not None:
+        return wording(*row[PEER:])
     _, kind, peer, *details = row
-    if kind not in SENTENCES:
-        return f"{peer or 'the world'}: {kind} {', '.join(map(short_repr, details))}".rstrip()
-    return SENTENCES[kind](peer, *details)
+    return f"{peer or 'the world'}: {kind} {', '.join(map(short_repr, details))}".rstrip()
 
 
 def reason_text(reason: Reason | str) -> str:
@@ -362,9 +364,9 @@ def _network_fault(peer: str | None, verb: str, args: Sequence[Any]) -> str:
             return f"the {setting} from {peer} to {destination} is {short_repr(value)} now"
         case "set_latency", latency:
             return f"the latency of all links is {short_repr(tuple(latency)) if latency else 'as it was built'} now"
-        case "drop", (rule, _):
+        case "drop", (rule, *_):
             return f"messages are dropped by the rule {rule}"
-        case "undrop", (rule, _):
+        case "undrop", (rule, *_):
             return f"messages are no longer dropped by the rule {rule}"
         case "drop_message", (destination, kind, number):
             return f"the {kind} from {peer} to {destination} was dropped on its way (message {number})"

@@ -5,12 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from groupkit.plain import cut, short_repr, stable_repr
-
-if TYPE_CHECKING:
-    pass
 
 _COMMAND_LENGTH = 60  # characters of a command
 _VALUE_LENGTH = 60  # characters of an attribute

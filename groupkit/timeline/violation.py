@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class Event(NamedTuple):
-    """One event: ``time`` (virtual seconds), ``kind`` of row, ``peer`` (None: the whole network), ``text``."""
+    """An event that led to a violation: ``time`` (s), ``kind`` of row, ``peer`` (None: the network) and ``text``."""
 
     time: float
     kind: str
@@ -103,9 +103,8 @@ class Violation(BrokenProperty):
             match row:
                 case (self.time, "log", peer, _, _, _, _) if peer in self.peers:
                     earlier.append(row)
-        return tuple(
-            [Event(float(row[TIME]), row[KIND], row[PEER], sentence(row)) for row in rows_leading_to(self, earlier)]
-        )
+        causes = rows_leading_to(self, earlier)
+        return tuple([Event(float(row[TIME]), row[KIND], row[PEER], sentence(row)) for row in causes])
 
     @property
     def timeline(self) -> Timeline:

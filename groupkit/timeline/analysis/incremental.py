@@ -1,4 +1,7 @@
-"""Reads each row of a growing run once, so that the cost of a picture does not grow with the run."""
+"""Reads each row of a growing run once, so that the cost of a picture does not grow with the run.
+
+``ReaderCache`` does that for any reader. ``seen_in(recorder)`` is its simplest use.
+"""
 
 from __future__ import annotations
 

@@ -84,8 +84,11 @@ class Election(NamedTuple):
     why: Reason | str
 
 
-class Period:
-    """A period from ``start`` to ``end`` (None: it still lasts). Its ``details`` depend on its ``kind``, see above."""
+class Finding:
+    """One period that was found in the rows, from ``start`` to ``end`` (None: it still lasts).
+
+    Its ``details`` depend on its ``kind``; the constants at the top of this file list them.
+    """
 
     __slots__ = ("details", "end", "kind", "peer", "start")
 
@@ -136,7 +139,7 @@ class Periods:
     def __init__(
         self, peers: Sequence[str] = (), start: float = 0.0, built: Latencies = UNKNOWN, voters: Sequence[str] = ()
     ) -> None:
-        self.by_number: list[Period] = []
+        self.by_number: list[Finding] = []
         self.changes: list[int] = []  # the number of a period, each time that it begins, ends or is withdrawn
         self.candidacies: list[Candidacy] = []
         self.leaders: set[str] = set()  # all that have led
@@ -156,7 +159,8 @@ class Periods:
         self._faults: dict[str, PeerFaults] = {}
         self._signs = Signs(peers, built, voters)
         self._begin(NO_LEADER, None, start)
-        self._begin(BAR, GAP, start, *(STILL_NO_LEADER if start else self._signs.now[GAP]))
+        first_sign = STILL_NO_LEADER if start else self._signs.now[GAP]
+        self._begin(BAR, GAP, start, *first_sign)
 
     found = property(lambda self: self.by_number)  # TEMPORARY
 
@@ -267,7 +271,7 @@ class Periods:
         elif self._won.get(candidacy.term, -1.0) < candidacy.start:  # otherwise another candidate has won this election
             failed = self._without_leader(candidacy.start, time) if candidacy.pre else [(candidacy.start, time)]
             for start, end in failed:
-                self._add(Period(FAILED, candidacy.peer, start, end, candidacy.term))
+                self._add(Finding(FAILED, candidacy.peer, start, end, candidacy.term))
 
     def _without_leader(self, start: float, end: float) -> Iterator[tuple[float, float]]:
         """Yields the parts of the time from ``start`` to ``end`` in which there was no leader, the newest first."""
@@ -313,11 +317,11 @@ class Periods:
         before = self._committed.get(peer, 0)
         self._committed[peer] = index
         if index < before and (DOWN, peer) not in self._lasting:  # a peer that restarts begins at 0
-            self._add(Period(REVERTED, peer, time, time, before, index))
+            self._add(Finding(REVERTED, peer, time, time, before, index))
 
     # -- adding and ending periods
 
-    def _add(self, period: Period) -> None:
+    def _add(self, period: Finding) -> None:
         self.changes.append(len(self.by_number))
         self.by_number.append(period)
 
@@ -325,7 +329,7 @@ class Periods:
         """Begins a period, unless one of this kind and peer still lasts."""
         if (kind, peer) not in self._lasting:
             self._lasting[kind, peer] = len(self.by_number)
-            self._add(Period(kind, peer, time, None, *details))
+            self._add(Finding(kind, peer, time, None, *details))
 
     def _end(self, kind: str, peer: str | None, time: float) -> None:
         """Ends the period of this kind and peer, if one lasts."""
@@ -336,7 +340,7 @@ class Periods:
 
     # -- results. ``end`` is the time up to which rows were read: what still lasts is shown until then.
 
-    def since(self, start: float) -> dict[int, Period]:
+    def since(self, start: float) -> dict[int, Finding]:
         """Returns the periods that had not ended before ``start``, by their number. Older ones cost no time."""
         numbers = {*self.changes[bisect_left(self._changed_at, start) :], *self._lasting.values()}
         periods = ((number, self.by_number[number]) for number in sorted(numbers))

@@ -10,7 +10,7 @@ get frames with what is new. A frame is a dict, and not a pandas frame. Times ar
 | ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
 | ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
-| ``found`` | who led, who was down, and more: see ``Period`` in ``analysis/periods.py`` |
+| ``found`` | who led, who was down, and more: see ``Finding`` in ``analysis/periods.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |

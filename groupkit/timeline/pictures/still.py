@@ -125,7 +125,7 @@ def _messages(timeline: Recording, layout: Layout) -> Iterator[Shape]:
     time, recorder = layout.time, timeline.recorder
     shown: Sequence[str] = timeline.peers[:MOST_LANES]
     lane_height = (layout.bottom - layout.top) / max(1, len(shown))
-    lanes = {peer: layout.top + lane_height * (number_of_lane + 0.5) for number_of_lane, peer in enumerate(shown)}
+    lanes = {peer: layout.top + lane_height * (position + 0.5) for position, peer in enumerate(shown)}
     for peer, y in lanes.items():
         yield Line([(time.first, y), (time.last, y)], "faint", 1.0)
         yield Label(short_name(peer), time.first - 8, y, "ink", "right", min(FONT, lane_height))
