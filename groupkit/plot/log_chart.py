@@ -14,8 +14,7 @@ from groupkit.plain import cut
 from groupkit.plot.axes import literal
 from groupkit.plot.checks import check_run
 from groupkit.plot.scene import Look, Scene, add_lanes, add_legend, add_title, height_of, make_scene
-from groupkit.timeline.analysis.state import entries_at
-from groupkit.timeline.analysis.steps import committed_steps
+from groupkit.timeline.analysis.state import committed_steps, entries_at
 from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.schema import rows_of_kind
 from groupkit.timeline.short_texts import command_text

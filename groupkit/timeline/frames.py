@@ -20,7 +20,8 @@ from groupkit.timeline.analysis import spans
 from groupkit.timeline.analysis.faults import faults as recorded_faults
 from groupkit.timeline.analysis.majority import event_texts
 from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, LeaderSpan, periods_of
-from groupkit.timeline.analysis.steps import Steps, committed_steps, log_steps
+from groupkit.timeline.analysis.state import committed_steps, log_steps
+from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.schema import KIND, PEER, TIME, rows_of_kind

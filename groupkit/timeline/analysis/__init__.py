@@ -3,11 +3,11 @@
 Most classes here are *readers*: ``take(row)`` applies the next row, and the attributes have the result so far.
 Start with ``state.py``.
 
-- ``state.py``: the state of all peers at one time.
+- ``state.py``: the state of all peers at one time, and their indexes over time.
 - ``links.py``, ``faults.py``: the links at one time; each fault from its start to its end.
 - ``periods.py``: who led, who was down, and how each election ended.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
-- ``steps.py``: committed indexes and log lengths over time.
+- ``steps.py``: a step line, the form of an index over time.
 - ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.
 - ``majority.py``: when the group lost and regained its majority.
 - ``causes.py``: the rows that led to a violation.

@@ -9,13 +9,15 @@ The ``take`` methods run for every row of every picture. They test ``row[KIND]``
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.sim.entries import first_of
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, Faults
 from groupkit.timeline.analysis.links import UNKNOWN
+from groupkit.timeline.analysis.steps import Steps  # pickled figures look for it in this module
 from groupkit.timeline.schema import KIND, PEER, TIME
 from groupkit.timeline.verbs import DESCRIPTIONS, PeerFaults, faults_after
 
@@ -234,3 +236,32 @@ def entries_at(rows: Iterable[Row], peers: Sequence[str], time: float) -> dict[s
     """Returns the log of each peer at ``time`` (virtual seconds)."""
     state = RunState.after((row for row in rows if row[KIND] in ("log", "applied") and row[TIME] <= time), peers)
     return {name: peer.log for name, peer in state.peers.items()}
+
+
+# The state over time
+
+
+def committed_steps(rows: Iterable[Row], peers: Sequence[str], start: float = 0.0) -> dict[str, Steps]:
+    """Returns the committed index of each peer. It stays while the peer is down, and begins at 0 after a restart."""
+    return _steps(rows, peers, start, INDEX_KINDS, attrgetter("committed"))
+
+
+def log_steps(
+    rows: Iterable[Row], peers: Sequence[str], start: float = 0.0, *, terms: bool = False
+) -> dict[str, Steps]:
+    """Returns the last log index of each peer, or with ``terms`` the term of that entry. A log outlives a kill."""
+    return _steps(rows, peers, start, ("log",), attrgetter("log.term" if terms else "log.last"))
+
+
+def _steps(
+    rows: Iterable[Row], peers: Sequence[str], start: float, kinds: Container[str], value: Callable[[PeerState], int]
+) -> dict[str, Steps]:
+    """Returns a line of ``value(peer)`` for each peer. Only rows of these ``kinds`` may change that value."""
+    lines = {peer: Steps([start], [0]) for peer in peers}
+    state = RunState(peers)
+    for row in rows:
+        if row[KIND] in kinds and (name := row[PEER]) in lines:
+            peer = state.peers[name]
+            peer.take(row)
+            lines[name].put(row[TIME], int(value(peer)))
+    return lines

@@ -1,18 +1,11 @@
-"""Indexes over time as step lines: the committed index of each peer, and the end of its log."""
+"""``Steps``: an index over time, as a step line."""
 
 from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Callable, Container, Iterable, Sequence
-from operator import attrgetter
-from typing import TYPE_CHECKING, NamedTuple
-
-from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState
-from groupkit.timeline.schema import KIND, PEER, TIME
-
-if TYPE_CHECKING:
-    from groupkit.sim.recorder import Row
+from collections.abc import Iterable
+from typing import NamedTuple
 
 
 class Steps(NamedTuple):
@@ -55,29 +48,3 @@ class Steps(NamedTuple):
             values[-1] = value
             if len(values) > 1 and values[-2] == value:
                 del times[-1], values[-1]
-
-
-def committed_steps(rows: Iterable[Row], peers: Sequence[str], start: float = 0.0) -> dict[str, Steps]:
-    """Returns the committed index of each peer. It stays while the peer is down, and begins at 0 after a restart."""
-    return _steps(rows, peers, start, INDEX_KINDS, attrgetter("committed"))
-
-
-def log_steps(
-    rows: Iterable[Row], peers: Sequence[str], start: float = 0.0, *, terms: bool = False
-) -> dict[str, Steps]:
-    """Returns the last log index of each peer, or with ``terms`` the term of that entry. A log outlives a kill."""
-    return _steps(rows, peers, start, ("log",), attrgetter("log.term" if terms else "log.last"))
-
-
-def _steps(
-    rows: Iterable[Row], peers: Sequence[str], start: float, kinds: Container[str], value: Callable[[PeerState], int]
-) -> dict[str, Steps]:
-    """Returns a line of ``value(peer)`` for each peer. Only rows of these ``kinds`` may change that value."""
-    lines = {peer: Steps([start], [0]) for peer in peers}
-    state = RunState(peers)
-    for row in rows:
-        if row[KIND] in kinds and (name := row[PEER]) in lines:
-            peer = state.peers[name]
-            peer.take(row)
-            lines[name].put(row[TIME], int(value(peer)))
-    return lines

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.analysis.state import entries_at
-from groupkit.timeline.analysis.steps import Steps, committed_steps, log_steps
+from groupkit.timeline.analysis.state import committed_steps, entries_at, log_steps
+from groupkit.timeline.analysis.steps import Steps
 
 Make = Callable[..., Any]
 
