@@ -6,14 +6,24 @@ Colours stand for terms in all plots. The plots adapt to a dark style (``plt.sty
     >>> cluster = Cluster(3, seed=7)
     >>> await cluster.clock.advance(5)
     >>> axes = plot.spacetime(cluster.timeline, start=0.0, end=3.0)
+
+The files of this package; start with ``over_time.py``:
+
+- ``over_time.py``: ``committed``, ``leadership`` and ``roles``. ``lanes.py`` paints their shapes.
+- ``spacetime_diagram.py``: ``spacetime``. ``fault_marks.py`` draws the faults in it.
+- ``log_chart.py``, ``election_chart.py``: ``logs`` and ``elections``.
+- ``scene.py``: axes with a lane for each peer, for ``spacetime``, ``logs`` and ``elections``.
+- ``distributions.py``: ``cdf`` and ``heatmap``.
+- ``checks.py``, ``axes.py``: the checks of arguments, and the theme and title of any axes.
 """
 
 from groupkit.arguments import require
 
 require("matplotlib", "pandas")
 
-from groupkit.plot.charts import elections, logs  # noqa: E402
 from groupkit.plot.distributions import cdf, heatmap  # noqa: E402
+from groupkit.plot.election_chart import elections  # noqa: E402
+from groupkit.plot.log_chart import logs  # noqa: E402
 from groupkit.plot.over_time import committed, leadership, roles  # noqa: E402
 from groupkit.plot.spacetime_diagram import spacetime  # noqa: E402
 

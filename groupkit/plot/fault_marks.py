@@ -1,0 +1,96 @@
+"""Draws the faults in a space-time diagram: a bar while links are cut, and a line while a peer is faulty."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from matplotlib.lines import Line2D
+from matplotlib.patches import Patch
+
+from groupkit.plot.axes import literal
+from groupkit.plot.scene import LegendEntry, Look, Scene, draw_bars
+from groupkit.timeline.analysis.faults import Fault, faults
+from groupkit.timeline.analysis.periods import Band, periods_of
+from groupkit.timeline.figure.bars import short_names
+from groupkit.timeline.verbs import CUTTING
+
+FAULT_DASHES = ("-", ":", "--", "-.", (0, (1, 3)))
+BAR = 0.018  # the height of a bar along the time axis, as a share of the axes' height
+LABEL_Y = BAR * 1.4  # of the text above such a bar
+
+
+def draw_cuts(scene: Scene) -> list[LegendEntry]:
+    """Draws a bar along the time axis while links are cut, with the verb and the sides. Returns the legend's entry."""
+    all_faults = faults(scene.rows, scene.peers, scene.timeline.end)
+    cuts = [fault for fault in all_faults if fault.verb in CUTTING and scene.inside(fault.start, fault.end)]
+    if not cuts:
+        return []
+    periods = [(cut.start, max(cut.end, cut.start + scene.seconds(2))) for cut in cuts]  # at least 2 pixels wide
+    draw_bars(scene, periods, (0.0, BAR), full=True, facecolor=scene.theme.faint, linewidth=0, zorder=1.2)
+    groups = _at_same_moment(scene, cuts)
+    for number, group in enumerate(groups):
+        later_starts = [later[0].start for later in groups[number + 1 :]]
+        until = min([max(cut.end for cut in group), *later_starts])
+        _write_fitting(scene, group[0].start, until, [_cuts_text(group), group[0].verb, "cut"])
+    return [Patch(facecolor=scene.theme.faint, linewidth=0, label="links cut")]
+
+
+def _at_same_moment(scene: Scene, cuts: Sequence[Fault]) -> list[list[Fault]]:
+    """Groups cuts that begin within a few pixels. Each group gets one label."""
+    groups: list[list[Fault]] = []
+    for cut in cuts:
+        if groups and scene.pixels(cut.start - max(scene.start, groups[-1][0].start)) < 8:
+            groups[-1].append(cut)
+        else:
+            groups.append([cut])
+    return groups
+
+
+def draw_peer_faults(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
+    """Draws a line beside the lane of a peer while it has a fault with a label, such as a slow disk.
+
+    The line of a peer without a lane is at the top of the axes. Returns an entry of the legend for each verb.
+    """
+    by_verb: dict[str, list[Band]] = {}
+    for band, labels in periods_of(scene.timeline.recorder).faulty(scene.timeline.end, scene.start):
+        if scene.inside(band.start, band.end):
+            for verb in labels:
+                by_verb.setdefault(verb, []).append(band)
+    legend: list[LegendEntry] = []
+    for number, (verb, bands) in enumerate(sorted(by_verb.items())):
+        dashes = FAULT_DASHES[number % len(FAULT_DASHES)]
+        look: Look = {"color": scene.theme.accent, "linewidth": 2, "linestyle": dashes}
+        for band in bands:
+            times = scene.clip(band.start, band.end)
+            if band.label in lane_of:
+                scene.ax.plot(times, [lane_of[band.label] + 0.45 - 0.08 * number] * 2, scaley=False, **look)
+            else:
+                scene.ax.plot(times, [0.985 - 0.02 * number] * 2, transform=scene.ax.get_xaxis_transform(), **look)
+        peers = short_names(sorted({band.label for band in bands}))
+        legend.append(Line2D([], [], label=literal(f"{verb.replace('_', ' ')}: {peers}"), **look))
+    return legend
+
+
+def _cuts_text(cuts: Sequence[Fault]) -> str:
+    """Returns one label for several cuts: ``isolated: a b``, or the label of each in turn."""
+    if all(cut.verb == "isolate" for cut in cuts):
+        return f"isolated: {short_names(sorted(str(cut.peer) for cut in cuts))}"
+    return "; ".join(dict.fromkeys(map(_cut_text, cuts)))
+
+
+def _cut_text(cut: Fault) -> str:
+    """Returns a label such as ``split: a b | c d e``, ``isolated: e`` or ``cut: a – b``."""
+    if cut.verb == "partition":
+        return f"split: {' | '.join(short_names(sorted(side)) for side in cut.args)}"
+    if cut.verb == "isolate":
+        return f"isolated: {cut.peer}"
+    other_peer, *one_way = cut.args
+    return f"cut: {cut.peer} {'→' if one_way else '–'} {other_peer}"
+
+
+def _write_fitting(scene: Scene, start: float, end: float, choices: Sequence[str]) -> None:
+    """Writes the first of ``choices`` that fits between two times, above the bar of the cuts."""
+    left, right = scene.clip(start, end)
+    if text := scene.fitting(choices, 8, scene.pixels(right - left)):
+        look: Look = {"ha": "left", "va": "bottom", "color": scene.theme.ink, "fontsize": 8}
+        scene.ax.text(left + scene.seconds(3), LABEL_Y, literal(text), transform=scene.ax.get_xaxis_transform(), **look)

@@ -1,0 +1,211 @@
+"""``plot.logs``: the logs of all peers at one moment, as a table of entries."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from matplotlib.axes import Axes
+from matplotlib.collections import PolyCollection
+from matplotlib.patches import Patch
+from matplotlib.ticker import MaxNLocator
+
+from groupkit.plain import cut
+from groupkit.plot.axes import literal
+from groupkit.plot.checks import check_run
+from groupkit.plot.scene import Look, Scene, add_lanes, add_legend, add_title, height_of, make_scene
+from groupkit.timeline.analysis.state import committed_steps, entries_at
+from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.schema import rows_of_kind
+from groupkit.timeline.short_texts import command_text
+
+if TYPE_CHECKING:
+    from groupkit.timeline.timeline import Timeline
+
+
+UNCOMMITTED, MISSING = (0, (3, 2)), (0, (1, 2))  # dashes of the border of a log entry
+
+
+def logs(
+    timeline: Timeline,
+    *,
+    at: float | None = None,
+    ax: Axes | None = None,
+    start: float | None = None,
+    end: float | None = None,
+    indexes: tuple[int, int] | None = None,
+    commands: bool = False,
+) -> Axes:
+    """Draws the logs at one moment, with a row for each peer and a column for each index.
+
+    The colour of a cell is the term of its entry. Its text is the term too, in a bonded group with the leader. A solid
+    border means that this peer knows that the entry is committed, and a dashed one that it does not yet. A dotted,
+    empty cell is an entry that only other peers have. A grey cell with a dot is no longer recorded.
+
+    Parameters
+    ----------
+    timeline : Timeline
+        The run, such as ``cluster.timeline``.
+    at : float, optional
+        The moment, in virtual seconds. By default it is ``end``, or now.
+    ax : Axes, optional
+        Where to draw, in place of a new figure.
+    start : float, optional
+        The columns begin with the first index that was written since this time.
+    end : float, optional
+        The moment, if ``at`` is not given.
+    indexes : (int, int), optional
+        The first and the last column, both included. Without it and ``start``, they are the newest that fit.
+    commands : bool, default False
+        Whether the text of a cell is its command, in place of its term.
+
+    Returns
+    -------
+    Axes
+    """
+    check_run(timeline, ax, "log", at=at, start=start, end=end)
+    moment = _moment(timeline, at, start, end)
+    scene = make_scene(timeline, ax, None, None, height=height_of(len(timeline.peers)) * 0.9)
+    log_of = entries_at(scene.rows, scene.peers, moment)
+    longest = max((log.last for log in log_of.values()), default=0)
+    most_columns = max(4, int(scene.width / (84 if commands else 24)))
+    first, last = _index_range(scene, longest, most_columns, start, moment, indexes)
+
+    scene = scene._replace(start=first - 0.6, end=max(last, first + 3) + 0.6)  # from here on x is the log index
+    scene.ax.set_xlim(scene.start, scene.end)
+    scene.ax.set_xlabel("log index")
+    scene.ax.xaxis.set_major_locator(MaxNLocator(integer=True))
+    lane_of = add_lanes(scene, scene.peers)
+    _label_roles(scene, moment)
+
+    committed = committed_steps(scene.rows, scene.peers, timeline.start)
+    cells = []
+    for peer, log in log_of.items():
+        committed_index = committed[peer].at(moment)
+        for index in range(first, min(last, longest) + 1):
+            is_committed = index <= committed_index or "committed" not in scene.has
+            cells.append(LogCell(index, lane_of[peer], log.entry(index), index <= log.last, is_committed))
+    _draw_boxes(scene, cells)
+    _write_texts(scene, cells, commands or "term" not in scene.has)
+    part = f", indexes {first} to {last} of {longest}" if last - first + 1 < longest else ""
+    add_title(scene, f"Logs at {moment:.4g} s{part}")
+    add_legend(scene, _legend(scene, cells))
+    return scene.ax
+
+
+class LogCell(NamedTuple):
+    """One index in the log of one peer."""
+
+    column: int  # the log index
+    lane: int
+    entry: tuple[Any, ...] | None  # (term, command, identity); None if it is missing or no longer recorded
+    in_log: bool  # whether the log of the peer reaches this index
+    committed: bool  # whether the peer knows that it is committed
+
+
+def _moment(timeline: Timeline, at: float | None, start: float | None, end: float | None) -> float:
+    """Checks the times, and returns the moment whose logs are drawn."""
+    last = timeline.end if end is None else min(float(end), timeline.end)  # other plots accept a later end too
+    if start is not None and end is not None and not start <= end:
+        raise ValueError(f"the window from {start:g} s to {end:g} s is empty: give start before end")
+    moment = last if at is None else float(at)
+    if not timeline.start <= moment <= timeline.end:
+        raise ValueError(f"at={moment:g} is outside the run, which goes from {timeline.start:g} to {timeline.end:g} s")
+    return moment
+
+
+def _index_range(
+    scene: Scene, longest: int, most_columns: int, start: float | None, moment: float, indexes: tuple[int, int] | None
+) -> tuple[int, int]:
+    """Returns the first and the last index to draw. ``longest`` is the length of the longest log."""
+    if indexes is not None:
+        if not isinstance(indexes, tuple | list) or [type(index) for index in indexes] != [int, int]:
+            raise TypeError(f"indexes is (first, last), two whole numbers, not {indexes!r}")
+        first, last = indexes
+        if not 1 <= first <= last:
+            raise ValueError(f"indexes=({first}, {last}) is no range of log indexes: they count from 1, first to last")
+        return first, last
+    if start is not None:
+        log_rows = rows_of_kind(scene.rows, "log")
+        written = [first_index for time, _, _, first_index, _, _, _ in log_rows if start <= time <= moment]
+        first = max(1, min(written, default=longest - most_columns + 1))
+        return first, max(first, min(longest, first + most_columns - 1))
+    return max(1, longest - most_columns + 1), max(1, longest)
+
+
+def _draw_boxes(scene: Scene, cells: Sequence[LogCell]) -> None:
+    for style in ("solid", UNCOMMITTED, MISSING):
+        alike = [cell for cell in cells if _border(cell) == style]
+        boxes = [_box(cell.column, cell.lane) for cell in alike]
+        faces = [_face(scene, cell) for cell in alike]
+        edge, width = (scene.theme.faint, 0.9) if style == MISSING else (scene.theme.ink, 1.3)
+        scene.ax.add_collection(
+            PolyCollection(boxes, facecolors=faces, edgecolors=edge, linewidths=width, linestyles=style, zorder=2)
+        )
+
+
+def _write_texts(scene: Scene, cells: Sequence[LogCell], commands: bool) -> None:
+    """Writes the term or the command into each cell, unless the font would be too small to read."""
+    cell_width = scene.pixels(1.0)
+    letters = max((len(str(cell.entry[0])) for cell in cells if cell.entry), default=1)  # of the longest term
+    size_for_width = cell_width / (letters + 1) / 0.62
+    size_for_height = float(scene.ax.get_window_extent().height) / max(1, len(scene.peers)) * 0.5
+    size = min(9.0, min(size_for_width, size_for_height) * 72 / scene.dpi)
+    if size < 4:
+        return
+    look: Look = {"ha": "center", "va": "center", "fontsize": size, "zorder": 3}
+    for cell in cells:
+        if not cell.in_log:
+            continue
+        if cell.entry is None:
+            text, colour = "·", scene.theme.ink
+        else:
+            term, command = cell.entry[:2]
+            text, colour = _command(command, cell_width, size) if commands else str(term), scene.theme.on_term
+        scene.ax.text(cell.column, cell.lane, literal(text), color=colour, **look)
+
+
+def _border(cell: LogCell) -> Any:
+    if not cell.in_log:
+        return MISSING
+    return "solid" if cell.committed else UNCOMMITTED
+
+
+def _face(scene: Scene, cell: LogCell) -> str:
+    if not cell.in_log:
+        return "none"
+    return scene.theme.none if cell.entry is None else term_colour(cell.entry[0], scene.theme.dark)
+
+
+def _box(index: int, lane: int) -> list[tuple[float, float]]:
+    left, right, low, high = index - 0.42, index + 0.42, lane + 0.34, lane - 0.34
+    return [(left, low), (right, low), (right, high), (left, high)]
+
+
+def _command(command: Any, pixels: float, font_size: float) -> str:
+    text = command_text(command)
+    return "–" if text == "no-op" else cut(text, max(2, int(pixels / (font_size * 0.85))))
+
+
+def _label_roles(scene: Scene, moment: float) -> None:
+    """Writes "leads", "stands" or "down" after the name of each peer with such a role."""
+    roles = {span.peer: span.role for span in scene.roles if span.start <= moment}
+    words = {"leader": " leads", "candidate": " stands", "down": " down"}
+    shown = [scene.peers[int(lane)] for lane in scene.ax.get_yticks()]
+    size = scene.ax.get_yticklabels()[0].get_fontsize() if shown else 10
+    names = [literal(f"{peer}{words.get(roles.get(peer, ''), '')}") for peer in shown]
+    scene.ax.set_yticks(scene.ax.get_yticks(), names, fontsize=size)
+    for tick, peer in zip(scene.ax.get_yticklabels(), shown):
+        tick.set_color(scene.theme.red if roles.get(peer) == "down" else scene.theme.ink)
+        tick.set_fontweight("bold" if roles.get(peer) == "leader" else "normal")
+
+
+def _legend(scene: Scene, cells: Sequence[LogCell]) -> list[Patch]:
+    solid = "committed there" if "committed" in scene.has else "entry"
+    labels: dict[Any, str] = {"solid": solid, UNCOMMITTED: "not committed there yet", MISSING: "missing"}
+    used = {_border(cell) for cell in cells}
+    return [
+        Patch(facecolor="none", edgecolor=scene.theme.ink, linestyle=style, linewidth=1.2, label=label)
+        for style, label in labels.items()
+        if style in used
+    ]
