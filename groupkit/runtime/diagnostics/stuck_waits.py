@@ -16,7 +16,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.runtime import asyncio_internals
-from groupkit.runtime.event_loop.runner import in_script
+from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.futures import Wait, current_app
 from groupkit.runtime.notebook.cells import waits_of_cell
 from groupkit.warning_types import RepeatabilityWarning

@@ -22,8 +22,8 @@ from groupkit.runtime.asyncio_internals import (
     parts_of,
     task_of,
 )
+from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.event_loop.nesting import nested_wait
-from groupkit.runtime.event_loop.runner import in_script
 from groupkit.runtime.futures import current_app, outside_apps
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Counter, Node, run
-from groupkit.runtime.event_loop import runner as loops
+from groupkit.runtime.notebook import interrupts
 from tests.fake_time import WallLoop, in_wall_time
 from tests.helpers import INC, led, others
 
@@ -181,7 +181,7 @@ def test_where_somebody_may_act_it_is_one_hint_after_seconds_that_the_reader_fee
 def test_a_notebook_at_pace_inf_gets_a_hint_and_no_error(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(loops.interrupts, "in_notebook", lambda: True)
+    monkeypatch.setattr(interrupts, "in_notebook", lambda: True)
     monkeypatch.setattr("groupkit.runtime.diagnostics.stuck_waits.CHECK_EVERY", 0.01)
 
     async def main() -> None:
