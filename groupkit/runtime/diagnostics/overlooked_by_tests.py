@@ -111,3 +111,32 @@ def _dropped(wait: asyncio.Future[None]) -> bool:
 
 
 oversights: Final = Oversights()
+
+
+class UnreadViolations:
+    """The first violation of each network that nobody has read since, for the pytest plugin."""
+
+    def __init__(self) -> None:
+        self._first: dict[int, tuple[list[Any], Any]] | None = None  # by the id of its list; None outside of tests
+
+    def begin(self) -> None:
+        """A test begins."""
+        self._first = {}
+
+    def added(self, violations: list[Any]) -> None:
+        """The last of these is new."""
+        if self._first is not None:
+            self._first.setdefault(id(violations), (violations, violations[-1]))
+
+    def read(self, violations: list[Any]) -> None:
+        """All of these are known."""
+        if self._first is not None:
+            self._first.pop(id(violations), None)
+
+    def end(self) -> list[Any]:
+        """The test ends. Returns what it has not read."""
+        first, self._first = self._first or {}, None
+        return [violation for _, violation in first.values()]
+
+
+unread_violations: Final = UnreadViolations()

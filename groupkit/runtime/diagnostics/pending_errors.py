@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.diagnostics import seed_run
+from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations as unread_violations  # TEMPORARY
 
 _errors: ContextVar[list[PendingError] | None] = ContextVar("groupkit_pending_errors", default=None)
 main_tasks: Final[weakref.WeakSet[Any]] = weakref.WeakSet()  # those of ``run`` and ``run_sync``
@@ -95,32 +96,3 @@ def raise_first(errors: Sequence[PendingError]) -> None:
     for pending in errors:
         if pending.error is not None:
             raise pending.error
-
-
-class UnreadViolations:
-    """The first violation of each network that nobody has read since, for the pytest plugin."""
-
-    def __init__(self) -> None:
-        self._first: dict[int, tuple[list[Any], Any]] | None = None  # by the id of its list; None outside of tests
-
-    def begin(self) -> None:
-        """A test begins."""
-        self._first = {}
-
-    def added(self, violations: list[Any]) -> None:
-        """The last of these is new."""
-        if self._first is not None:
-            self._first.setdefault(id(violations), (violations, violations[-1]))
-
-    def read(self, violations: list[Any]) -> None:
-        """All of these are known."""
-        if self._first is not None:
-            self._first.pop(id(violations), None)
-
-    def end(self) -> list[Any]:
-        """The test ends. Returns what it has not read."""
-        first, self._first = self._first or {}, None
-        return [violation for _, violation in first.values()]
-
-
-unread_violations: Final = UnreadViolations()

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from groupkit import AppFailed, AppFailureWarning, Cluster, SafetyViolated, run
-from groupkit.runtime.diagnostics.pending_errors import UnreadViolations
+from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadViolations
 from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.runtime.apps.app_programs import judge

@@ -1,0 +1,35 @@
+"""Which app the running code belongs to."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, TypeVar
+
+if TYPE_CHECKING:
+    from groupkit.runtime.apps.tasks import AppTasks
+
+T = TypeVar("T")
+current_app: ContextVar[AppTasks | None] = ContextVar("groupkit_app", default=None)  # whose code runs
+
+
+def outside_apps(function: Callable[..., T], /, *arguments: Any, **named: Any) -> T:
+    """Call ``function`` as code that belongs to no app: for it, the event loop has the wall clock."""
+    token = current_app.set(None)
+    try:
+        return function(*arguments, **named)
+    finally:
+        current_app.reset(token)
+
+
+def app_has_ended() -> bool:
+    """Whether the caller is an app that has ended, as in a ``finally`` after a kill. Its calls must have no effect."""
+    app = current_app.get()
+    return app is not None and app.ended
+
+
+def refuse_ended_app() -> None:
+    """Raise ``CancelledError`` if ``app_has_ended()``."""
+    if app_has_ended():
+        raise asyncio.CancelledError("this app has ended on its peer")
