@@ -1,1 +1,12 @@
-"""Protocols that users write themselves: the class ``Node``, and what runs it in the simulated world."""
+"""Protocols that users write themselves: the class ``Node``, and what runs it in the simulated world.
+
+Start with ``node.py``, then read ``host.py``.
+
+- ``node.py``: ``Node``, the public base class. Its methods hand on to the host.
+- ``host.py``: runs one node: calls its handlers, sends its messages, and keeps its timers.
+- ``requests.py``: the requests of clients, their answers, and the history that they make.
+- ``durable.py``: writes the durable attributes to the disk, and reads them after a restart.
+- ``faulty_disk.py``: a slow or unsynced disk.
+- ``recording.py``: records what has changed in a node, for timelines and pictures.
+- ``mistakes.py``: finds the usual mistakes in a user's class.
+"""

@@ -1,4 +1,11 @@
-"""Writes the durable attributes of a node to its disk, and reads them after a restart."""
+"""Writes the durable attributes of a node to its disk, and reads them after a restart.
+
+A disk is a dict in one of two forms. While all attributes are plain data, it has a copy of each, which is fast.
+Otherwise it has one pickle of all, under the key ``PICKLE``, so that an object remains one object if two attributes
+hold it. Values on a disk are replaced, and never changed: ``faulty_disk.py`` keeps shallow copies of older disks.
+
+``save`` runs after every handler, so it copies deeply only what is new.
+"""
 
 from __future__ import annotations
 
@@ -17,20 +24,18 @@ PICKLE: Final = "(pickle)"
 
 
 class Durable:
-    """The attributes ``names`` of ``node``, which is new. ``TypeError`` if one cannot be written.
+    """Saves and loads the durable attributes ``names`` of one new node.
 
-    A disk is a dict. It has a copy of each attribute while all are plain data, which is fast. Otherwise it has one
-    pickle of all, so that an object remains one object if two attributes hold it. Values on a disk are
-    replaced, and never changed."""
+    The constructor raises ``TypeError`` if one of them cannot be written."""
 
     def __init__(self, node: Node, names: tuple[str, ...]) -> None:
         self._names = names
-        self._flat: dict[str, Any] = {}  # copies on the disk that are lists, dicts or sets of immutable values
+        self._flat: dict[str, Any] = {}  # by name: the last copy for which ``_is_flat`` holds
         self._states = States(node, [getattr(node, name) for name in names])
-        self.save(node, {})
+        self.save(node, {})  # only as a check
 
     def save(self, node: Node, disk: dict[str, Any]) -> None:
-        """Let ``disk`` hold the attributes as they are now."""
+        """Writes the present values of the attributes to ``disk``."""
         if PICKLE in disk:
             self._save_pickle(node, disk)
             return
@@ -45,7 +50,7 @@ class Durable:
             self._save_pickle(node, disk)
 
     def _copy(self, name: str, value: Any, old: Any) -> Any:
-        """A copy of ``value`` for the disk, which has ``old``. Only what is new costs a deep copy."""
+        """Returns a copy of ``value`` for the disk, which has ``old``. Only what is new costs a deep copy."""
         if type(old) is type(value) and self._flat.get(name) is old:
             flat = _shallow_copy(value, old)
             if flat is not None:
@@ -76,27 +81,28 @@ class Durable:
         disk[PICKLE] = data
 
     def keep_shared(self, node: Node, disk: dict[str, Any]) -> None:
-        """Before a restart. If ``node`` has one list, dict or set in two places, its copies must not become two.
+        """Turns ``disk`` into a pickle if ``node`` has one list, dict or set in two places: copies would make two.
 
-        To look for that at each write would take too long."""
+        This is called before a restart. To look for such an object at each write would take too long."""
         with suppress(Exception):  # the handler that has crashed may have left anything
             values = {name: getattr(node, name) for name in self._names}
-            if _shares(list(values.values())) and same_value(values, disk):
+            if _has_shared_object(list(values.values())) and same_value(values, disk):
                 self._save_pickle(node, disk)
 
     def load(self, node: Node, disk: dict[str, Any], copy: Callable[[Any], Any]) -> None:
-        """Give ``node`` what ``disk`` holds."""
+        """Sets the attributes of ``node`` to copies of what ``disk`` holds."""
         if PICKLE in disk:
             values = self._states.load(disk[PICKLE], node)
         else:
-            values = {name: _loaded(value, copy) for name, value in disk.items()}
+            values = {name: _copy_from_disk(value, copy) for name, value in disk.items()}
         for name, value in values.items():
             object.__setattr__(node, name, value)
         if PICKLE in disk:  # a copy may have another pickle, which must not count as a write
             self._save_pickle(node, disk)
 
 
-def _shares(values: list[Any]) -> bool:
+def _has_shared_object(values: list[Any]) -> bool:
+    """Whether one list, dict or set occurs twice in ``values``, at any depth."""
     seen: set[int] = set()
     for value in values:  # grows while it is read
         if isinstance(value, list | dict | set):
@@ -109,14 +115,14 @@ def _shares(values: list[Any]) -> bool:
 
 
 def _is_flat(value: Any) -> bool:
-    """Whether it is a list, dict or set of immutable values, such as a log of tuples."""
+    """Whether ``value`` is a list, dict or set of immutable values, such as a log of tuples."""
     if type(value) is dict:
         return all(map(is_immutable, value.values()))
     return type(value) is set or (type(value) is list and all(map(is_immutable, value)))
 
 
 def _shallow_copy(value: Any, old: Any) -> Any:
-    """A shallow copy of ``value`` if it is flat as ``old`` is, because it is equal or has only grown; else None.
+    """Returns a shallow copy of ``value`` if it equals the flat ``old``, or has only grown by immutables; else None.
 
     ``==`` does not decide whether to write, since it overlooks some changes. It only saves a look at each element,
     which would take ten times as long as the copy."""
@@ -132,7 +138,7 @@ def _shallow_copy(value: Any, old: Any) -> Any:
     return copy
 
 
-def _loaded(value: Any, copy: Callable[[Any], Any]) -> Any:
+def _copy_from_disk(value: Any, copy: Callable[[Any], Any]) -> Any:
     try:
         return copy(value)
     except TypeError:  # a shallow copy has taken along an object in a field that == ignores

@@ -1,4 +1,9 @@
-"""What is recorded of a node: role, term, leader, log, commit index, and the attributes that its class shows."""
+"""Records the changes of a node: role, term, leader, log, commit index, and the attributes that its class shows.
+
+A node is a plain object, so its attributes are compared with their last recorded values after each handler. Pictures
+draw the first five as they do for Raft, if these have the usual shape. An attribute with another shape, such as a term
+that is a tuple, is from then on shown as a plain value.
+"""
 
 from __future__ import annotations
 
@@ -14,28 +19,29 @@ if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
 PEER: Final = "peer"  # the role of a node that has none
-KNOWN: Final = ("role", "term", "leader", "log", "committed")  # attributes that pictures know
+STANDARD: Final = ("role", "term", "leader", "log", "committed")  # the attributes that pictures draw
 
 
-class Recording:
+class NodeRecording:
     """Compares a node with what was recorded of it last. Changes go to the recorder and the listener of its host."""
 
-    __slots__ = ("_attributes", "_host", "_log", "_seen", "_state", "_values", "committed", "shows")
+    __slots__ = ("_standard", "_host", "_log", "_raw_state", "_state", "_values", "committed", "shows")
 
     def __init__(self, host: NodeHost) -> None:
         self._host = host
-        self._attributes: tuple[str, ...] = ()  # those of ``KNOWN`` that the node has, in the shape that pictures know
-        self._seen: Any = None  # its role, term and leader, as they were
-        self._state: tuple[Any, Any, Any] = (None, None, None)  # as they were recorded
+        self._standard: tuple[str, ...] = ()  # those of ``STANDARD`` that the node has in the usual shape
+        self.shows: tuple[str, ...] = ()  # the attributes that are shown as plain values
+        self._raw_state: Any = None  # (role, term, leader) as the node had them, for a quick comparison
+        # The last recorded values:
+        self._state: tuple[Any, Any, Any] = (None, None, None)  # (role, term, leader)
         self.committed = 0
         self._log: list[Any] = []
-        self._values: dict[str, Any] = {}
-        self.shows: tuple[str, ...] = ()
+        self._values: dict[str, Any] = {}  # of ``shows``
 
     def view(self) -> dict[str, Any]:
-        """The state as plain data, for live widgets."""
+        """Returns the last recorded state as plain data, for live widgets."""
         role, term, leader = self._state
-        log = self._log[-1][0] if self._log else 0, len(self._log)
+        log = _last_term(self._log), len(self._log)
         process = self._host.process
         return {
             "role": role, "term": term, "leader": leader, "committed": self.committed, "log": log, "base": 0,
@@ -43,61 +49,64 @@ class Recording:
         }  # fmt: skip
 
     def begin(self, node: Node) -> None:
-        """The peer starts, or starts again, with this node."""
-        self._attributes = tuple([name for name in KNOWN if hasattr(node, name) and name not in self.shows])
+        """Prepares for a new ``node``, when the peer starts or restarts."""
+        self._standard = tuple([name for name in STANDARD if hasattr(node, name) and name not in self.shows])
         if type(getattr(node, "committed", 0)) is not int:  # False == 0, so this would not count as a change
-            self._show("committed")
-        self._seen = None
+            self._show_as_value("committed")
+        self._raw_state = None
 
     def crashed(self) -> None:
-        """The peer is down."""
+        """Records that the peer is down."""
         self.committed = 0
-        self._announce(("down", self._state[1], None))
+        _, term, _ = self._state
+        self._publish_state("down", term, None)
 
     def record_changes(self) -> None:
-        """Record what has changed of the attributes that pictures know, and of those that the class shows."""
+        """Records what has changed of the standard attributes, and of those that are shown as values."""
         node = self._host.node
-        seen = getattr(node, "role", None), getattr(node, "term", None), getattr(node, "leader", None)
-        if seen != self._seen:
-            self._record_state(seen)
-        if "log" in self._attributes and node.log != self._log:
+        raw_state = getattr(node, "role", None), getattr(node, "term", None), getattr(node, "leader", None)
+        if raw_state != self._raw_state:
+            self._record_state(raw_state)
+        if "log" in self._standard and node.log != self._log:
             self._record_log(node.log)
-        if "committed" in self._attributes and node.committed != self.committed:
+        if "committed" in self._standard and node.committed != self.committed:
             self._record_committed(node.committed)
         if self.shows:
             self._record_shown()
 
-    def _record_state(self, seen: tuple[Any, Any, Any]) -> None:
-        self._seen = seen
-        role, term, leader = seen
+    def _record_state(self, raw_state: tuple[Any, Any, Any]) -> None:
+        """Records role, term and leader, each as None if it has an unusual shape."""
+        self._raw_state = raw_state
+        role, term, leader = raw_state
         role, leader = _as_text(role), _as_text(leader)
         if not isinstance(role, str | None):
-            self._show("role")
+            self._show_as_value("role")
             role = None
         if term is not None and (type(term) is not int or term < 0):
-            self._show("term")
+            self._show_as_value("term")
             term = None
         if not isinstance(leader, str | None):
-            self._show("leader")
+            self._show_as_value("leader")
             leader = None
         if (role or PEER, term, leader) != self._state:
-            self._announce((role or PEER, term, leader))
+            self._publish_state(role or PEER, term, leader)
 
-    def _show(self, name: str) -> None:
-        """The attribute has a shape that pictures do not know: it is shown as those in ``shows`` are."""
-        self._attributes = tuple([known for known in self._attributes if known != name])
+    def _show_as_value(self, name: str) -> None:
+        """Shows a standard attribute with an unusual shape as a plain value from now on."""
+        self._standard = tuple([other for other in self._standard if other != name])
         if name not in self.shows:
             self.shows = (*self.shows, name)
 
-    def _announce(self, state: tuple[str, int | None, str | None]) -> None:
-        self._state = state
-        self._host.record("state", *state)
+    def _publish_state(self, role: str, term: int | None, leader: str | None) -> None:
+        """Passes a new state to the recorder and the listener."""
+        self._state = role, term, leader
+        self._host.record("state", role, term, leader)
         if self._host.listener is not None:
-            self._host.listener.state(state[0], state[1] or 0, state[2])
+            self._host.listener.state(role, term or 0, leader)
 
     def _record_committed(self, committed: Any) -> None:
         if type(committed) is not int or committed < 0:
-            self._show("committed")
+            self._show_as_value("committed")
             return
         before, self.committed = self.committed, committed
         self._host.record("committed", committed)
@@ -105,25 +114,26 @@ class Recording:
             self._host.listener.committed(before, committed)
 
     def _record_log(self, log: Any) -> None:
-        """Record the entries from the first one that has changed. A log is a list of (term, command)."""
-        before = self._log
+        """Records the entries from the first one that has changed. A log is a list of (term, command)."""
+        recorded = self._log
         if type(log) is not list:
-            self._show("log")
+            self._show_as_value("log")
             return
-        first = len(before)
-        if log[:first] != before:
-            first = next((n for n, (old, new) in enumerate(zip(before, log)) if old != new), min(first, len(log)))
-        for entry in log[first:]:
-            if type(entry) not in (tuple, list) or len(entry) != 2 or type(entry[0]) is not int or entry[0] < 0:
-                self._show("log")
+        unchanged = len(recorded)
+        if log[:unchanged] != recorded:
+            differences = (place for place, (old, new) in enumerate(zip(recorded, log)) if old != new)
+            unchanged = next(differences, min(len(recorded), len(log)))
+        for entry in log[unchanged:]:
+            if type(entry) not in (tuple, list) or len(entry) != 2 or type(term := entry[0]) is not int or term < 0:
+                self._show_as_value("log")
                 return
-        added = plain_copy(log[first:])
-        before[first:] = added
-        self._host.record(
-            "log", first + 1, tuple([(*entry, None) for entry in added]), log[-1][0] if log else 0, len(log)
-        )
+        added = plain_copy(log[unchanged:])
+        recorded[unchanged:] = added
+        entries = tuple([(term, command, None) for term, command in added])  # None: commands have no identity here
+        self._host.record("log", unchanged + 1, entries, _last_term(log), len(log))
 
     def _record_shown(self) -> None:
+        """Records all values of ``shows``, if one of them has changed."""
         node, values, changed = self._host.node, self._values, False
         for name in self.shows:
             value = getattr(node, name, None)
@@ -132,7 +142,7 @@ class Recording:
             except Exception:  # it is new, or has no single answer, as an array
                 differs = True
             if differs:
-                shown = _shown(value)
+                shown = _recordable(value)
                 if name not in values or values[name] != shown:
                     values[name] = shown
                     changed = True
@@ -140,16 +150,24 @@ class Recording:
             self._host.record("values", tuple(values.items()))
 
 
+def _last_term(log: list[Any]) -> Any:
+    """Returns the term of the last entry of ``log``, or 0 if it is empty."""
+    if not log:
+        return 0
+    term, _ = log[-1]
+    return term
+
+
 def _as_text(value: Any) -> Any:
-    """Of a member of a ``StrEnum`` its text."""
+    """Returns the text of a member of a ``StrEnum``, and any other value as it is."""
     return str.__str__(value) if isinstance(value, str) and isinstance(value, Enum) else value
 
 
-def _shown(value: Any) -> Any:
-    """A copy for the recorder; of what is no plain data its text."""
+def _recordable(value: Any) -> Any:
+    """Returns a copy of ``value`` for the recorder, or its text if it is no plain data."""
     try:
         return plain_copy(value)
     except TypeError:
         if isinstance(value, defaultdict) and is_local(value.default_factory):
-            return {_shown(key): _shown(part) for key, part in value.items()}
+            return {_recordable(key): _recordable(part) for key, part in value.items()}
         return short_repr(value)

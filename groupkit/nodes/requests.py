@@ -1,4 +1,9 @@
-"""Requests of clients to nodes: their attempts, their answers, and the history that they make."""
+"""Requests of clients to nodes: their attempts, their answers, and the history that they make.
+
+A client is a node (``send_request``), or code outside the simulation (``peer.request``). Three classes describe what it
+asks: a ``Request`` is what a node gets; an ``Attempt`` is one call from outside that waits for its reply; and a
+``RequestOperation`` combines all tries with one key, as the linearizability checker needs them.
+"""
 
 from __future__ import annotations
 
@@ -10,9 +15,10 @@ from groupkit.plain import short_repr
 
 
 class Request:
-    """What a client asks. ``client``: the node that asks, or "client" for code outside; ``key``: which request of it.
+    """A client's request, as ``on_client_request`` gets it.
 
-    Together they identify an operation: a client that tries again uses the same key."""
+    ``client`` is the node that asks, or "client" for code outside the simulation. ``key`` says which of that client's
+    requests it is. Together they identify an operation: a client that tries again uses the same key."""
 
     __slots__ = ("attempt", "client", "key", "open", "value")
 
@@ -21,7 +27,7 @@ class Request:
         self.key = key
         self.value = value
         self.attempt = attempt  # the number of the attempt, if code outside of the simulation asks; else 0
-        self.open = True  # neither refused nor forwarded
+        self.open = True  # until its receiver has refused or forwarded it
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Request) and (self.client, self.key) == (other.client, other.key)
@@ -38,70 +44,77 @@ class Request:
 
 @dataclass(slots=True, eq=False)
 class Attempt:
-    """One request from outside, until its reply. ``done(outcome, value)`` is called once: "answer", "refusal",
-    "offline", "unknown" (``value``: why), or "failed" (``value``: the exception)."""
+    """One request from outside the simulation, until its reply.
 
-    peer: str  # who has it now
+    ``done(outcome, value)`` is called once. The outcome is "answer", "refusal", "offline", "unknown" (``value`` is the
+    reason), or "failed" (``value`` is the exception)."""
+
+    peer: str  # the peer that has the request now; this changes when it is forwarded
     done: Callable[[str, Any], None]
 
 
 @dataclass(slots=True, eq=False)
-class Operation:
-    """All attempts of one request. ``held``: how many copies of it nodes have received and not refused."""
+class RequestOperation:
+    """All tries of one request, as one operation of the history."""
 
     client: str
     value: Any
-    call: float
-    held: int = 0
-    refused: bool = False
+    call: float  # the time of the first try
+    held: int = 0  # how many copies of the request nodes have received, and neither refused nor forwarded
+    refused: bool = False  # whether any try was refused
     answered: bool = False
-    ret: float | None = None
-    output: Any = None
+    ret: float | None = None  # the time at which the first answer reached the client
+    output: Any = None  # that answer
 
     @property
     def counts(self) -> bool:
-        """Whether it belongs to the history: it does not if it was only refused."""
+        """Whether the operation belongs to the history: it does not if it was only refused."""
         return self.answered or bool(self.held) or not self.refused
+
+
+Operation = RequestOperation  # the name in pickles of earlier versions
 
 
 class Requests:
     """The requests of all clients of one cluster."""
 
     def __init__(self) -> None:
-        self.operations: dict[tuple[bool, str, Any], Operation] = {}
-        self.attempts: dict[int, Attempt] = {}  # from outside, under way
-        self.tried = 0  # how many there were
-        self.answers = 0  # that reached their clients
+        # By (whether the client is outside the simulation, client, key). A node may be called "client", too.
+        self.operations: dict[tuple[bool, str, Any], RequestOperation] = {}
+        self.attempts: dict[int, Attempt] = {}  # by number: those that wait for their reply
+        self.tried = 0  # the number of the last attempt
+        self.answers = 0  # how many operations were answered
         self._last_call = self._last_answer = -1.0  # their times in the history
-        self._followers: list[dict[Operation, None]] = []
+        self._change_sets: list[dict[RequestOperation, None]] = []  # one for each call of ``follow``
 
-    def follow(self) -> dict[Operation, None]:
-        """A dict with all operations as keys. The caller may clear it; each operation that changes is added again."""
-        self._followers.append(dict.fromkeys(self.operations.values()))
-        return self._followers[-1]
+    def follow(self) -> dict[RequestOperation, None]:
+        """Returns an ordered set of all operations. The caller may clear it; each that changes is added again."""
+        changed = dict.fromkeys(self.operations.values())
+        self._change_sets.append(changed)
+        return changed
 
-    def _changed(self, operation: Operation) -> None:
-        for changed in self._followers:
+    def _changed(self, operation: RequestOperation) -> None:
+        for changed in self._change_sets:
             changed[operation] = None
 
-    def called(self, outside: bool, client: str, key: Any, value: Any, now: float) -> None:
-        """A client tries a request, perhaps again."""
-        name = (outside, client, key)
-        if name not in self.operations:
-            # equal times would mean that the request overlaps with one that was answered before it
+    def called(self, client: str, key: Any, value: Any, now: float, *, outside: bool) -> None:
+        """Notes that a client tries a request. The first try begins its operation."""
+        identity = (outside, client, key)
+        if identity not in self.operations:
+            # Equal times would mean that the request overlaps with one that was answered before it.
             self._last_call = max(now, self._last_answer + 1e-9)
-            self.operations[name] = Operation(client, value, self._last_call)
-            self._changed(self.operations[name])
+            operation = self.operations[identity] = RequestOperation(client, value, self._last_call)
+            self._changed(operation)
 
     def received(self, request: Request) -> None:
-        """A node has received the request."""
+        """Notes that a node has received ``request``."""
         operation = self._operation(request)
         if operation is not None:
             operation.held += 1
             self._changed(operation)
 
-    def passed(self, request: Request, refused: bool) -> None:
-        """A node has refused the request, or forwarded it: so it has done nothing for it."""
+    def released(self, request: Request, *, refused: bool) -> None:
+        """Notes that a node has refused or forwarded ``request``, so that this copy has had no effect."""
         operation = self._operation(request)
         if operation is not None and request.open:
             request.open = False
@@ -109,11 +122,11 @@ class Requests:
             operation.refused |= refused
             self._changed(operation)
 
-    def _operation(self, request: Request) -> Operation | None:
+    def _operation(self, request: Request) -> RequestOperation | None:
         return self.operations.get((request.attempt > 0, request.client, request.key))
 
-    def answered(self, outside: bool, client: str, key: Any, value: Any, now: float) -> None:
-        """The answer to a request has reached its client."""
+    def answered(self, client: str, key: Any, value: Any, now: float, *, outside: bool) -> None:
+        """Notes that an answer has reached its client. The first answer ends the operation."""
         operation = self.operations.get((outside, client, key))
         if operation is not None and not operation.answered:
             self._last_answer = max(now, self._last_call)
@@ -121,23 +134,23 @@ class Requests:
             self.answers += 1
             self._changed(operation)
 
-    def history(self) -> list[Operation]:
-        """What clients have asked for, without what was only refused."""
-        return [one for one in self.operations.values() if one.counts]
+    def history(self) -> list[RequestOperation]:
+        """Returns the operations of all clients, without those that were only refused."""
+        return [operation for operation in self.operations.values() if operation.counts]
 
     def finish(self, number: int, outcome: str, value: Any) -> None:
-        """The end of an attempt from outside. What comes after it is too late."""
+        """Ends the attempt with this ``number``, and passes the outcome to its client. Later outcomes are ignored."""
         attempt = self.attempts.pop(number, None)
         if attempt is not None:
             attempt.done(outcome, value)
 
     def held_by(self, peer: str) -> list[int]:
-        """The attempts from outside that this peer has to answer."""
+        """Returns the numbers of the attempts that ``peer`` has to answer."""
         return [number for number, attempt in self.attempts.items() if attempt.peer == peer]
 
 
 def check_key(key: object) -> None:
-    """``TypeError`` if ``key`` cannot identify a request."""
+    """Raises ``TypeError`` if ``key`` cannot identify a request."""
     try:
         hash(key)
     except TypeError:
@@ -145,6 +158,7 @@ def check_key(key: object) -> None:
 
 
 def check_request(request: object, verb: str) -> None:
+    """Raises ``TypeError`` if a node has called ``self.<verb>`` with something that is no request."""
     if not isinstance(request, Request):
         raise TypeError(
             f"self.{verb}(request, ...) takes the request that on_client_request was given, not {short_repr(request)}"
