@@ -1,1 +1,16 @@
-"""Runs the simulated world on an asyncio event loop."""
+"""Runs the simulated world on an asyncio event loop, so that cells, scripts and apps can ``await`` what happens in it.
+
+Start with ``pump.py``, then read ``ready.py`` and ``futures.py``.
+
+- ``pump.py``: runs the events of a world from the event loop, and converts between wall time and virtual time.
+- ``ready.py``: decides whether a task can still run. Virtual time passes only when none can.
+- ``futures.py``: ``Wait``, the future that groupkit's calls return, and subscriptions to changes.
+- ``clock.py``: the public ``Clock``: pace, pause, ``sleep``, ``advance`` and ``step``.
+- ``watchers.py``: follows a value of a running simulation.
+- ``handles.py``: base classes of the objects that users hold, such as a group or the clock.
+- ``asyncio_internals.py``: all private names of asyncio that groupkit uses.
+- ``event_loop/``: ``run`` and ``run_sync``; the default seed and pace; nest-asyncio and Pyodide.
+- ``apps/``: runs users' async functions as a part of a simulated process.
+- ``notebook/``: cells, the stop button, and the adaptation of ipykernel.
+- ``diagnostics/``: reports waits that cannot end, and errors that would get lost.
+"""

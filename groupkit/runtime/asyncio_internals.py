@@ -1,6 +1,6 @@
-"""Questions that only private names of asyncio can answer, and the one use of ctypes.
+"""All private names of asyncio that groupkit uses to inspect futures, tasks and event loops; and its use of ctypes.
 
-``tests/runtime/test_asyncio_internals.py`` asks each of them, so it fails on a Python that has changed such a name.
+``tests/runtime/test_asyncio_internals.py`` calls these functions, so it fails on a Python that has changed such a name.
 """
 
 from __future__ import annotations
@@ -13,78 +13,80 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from contextvars import Context
 from types import FrameType, ModuleType
-from typing import Any
+from typing import Any, Final
+
+NO_TASK: Final = 0  # in the result of ``ready_tasks``: a callback that continues no task
 
 # -- futures, tasks and threads
 
 
 def callbacks_of(future: Any) -> list[tuple[Callable[..., object], Context]]:
-    """What ``future`` calls when it is done, each with its context."""
+    """Returns the callbacks that ``future`` calls when it is done, each with its context."""
     return list(future._callbacks or ())
 
 
 def awaited_by(task: Any) -> Any:
-    """The future that ``task`` awaits; None if it is about to run."""
+    """Returns the future that ``task`` awaits; None if it is about to run."""
     return task._fut_waiter
 
 
 def has_unread_exception(task: Any) -> bool:
-    """Whether ``task`` has failed, and nobody has asked for its result."""
+    """Whether ``task`` has failed, and its result was never asked for."""
     return bool(task._log_traceback)
 
 
 def may_stay_pending(task: Any) -> None:
-    """Let ``task`` be collected without the message "Task was destroyed but it is pending"."""
+    """Lets ``task`` be collected without the message "Task was destroyed but it is pending"."""
     task._log_destroy_pending = False
 
 
 def task_of(callback: object) -> asyncio.Task[Any] | None:
-    """The task that ``callback`` continues."""
+    """Returns the task that ``callback`` continues, or None."""
     owner: Any = getattr(callback, "__self__", None)
     return owner if is_task(owner) else None
 
 
 def is_task(value: object) -> bool:
-    """Whether it is a task. nest-asyncio replaces the class ``Task``, so there are tasks of two classes."""
+    """Whether ``value`` is a task. nest-asyncio replaces the class ``Task``, so there are tasks of two classes."""
     return hasattr(value, "get_coro")
 
 
-def combines(callback: object) -> bool:
-    """Whether it belongs to gather, wait, a TaskGroup or the like."""
+def combines_futures(callback: object) -> bool:
+    """Whether asyncio itself has added ``callback``, as gather, wait and a TaskGroup do to combine futures."""
     return str(getattr(getattr(callback, "func", callback), "__module__", "")).startswith("asyncio")
 
 
 def gathers_of(task: Any) -> list[Any]:
-    """The futures of the calls of ``asyncio.gather`` that wait for ``task``."""
+    """Returns the futures of the calls of ``asyncio.gather`` that wait for ``task``."""
     calls = [call for call, _ in callbacks_of(task) if getattr(call, "__qualname__", "").startswith("gather.")]
-    return [inspect.getclosurevars(call).nonlocals["outer"] for call in calls if combines(call)]
+    return [inspect.getclosurevars(call).nonlocals["outer"] for call in calls if combines_futures(call)]
 
 
 def parent_of(task: Any) -> Any:
-    """The task that has entered the TaskGroup of ``task``, or None."""
+    """Returns the task that has entered the TaskGroup of ``task``, or None."""
     owners: list[Any] = [getattr(callback, "__self__", None) for callback, _ in callbacks_of(task)]
     return next((owner._parent_task for owner in owners if hasattr(type(owner), "_on_task_done")), None)
 
 
 def frames_of(coroutine: Any) -> Iterator[FrameType]:
-    """The frames in which ``coroutine`` is suspended."""
+    """Yields the frames in which ``coroutine`` is suspended, the outermost first."""
     while (frame := getattr(coroutine, "cr_frame", None)) is not None:
         yield frame
         coroutine = coroutine.cr_await
 
 
 def awaited_functions(coroutine: Any, module: ModuleType | None = None) -> list[str]:
-    """The names of the functions in which ``coroutine`` is suspended; with ``module``, only those of that module."""
+    """Returns the names of the functions in which ``coroutine`` is suspended; with ``module``, only those in it."""
     return [frame.f_code.co_name for frame in frames_of(coroutine) if module is None or frame.f_globals is vars(module)]
 
 
 def exception_of(future: Any) -> Any:
-    """The exception of a future that is done, or None. Unlike ``future.exception()``, it does not count as read."""
+    """Returns the exception of a future, or None. Unlike ``future.exception()``, this does not mark it as read."""
     return future._exception
 
 
 def parts_of(future: Any) -> list[Any]:
-    """The futures of an ``asyncio.gather``; any other future alone."""
+    """Returns the futures that an ``asyncio.gather`` waits for; for any other future, a list with that future."""
     return list(getattr(future, "_children", [future]))
 
 
@@ -106,7 +108,7 @@ def called_by_timeout() -> bool:
 
 
 def raise_in_thread(ident: int, error: type[BaseException]) -> None:
-    """Interrupt another thread. A signal reaches the main thread only; CPython offers nothing else for the others."""
+    """Raises ``error`` in another thread. A signal reaches the main thread only; CPython offers no other way."""
     import ctypes  # a browser may lack it
 
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(error))
@@ -116,13 +118,15 @@ def raise_in_thread(ident: int, error: type[BaseException]) -> None:
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
-    """The loop that runs in this thread. Unlike ``get_running_loop`` it does not raise, so errors get no context."""
+    """Returns the loop that runs in this thread, or None.
+
+    ``asyncio.get_running_loop`` raises instead, and its exception would become the context of later errors."""
     return asyncio._get_running_loop()
 
 
 @contextmanager
 def no_running_loop() -> Iterator[None]:
-    """Inside, this thread has no running loop and no current task."""
+    """Hides the running loop and the current task of this thread inside the block."""
     loop = running_loop()
     task = None if loop is None else asyncio.current_task(loop)
     if loop is not None and task is not None:
@@ -137,34 +141,35 @@ def no_running_loop() -> Iterator[None]:
 
 
 def due_count(loop: Any) -> int | None:
-    """How many callbacks ``loop`` is going to call at once; None if it does not show that."""
+    """Returns how many callbacks ``loop`` is going to call at once; None if it does not show that."""
     ready = ready_queue(loop)
     return None if ready is None else len(ready)
 
 
 def ready_queue(loop: Any) -> Collection[Any] | None:
-    """The queue of what ``loop`` is going to call at once; None if it does not show that."""
+    """Returns the queue of the handles that ``loop`` is going to call at once; None if it does not show that."""
     return getattr(loop, "_ready", None)
 
 
 def ready_tasks(loop: Any, ignored: type) -> set[int]:
-    """The ids of the tasks that can run, and 0 if ``loop`` shows that it is going to call something else at once.
+    """Returns the ids of the tasks that can run, and ``NO_TASK`` if ``loop`` shows another callback that is ready.
+
     Callbacks of the type ``ignored`` do not count."""
     queue = ready_queue(loop)
     if queue is None:
         return {id(task) for task in asyncio.all_tasks(loop) if (future := awaited_by(task)) is None or future.done()}
-    calls = [handle._callback for handle in tuple(queue) if not handle._cancelled]  # other threads append to it
-    return {0 if (task := task_of(call)) is None else id(task) for call in calls if type(call) is not ignored}
+    calls = [handle._callback for handle in tuple(queue) if not handle._cancelled]  # other threads append to the queue
+    return {NO_TASK if (task := task_of(call)) is None else id(task) for call in calls if type(call) is not ignored}
 
 
 def next_context(task: Any) -> Context | None:
-    """The context of a task that is about to run; None if its loop does not show it."""
+    """Returns the context of a task that is about to run; None if its loop does not show it."""
     handles = tuple(ready_queue(task.get_loop()) or ())
     return next((handle._context for handle in handles if task_of(handle._callback) is task), None)
 
 
 def can_inspect(loop: Any) -> bool:
-    """Whether ``loop`` answers the three questions below. Those of uvloop and Pyodide do not."""
+    """Whether ``planned_callbacks``, ``needs_shutdown`` and ``is_connected`` work: not for uvloop and Pyodide."""
     try:
         planned_callbacks(loop)
         needs_shutdown(loop)
@@ -175,7 +180,7 @@ def can_inspect(loop: Any) -> bool:
 
 
 def planned_callbacks(loop: Any) -> list[Callable[..., object]]:
-    """What ``loop`` is going to call, at once or later."""
+    """Returns the callbacks that ``loop`` is going to call, at once or later."""
     return [handle._callback for handle in [*loop._ready, *loop._scheduled] if not handle.cancelled()]
 
 
@@ -190,31 +195,31 @@ def is_connected(loop: Any) -> bool:
     if hasattr(selector, "get_map"):
         connections = len(selector.get_map()) - 1  # one is the loop's own
     else:  # on Windows: operations under way, without cancelled ones and the loop's own
-        own = loop._self_reading_future is not None
-        connections = len(selector._cache) - len(selector._unregistered) - own
+        reads_itself = loop._self_reading_future is not None
+        connections = len(selector._cache) - len(selector._unregistered) - reads_itself
     return connections > 0 or bool(getattr(loop, "_signal_handlers", None))  # Windows has none
 
 
 class InnerLoop(asyncio.BaseEventLoop):
-    """Runs callbacks and timers in a browser. It has neither connections nor signal handlers."""
+    """The event loop of ``groupkit.run`` in a browser. It has callbacks and timers, but no connections or signals."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._selector = Timers()
+        self._selector = _SleepingSelector()
         self._signal_handlers: dict[int, Any] = {}
 
     def _process_events(self, events: object) -> None:
-        """There are no connections."""
+        """Does nothing, since there are no connections."""
 
     def _write_to_self(self) -> None:
-        """No other thread could have called."""
+        """Does nothing, since no other thread can wake this loop."""
 
 
-class Timers:
-    """Takes the place of the loop's selector: waits for the next timer."""
+class _SleepingSelector:
+    """The selector of an ``InnerLoop``: it only sleeps until the next timer."""
 
     def select(self, timeout: float | None) -> list[Any]:
-        """Wait so many seconds of wall time. None: there is no timer, so the loop would wait for ever."""
+        """Sleeps so many seconds of wall time. None means that there is no timer, so the loop would wait for ever."""
         if timeout is None:
             raise RuntimeError(
                 "this run cannot end: it awaits something from outside, which cannot come while the run blocks the "
@@ -224,5 +229,5 @@ class Timers:
         return []
 
     def get_map(self) -> tuple[str]:
-        """The connections of the loop, which on other loops include one of its own."""
+        """Returns one entry: ``is_connected`` expects the connection that every other loop has to itself."""
         return ("own",)

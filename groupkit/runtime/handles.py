@@ -1,4 +1,7 @@
-"""What users hold of a running network, and its errors for a copy, a misplaced attribute or a wrong ``await``."""
+"""Base classes of the objects that users hold of a running network, such as a group or the clock.
+
+They raise helpful errors for a copy, for an attribute that belongs to another object, and for a wrong ``await``.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, Self, SupportsIndex
 
 
 class Handle:
-    """Something of a running network, such as a group or the clock. It cannot be copied or pickled."""
+    """A part of a running network, such as a group or the clock. It cannot be copied or pickled."""
 
     __slots__ = ()
 
@@ -26,7 +29,7 @@ class HelpfulHandle(Handle):
     __slots__ = ()
 
     def _where(self, name: str) -> str:
-        """Where a public attribute ``name`` is, such as "cluster.clock.now"; "" if this is not known."""
+        """Returns where the public attribute ``name`` is, such as "cluster.clock.now"; "" if this is not known."""
         raise NotImplementedError
 
     def _missing(self, name: str) -> AttributeError:
@@ -34,14 +37,14 @@ class HelpfulHandle(Handle):
         text = f"{type(self).__name__!r} object has no attribute {name!r}" + (f": it is {place}" if place else "")
         return AttributeError(text, name=name, obj=self)
 
-    if not TYPE_CHECKING:
+    if not TYPE_CHECKING:  # a type checker would accept every attribute
 
         def __getattr__(self, name: str) -> Any:
             raise self._missing(name)
 
 
 class Misplaced:
-    """An attribute of another handle that users try to get or set on this one, such as ``cluster.pace``."""
+    """A descriptor that refuses to get or set an attribute of another handle, such as ``cluster.pace``."""
 
     __slots__ = ("_name",)
 

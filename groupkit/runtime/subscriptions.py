@@ -1,4 +1,8 @@
-"""The futures and iterators that wait for one kind of change."""
+"""Subscriptions: the futures and iterators that wait for one kind of change, such as a new leader or a commit.
+
+``cluster/waits/changes.py`` owns the topics, and reports each change to them. A topic has only weak references to its
+subscribers, so it forgets a future or an iterator that the user has dropped.
+"""
 
 from __future__ import annotations
 
@@ -13,45 +17,46 @@ from groupkit.runtime.futures import Wait
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
-
 NOT_YET: Final = object()
 Check = Callable[..., Any]  # called with the change; returns the result of the future, or NOT_YET
+# Futures that are done or dropped are removed from a list when it has doubled, and has grown by so many more.
+SLACK: Final = 64
 
 
 class Topic:
     """The futures that wait for one kind of change."""
 
-    __slots__ = ("_most", "waits")
+    __slots__ = ("_clean_waits_at", "waits")
 
     def __init__(self) -> None:
         self.waits: list[tuple[weakref.ref[Wait[Any]], Check]] = []
-        self._most = 64  # with more than these, forget those that nobody holds any more
+        self._clean_waits_at = SLACK  # above this length, futures that are done or dropped are removed
 
     def add(self, wait: Wait[Any], check: Check) -> None:
-        """Resolve ``wait`` at the first change for which ``check(*change)`` returns a result."""
+        """Resolves ``wait`` at the first change for which ``check(*change)`` returns a result."""
         self.waits.append((weakref.ref(wait), check))
-        if len(self.waits) > self._most:
-            self.waits = [entry for entry in self.waits if _pending(entry[0])]
-            self._most = 2 * len(self.waits) + 64
+        if len(self.waits) > self._clean_waits_at:
+            self.waits = [(ref, its_check) for ref, its_check in self.waits if _is_pending(ref)]
+            self._clean_waits_at = 2 * len(self.waits) + SLACK
 
     def notify(self, *change: Any) -> None:
-        """A change: resolve the futures that waited for it."""
+        """Resolves the futures that have waited for this change."""
         if not self.waits:
             return
-        kept = []
-        for entry in self.waits:
-            wait = entry[0]()
+        still_waiting = []
+        for ref, check in self.waits:
+            wait = ref()
             if wait is None or wait.done():
                 continue
-            result = entry[1](*change)
+            result = check(*change)
             if result is NOT_YET:
-                kept.append(entry)
+                still_waiting.append((ref, check))
             else:
                 wait.resolve(result)
-        self.waits = kept
+        self.waits = still_waiting
 
     def fail(self, error: BaseException) -> None:
-        """There will be no more changes: all futures raise ``error``."""
+        """Lets all futures raise ``error``, since there will be no more changes."""
         waits, self.waits = self.waits, []
         _fail_all([ref for ref, _ in waits], error)
 
@@ -59,36 +64,40 @@ class Topic:
 class PositionTopic(Topic):
     """The futures and iterators that wait for a position in the log: the committed index, or the last entry."""
 
-    __slots__ = ("_most_targets", "_serial", "streams", "targets")
+    __slots__ = ("_clean_targets_at", "_serial", "streams", "targets")
 
     def __init__(self) -> None:
         super().__init__()
         self.streams: list[weakref.ref[Stream]] = []
-        self.targets: list[tuple[int, int, weakref.ref[Wait[Any]]]] = []  # a heap: the nearest first
-        self._most_targets = 64
+        # A heap of (index, serial number, future). Futures for one index are resolved in the order of their calls.
+        self.targets: list[tuple[int, int, weakref.ref[Wait[Any]]]] = []
+        self._clean_targets_at = SLACK
         self._serial = 0
 
     def __bool__(self) -> bool:
-        """Whether anybody waits."""
+        """Whether the topic has any subscriber."""
         return bool(self.targets or self.waits or self.streams)
 
     def add_target(self, index: int, wait: Wait[Any]) -> None:
-        """Resolve ``wait`` when the position is at least ``index``."""
+        """Resolves ``wait`` when the position is at least ``index``."""
         self._serial += 1
         heapq.heappush(self.targets, (index, self._serial, weakref.ref(wait)))
-        if len(self.targets) > self._most_targets:
-            self.targets = [entry for entry in self.targets if _pending(entry[2])]
+        if len(self.targets) > self._clean_targets_at:
+            self.targets = [(target, serial, ref) for target, serial, ref in self.targets if _is_pending(ref)]
             heapq.heapify(self.targets)
-            self._most_targets = 2 * len(self.targets) + 64
+            self._clean_targets_at = 2 * len(self.targets) + SLACK
 
     def add_stream(self, stream: Stream) -> None:
-        """Hand every position from now on to ``stream``."""
+        """Pushes every position from now on into ``stream``."""
         self.streams.append(weakref.ref(stream))
 
     def moved(self, position: Any, index: int, back: bool) -> None:
-        """The position has changed. ``back``: the committed index has fallen, or log entries were removed."""
-        while self.targets and self.targets[0][0] <= index:
-            wait = heapq.heappop(self.targets)[2]()
+        """Passes a new ``position``, which has the log index ``index``, to the subscribers.
+
+        ``back`` says that the committed index has fallen, or that log entries were removed."""
+        while self.targets and self.targets[0][0] <= index:  # the lowest target is reached
+            _, _, target = heapq.heappop(self.targets)
+            wait = target()
             if wait is not None:
                 wait.resolve(position)
         self.notify(position, back)
@@ -100,7 +109,7 @@ class PositionTopic(Topic):
                 stream.push(position)
 
     def fail(self, error: BaseException) -> None:
-        """There will be no more changes."""
+        """Lets all futures and iterators raise ``error``, since there will be no more changes."""
         super().fail(error)
         targets, self.targets = self.targets, []
         _fail_all([*(ref for _, _, ref in targets), *self.streams], error)
@@ -108,12 +117,12 @@ class PositionTopic(Topic):
 
 def _fail_all(refs: list[weakref.ref[Any]], error: BaseException) -> None:
     for ref in refs:
-        waiting = ref()
-        if waiting is not None:
-            waiting.fail(error)
+        subscriber = ref()
+        if subscriber is not None:
+            subscriber.fail(error)
 
 
-def _pending(ref: weakref.ref[Wait[Any]]) -> bool:
+def _is_pending(ref: weakref.ref[Wait[Any]]) -> bool:
     wait = ref()
     return wait is not None and not wait.done()
 
@@ -121,19 +130,19 @@ def _pending(ref: weakref.ref[Wait[Any]]) -> bool:
 class Stream:
     """The iterator behind ``async for value in watcher``: every change since it was made, in order.
 
-    ``last``: the value at that moment, if a value that equals the one before is to be left out.
+    ``what`` describes it in errors. If the present value is given as ``last``, repeated values are left out.
     """
 
     def __init__(self, pump: Pump, what: str, last: Any = None) -> None:
         self._pump = pump
         self._what = what
         self._last = last
-        self._values: deque[Any] = deque()
-        self._wait: Wait[None] | None = None
+        self._values: deque[Any] = deque()  # pushed, and not taken yet
+        self._wait: Wait[None] | None = None  # ``__anext__`` awaits it while there is no value
         self._error: BaseException | None = None
 
     def push(self, value: Any) -> None:
-        """Add a value."""
+        """Adds a value, and wakes the task that waits for one."""
         if self._last is not None:
             if value == self._last:
                 return
@@ -143,7 +152,7 @@ class Stream:
             self._wait.resolve(None)
 
     def fail(self, error: BaseException) -> None:
-        """There will be no more values: raise ``error`` after the last one."""
+        """Ends the stream: it raises ``error`` after its last value."""
         self._error = error
         if self._wait is not None:
             self._wait.resolve(None)

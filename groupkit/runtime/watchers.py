@@ -1,4 +1,8 @@
-"""Follows a value of a running simulation: its next change, every change, or only the latest one."""
+"""Follows a value of a running simulation: its next change, every change, or only the latest one.
+
+A ``Source`` says how to read the value. For each follower, a ``_Subscription`` is among the watchers of the world, and
+compares the value after each event.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +11,9 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from groupkit.runtime.futures import PassiveWait, Stream, Wait
+from groupkit.runtime.futures import PassiveWait, Wait
 from groupkit.runtime.handles import Handle
+from groupkit.runtime.subscriptions import Stream
 
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
@@ -18,30 +23,31 @@ T = TypeVar("T")
 
 @dataclass(slots=True, eq=False)
 class Source(Generic[T]):
-    """A value that changes. ``read`` returns it. ``mark`` is quicker, and its result differs if the value may differ.
-    ``gone`` returns an error if the value has ended before the simulation has."""
+    """A value of a running simulation that can be followed, such as the leader of a cluster."""
 
     pump: Pump
-    name: str
-    read: Callable[[], T]
-    mark: Callable[[], object]
-    gone: Callable[[], BaseException | None] = lambda: None
+    name: str  # for errors and reprs
+    read: Callable[[], T]  # returns the present value
+    mark: Callable[[], object]  # quicker than ``read``; its result differs whenever the value may differ
+    gone: Callable[[], BaseException | None] = lambda: None  # an error if the value has ended before the simulation
 
     def next_change(self, wait: Wait[T]) -> Wait[T]:
-        """Resolve ``wait`` with the next value that differs from the present one."""
+        """Resolves ``wait`` with the next value that differs from the present one. Returns ``wait``."""
         _Subscription(self, wait.resolve, wait.fail)
         return wait
 
     def every_change(self) -> AsyncIterator[T]:
-        """All values from now on, in order."""
+        """Returns an iterator over all values from now on, in order."""
         stream = Stream(self.pump, f"the next change of {self.name}")
         _Subscription(self, stream.push, stream.fail)
         return stream
 
 
 class _Subscription:
-    """Calls ``changed(value)`` and at last ``ended(error)``. These are methods of one object, which is not kept alive.
-    It stops when that object is gone, or is a future that is done."""
+    """A ``Watcher`` of the world that calls ``changed(value)`` for each change, and at last ``ended(error)``.
+
+    Both are methods of one subscriber, which is not kept alive. The subscription stops when the subscriber is gone, or
+    is a future that is done."""
 
     def __init__(
         self,
@@ -56,6 +62,7 @@ class _Subscription:
         source.pump.world.watchers[self] = None
 
     def look(self) -> None:
+        """Compares the value with the last one. The world calls this after each event."""
         source = self._source
         ended: Any = self._ended()
         if ended is None or (isinstance(ended.__self__, Wait) and ended.__self__.done()):
@@ -63,12 +70,14 @@ class _Subscription:
         elif (error := source.gone()) is not None:
             self.end(error)
         elif self._changed is not None and (mark := source.mark()) != self._mark:
-            self._mark, value, changed = mark, source.read(), self._changed()
+            self._mark = mark
+            value, changed = source.read(), self._changed()
             if value != self._value and changed is not None:
                 self._value = value
                 changed(value)
 
     def end(self, error: BaseException) -> None:
+        """Stops the subscription, and passes ``error`` to the subscriber."""
         self._source.pump.world.watchers.pop(self, None)
         ended = self._ended()
         if ended is not None:
@@ -91,13 +100,13 @@ class Latest(Handle, Generic[T]):
         _Subscription(source, None, self._end)
 
     def get(self) -> T:
-        """The present value; after the end, the last one."""
+        """Returns the present value; after the end, the last one."""
         if not self.ended.done():
             self._last = self._source.read()
         return self._last
 
     def changed(self) -> Wait[None]:
-        """Done as soon as the value differs from the last result of ``get()``, and at the end."""
+        """Returns a future that is done when the value differs from the last result of ``get()``, or at the end."""
         if self._next is None or self._next.done():
             self._next = wait = _Change(self._source.pump, f"a change of {self._source.name}")
             if self.ended.done() or self._source.read() != self._last:
@@ -107,7 +116,7 @@ class Latest(Handle, Generic[T]):
         return self._next
 
     def _end(self, error: BaseException) -> None:
-        self.get()
+        self.get()  # keeps the last value
         self.ended.resolve(None)
 
     def __repr__(self) -> str:
@@ -115,10 +124,12 @@ class Latest(Handle, Generic[T]):
 
 
 class _Change(PassiveWait[None]):
+    """The future of ``Latest.changed``. A new value and the end both resolve it."""
+
     def happened(self, value_or_error: object) -> None:
         self.resolve(None)
 
 
 def source_of(latest: Latest[T]) -> Source[T]:
-    """What ``latest`` follows."""
+    """Returns the source that ``latest`` follows."""
     return latest._source

@@ -13,31 +13,37 @@ from functools import partial
 from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
-from groupkit.runtime.futures import current_app
+from groupkit.runtime.apps.context import current_app
 
 NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")  # they plan callbacks in the context of an app, too
+CALLBACK_POSITIONS: Final = {"call_soon": 0, "call_later": 1, "call_at": 1}  # among the arguments of each method
 
 
 def install(loop: asyncio.AbstractEventLoop) -> None:
-    """Give ``loop`` the stand-ins, unless it has them."""
+    """Gives ``loop`` the stand-ins, unless it has them."""
     if getattr(loop.call_soon, "func", None) is not _plan:
-        for name, place in {"call_soon": 0, "call_later": 1, "call_at": 1}.items():
-            setattr(loop, name, partial(_plan, loop, name, vars(loop).get(name), place))
+        for name, position in CALLBACK_POSITIONS.items():
+            setattr(loop, name, partial(_plan, loop, name, vars(loop).get(name), position))
 
 
 def _plan(
-    loop: Any, name: str, own: Any, place: int, /, *given: Any, context: Context | None = None, **named: Any
+    loop: Any, name: str, replaced: Any, position: int, /, *arguments: Any, context: Context | None = None, **named: Any
 ) -> Any:
-    """Stands in for the method ``name``, whose argument at ``place`` is the callback."""
+    """Stands in for the method ``name``, whose argument at ``position`` is the callback.
+
+    ``replaced`` is the attribute of this name that the loop object had before, if any."""
     app = current_app.get() if context is None else context.get(current_app)
-    if app is not None and app.loop is loop and len(given) > place and _is_of_app(given[place]):
-        given = (*given[:place], app.call, partial(given[place], *given[place + 1 :]))
-    if own is not None:
-        return own(*given, context=context, **named)
-    return getattr(type(loop), name)(loop, *given, context=context, **named)  # nest-asyncio may change the class later
+    if app is not None and app.loop is loop and len(arguments) > position and _is_of_app(arguments[position]):
+        callback, *its_arguments = arguments[position:]
+        arguments = (*arguments[:position], app.run_callback, partial(callback, *its_arguments))
+    if replaced is not None:
+        return replaced(*arguments, context=context, **named)
+    # Looked up at each call: nest-asyncio may change the class later.
+    return getattr(type(loop), name)(loop, *arguments, context=context, **named)
 
 
 def _is_of_app(callback: Callable[..., object]) -> bool:
+    """Whether ``callback`` is the app's own code. The callback of a task is not: ``_Steps`` makes that a step."""
     if asyncio_internals.task_of(callback) is not None:
         return False
     module = getattr(getattr(callback, "func", callback), "__module__", "")

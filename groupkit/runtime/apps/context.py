@@ -1,4 +1,4 @@
-"""Which app the running code belongs to."""
+"""Which app the running code belongs to. Tasks and callbacks inherit it with their context."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ if TYPE_CHECKING:
     from groupkit.runtime.apps.tasks import AppTasks
 
 T = TypeVar("T")
-current_app: ContextVar[AppTasks | None] = ContextVar("groupkit_app", default=None)  # whose code runs
+current_app: ContextVar[AppTasks | None] = ContextVar("groupkit_app", default=None)  # None in cells and scripts
 
 
 def outside_apps(function: Callable[..., T], /, *arguments: Any, **named: Any) -> T:
-    """Call ``function`` as code that belongs to no app: for it, the event loop has the wall clock."""
+    """Calls ``function`` as code that belongs to no app: for it, the event loop has the wall clock."""
     token = current_app.set(None)
     try:
         return function(*arguments, **named)
@@ -30,6 +30,6 @@ def app_has_ended() -> bool:
 
 
 def refuse_ended_app() -> None:
-    """Raise ``CancelledError`` if ``app_has_ended()``."""
+    """Raises ``CancelledError`` if the caller is an app that has ended."""
     if app_has_ended():
         raise asyncio.CancelledError("this app has ended on its peer")

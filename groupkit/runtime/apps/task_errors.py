@@ -8,7 +8,11 @@ module looks at the ways in which an exception reaches the app:
 - ``gather`` and ``shield`` pass it on to a future of their own, which then gets the same stand-in.
 - ``gather(return_exceptions=True)`` puts it into a list. It is read when the app takes that list.
 
-Only these futures refer to the stand-in. When Python frees it, the app has dropped them all.
+Only these futures refer to the stand-in. When Python frees it, the app has dropped them all, and can never read the
+exception.
+
+An exception is *settled* once it is read, reported or excused. It is *excused* if the app had no chance to read it,
+for instance because its peer was killed. A failed ``assert`` is never excused.
 """
 
 from __future__ import annotations
@@ -28,8 +32,8 @@ PASS_IT_ON: Final = ("asyncio.tasks", "asyncio.futures", "groupkit.runtime.apps.
 
 
 def is_excusable(error: BaseException) -> bool:
-    """False for a failed ``assert``, also in a group of exceptions, and for the like of ``pytest.fail``."""
-    group = BaseExceptionGroup("", [error])
+    """Whether ``error`` may stay unread. Not a failed ``assert``, also in a group, nor the like of ``pytest.fail``."""
+    group = BaseExceptionGroup("", [error])  # this is an Exception only if ``error`` is one
     return isinstance(group, Exception) and group.subgroup(AssertionError) is None
 
 
@@ -40,22 +44,22 @@ class TaskError:
 
     def __init__(self, task: Any, error: BaseException, time: float, dropped: Callable[[TaskError], None]) -> None:
         self.error, self.time = error, time
-        self._traceback = error.__traceback__
-        self._settled = False
+        self._traceback = error.__traceback__  # as the task has left it; each later raise puts frames in front of it
+        self._settled = False  # it never becomes False again
         _clear_frames_of_timeouts(error.__traceback__)
 
-        def exception() -> BaseException:
+        def exception() -> BaseException:  # the stand-in for the method of the futures
             self._asked_by(sys._getframe(1))
             return error
 
         # The garbage collector runs at other moments in each run. What only it can free counts as kept by the app.
-        collector = _collector()
+        collector = _collector_phase()
         self._stand_in = weakref.ref(exception, lambda _: None if collector.running else dropped(self))
-        self._follow(task)
+        self._watch(task)
 
     @property
     def unread(self) -> bool:
-        """Whether the app has not read it, and is not excused."""
+        """Whether the exception is not settled. A new frame of the app in its traceback settles it."""
         entry = self.error.__traceback__
         while not self._settled and entry is not self._traceback:
             if entry is None or entry.tb_frame.f_globals.get("__name__") not in PASS_IT_ON:
@@ -65,16 +69,16 @@ class TaskError:
         return not self._settled
 
     def excuse(self) -> None:
-        """The app had no chance to read it."""
+        """Settles the exception if it is excusable: the app had no chance to read it."""
         if is_excusable(self.error):
             self.settle()
 
     def settle(self) -> None:
-        """It is not unread any more."""
+        """Marks the exception as settled, so that it cannot fail the app any more."""
         self._settled = True
 
     def reported(self) -> BaseException:
-        """Returns the exception, with a note on why it fails the app."""
+        """Settles the exception, and returns it with a note on why it fails the app."""
         self.settle()
         self.error.add_note(
             f"A task raised this at {self.time:.3f} s, and the app has not read it: await the task, or catch the error "
@@ -82,15 +86,15 @@ class TaskError:
         )
         return self.error
 
-    def _follow(self, future: Any) -> None:
-        """``future`` gets the exception."""
+    def _watch(self, future: Any) -> None:
+        """Gives the stand-in to ``future``, which is about to get the exception."""
         future.exception = self._stand_in()
         if any(asyncio_internals.task_of(callback) for callback, _ in asyncio_internals.callbacks_of(future)):
             self.excuse()  # a task awaits it, but a cancellation at this same moment would take its place
         future.add_done_callback(keep_from_log)
 
     def _asked_by(self, caller: FrameType) -> None:
-        """``caller`` has called ``exception()``."""
+        """Handles a call of ``exception()``. From the app it is a read; from asyncio it may pass the exception on."""
         if caller.f_globals is not vars(asyncio.tasks):
             self.settle()
             return
@@ -100,23 +104,25 @@ class TaskError:
         if outer.done():  # a gather raises only its first exception
             self.excuse()
         elif not caller.f_locals.get("return_exceptions"):
-            self._follow(outer)
+            self._watch(outer)
         elif outer._cancel_requested:  # it is going to raise CancelledError instead
             self.excuse()
         else:
-            self._follow_list(outer)
+            self._watch_list(outer)
 
-    def _follow_list(self, gathered: Any) -> None:
-        """The exception is going to be in the list that is the result of ``gathered``."""
+    def _watch_list(self, gathered: Any) -> None:
+        """Settles the exception when the app takes the result of ``gathered``, a list that is going to hold it."""
         if not hasattr(gathered, "on_read"):
-            gathered.__class__, gathered.on_read = _noting_reads(gathered.__class__), []
+            gathered.__class__ = _noting_reads(gathered.__class__)
+            gathered.on_read = []
         gathered.on_read.append((self.settle, self._stand_in()))
 
 
 @cache
 def _noting_reads(base: Any) -> Any:
-    """A class for the future of a ``gather`` that is done. ``on_read`` has what to call when its list is taken, each
-    with the stand-in that this future keeps alive."""
+    """Returns a subclass of ``base`` for the future of a ``gather`` that is done. It notices when its list is taken.
+
+    ``on_read`` has the functions to call then, each with the stand-in that this future keeps alive."""
 
     class Gathered(base):  # type: ignore[misc]
         def result(self) -> Any:
@@ -132,21 +138,21 @@ def _noting_reads(base: Any) -> Any:
 
 
 def keep_from_log(future: asyncio.Future[Any]) -> None:
-    """Keep asyncio from logging the exception of ``future``: groupkit reports it."""
+    """Keeps asyncio from logging the exception of ``future``: groupkit reports it."""
     if not future.cancelled():
-        type(future).exception(future)
+        type(future).exception(future)  # not the stand-in, which would count this as a read
 
 
 def _clear_frames_of_timeouts(entry: TracebackType | None) -> None:
-    """A frame of ``asyncio.timeout`` refers to its task, so it would seem that the app has kept that task."""
+    """Clears the frames of ``asyncio.timeout``. They refer to their task, so the app would seem to have kept it."""
     while entry is not None:
         if entry.tb_frame.f_globals is vars(asyncio.timeouts):
             entry.tb_frame.clear()
         entry = entry.tb_next
 
 
-class _Collector:
-    """Whether Python's garbage collector is ``running``."""
+class _CollectorPhase:
+    """A callback of Python's garbage collector that notes whether the collector is ``running``."""
 
     running = False
 
@@ -155,7 +161,7 @@ class _Collector:
 
 
 @cache
-def _collector() -> _Collector:
-    collector = _Collector()
+def _collector_phase() -> _CollectorPhase:
+    collector = _CollectorPhase()
     gc.callbacks.append(collector)
     return collector

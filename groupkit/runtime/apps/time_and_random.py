@@ -18,56 +18,58 @@ from functools import update_wrapper
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.runtime.futures import current_app
+from groupkit.runtime.apps.context import current_app
 
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
-KEEP_REAL: Final = ("asyncio", "groupkit", "groupkit_widgets", "ipykernel", "logging")  # packages
-# Each reading of the clock takes time, so that a busy wait ends.
-READING: Final = 1e-6  # s
+# The packages that get the real functions, also during a step.
+KEEP_REAL: Final = ("asyncio", "groupkit", "groupkit_widgets", "ipykernel", "logging")
+# Virtual time stands still during a step. So that a busy wait ends, each reading puts the peer's clock forward.
+READING: Final = 1e-6  # seconds for each reading
 MANY_READINGS: Final = 100_000  # in one step; each further one takes a millisecond
-LONG_STEP: Final = 1.0  # s of wall time; a step that still polls the clock after that has the real speed
-POLLS: Final = 10  # readings in one step
-FRACTION: Final = 0.123457  # of the first second. Not 0: str(datetime) leaves that out, and parsers expect it
+LONG_STEP: Final = 1.0  # seconds of wall time; for a step that still polls after that, the clock has the real speed
+POLLS: Final = 10  # a step with more readings counts as polling
+# ``time.time()`` begins at this fraction of a second. Not 0: str(datetime) leaves that out, and parsers expect it.
+FRACTION: Final = 0.123457
 
 
-class _Clocks:
-    """The clocks of the peers of one network. They begin at the real time, so a deadline from outside an app is of use.
+class _ClockOffsets:
+    """The offsets from virtual time to the clocks that the apps of one network see.
 
-    ``time`` is rounded up, so that ``int(time.time())`` changes at the same moments in each run. ``ahead``: by peer,
-    the seconds that its readings and blocking sleeps have taken."""
+    These clocks begin at the real time, so that a deadline from outside an app is of use."""
 
     def __init__(self, now: float) -> None:
+        # Rounded up, so that ``int(time.time())`` changes at the same moments in each run.
         self.time = math.ceil(time.time() - now - FRACTION) + FRACTION
         self.monotonic = time.monotonic() - now
-        self.ahead: dict[str, float] = {}
+        self.ahead: dict[str, float] = {}  # by peer: the seconds that its readings and blocking sleeps have taken
 
 
-_clocks: Final[weakref.WeakKeyDictionary[Pump, _Clocks]] = weakref.WeakKeyDictionary()
+_offsets: Final[weakref.WeakKeyDictionary[Pump, _ClockOffsets]] = weakref.WeakKeyDictionary()
 
 
 class TimeAndRandom:
-    """The functions of both modules for one app on ``peer``, whose clock is ``now``."""
+    """The functions of ``time`` and ``random`` for one app on ``peer``. ``now`` reads the clock of that peer."""
 
     def __init__(self, pump: Pump, peer: str, now: Callable[[], float]) -> None:
         self.random = pump.world.seeds.stream(f"apps on {peer}")
         self._pump, self._peer, self._now = pump, peer, now
         self._readings = 0  # in this step
-        self._first_reading = self._last_reading = 0.0  # wall time
+        self._first_reading = self._last_reading = 0.0  # their wall times
 
     def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
-        """Call ``function``, which is one step of the app."""
-        if self._pump not in _clocks:
-            _clocks[self._pump] = _Clocks(self._pump.world.now)
-        outer, self._readings = _thread.functions, 0
-        _acquire()
+        """Calls ``function``, which is one step of the app, with the stand-ins in place."""
+        if self._pump not in _offsets:
+            _offsets[self._pump] = _ClockOffsets(self._pump.world.now)
+        outer, self._readings = _current_step.functions, 0
+        _install_stand_ins()
         try:
-            _thread.functions = self
+            _current_step.functions = self
             return function(*arguments)
         finally:
-            _thread.functions = outer
-            _release()
+            _current_step.functions = outer
+            _remove_stand_ins()
 
     def serves(self, module: str) -> bool:
         """Whether a call from ``module`` is one of the app. A state machine's ``apply`` may run inside a step."""
@@ -76,27 +78,28 @@ class TimeAndRandom:
         return module.partition(".")[0] not in KEEP_REAL
 
     def time(self) -> float:
-        """As in the module."""
-        return _clocks[self._pump].time + self._read()
+        """Returns ``time.time()`` of the peer."""
+        return _offsets[self._pump].time + self._read_clock()
 
     def time_ns(self) -> int:
-        """As in the module."""
+        """Returns ``time.time_ns()`` of the peer."""
         return round(self.time() * 1e9)
 
     def monotonic(self) -> float:
-        """As in the module."""
-        return _clocks[self._pump].monotonic + self._read()
+        """Returns ``time.monotonic()`` of the peer."""
+        return _offsets[self._pump].monotonic + self._read_clock()
 
     def monotonic_ns(self) -> int:
-        """As in the module."""
+        """Returns ``time.monotonic_ns()`` of the peer."""
         return round(self.monotonic() * 1e9)
 
     def sleep(self, seconds: float) -> None:
-        """It blocks for real, and no virtual time passes. But an app may wait so for its clock."""
+        """Blocks for real. No virtual time passes, but the peer's clock goes forward: an app may be waiting for it."""
         time.sleep(seconds)
         self._spend(seconds)
 
-    def _read(self) -> float:
+    def _read_clock(self) -> float:
+        """Returns the time on the peer's clock, after adding the time that this reading takes."""
         before, self._last_reading = self._last_reading, time.perf_counter()
         self._readings += 1
         if self._readings == 1:
@@ -108,61 +111,67 @@ class TimeAndRandom:
         return self._spend(READING)
 
     def _spend(self, seconds: float) -> float:
-        """Put the peer's clock forward. Returns what it shows then."""
-        ahead = _clocks[self._pump].ahead
+        """Puts the peer's clock forward, and returns the time that it shows then."""
+        ahead = _offsets[self._pump].ahead
         ahead[self._peer] = ahead.get(self._peer, 0.0) + seconds
         return self._now() + ahead[self._peer]
 
 
 class _StandIn:
-    """Takes the place of the function ``name`` of ``module``. It is no function, which would become a method when a
-    class keeps it."""
+    """Takes the place of the function ``name`` of ``module``.
+
+    It is an object, because a function would become a method when a class keeps it."""
 
     def __init__(self, module: ModuleType, name: str) -> None:
         self.module, self.name, self.real = module, name, getattr(module, name)
         update_wrapper(self, self.real)
 
     def __call__(self, *arguments: Any, **named: Any) -> Any:
-        own = _thread.functions
-        if own is None or not own.serves(sys._getframe(1).f_globals.get("__name__", "")):
+        functions = _current_step.functions
+        if functions is None or not functions.serves(sys._getframe(1).f_globals.get("__name__", "")):
             return self.real(*arguments, **named)
-        return getattr(own if self.module is time else own.random, self.name)(*arguments, **named)
+        provider = functions if self.module is time else functions.random
+        return getattr(provider, self.name)(*arguments, **named)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _real, (self.module.__name__, self.name)
 
 
 def _real(module: str, name: str) -> Any:
+    """Returns the function that a pickled stand-in becomes."""
     return getattr(sys.modules[module], name)
 
 
-class _Thread(threading.local):
-    functions: TimeAndRandom | None = None  # of the app that takes a step
+class _CurrentStep(threading.local):
+    functions: TimeAndRandom | None = None  # of the app that takes a step on this thread
 
 
-_thread: Final = _Thread()
+_current_step: Final = _CurrentStep()
 _lock: Final = threading.Lock()
-_steps = 0  # that are running, on all threads
+_running_steps = 0  # on all threads; the stand-ins stay in place while there is one
 _stand_ins: Final = [
     *[_StandIn(time, name) for name in ("time", "time_ns", "monotonic", "monotonic_ns", "sleep")],
     *[_StandIn(random, name) for name in random.__all__ if hasattr(random.Random, name)],
 ]
-_places: Final = [(vars(one.module), one.name, one.real, one) for one in _stand_ins]
+# Looked up once, since each step goes through them twice.
+_places: Final = [(vars(stand_in.module), stand_in.name, stand_in.real, stand_in) for stand_in in _stand_ins]
 
 
-def _acquire() -> None:
-    global _steps
+def _install_stand_ins() -> None:
+    global _running_steps
     with _lock:
-        _steps += 1
-        for names, name, real, stand_in in _places:
-            if names[name] is real:  # a mock of the user's stays
-                names[name] = stand_in
+        _running_steps += 1
+        for namespace, name, real, stand_in in _places:
+            if namespace[name] is real:  # a mock of the user's stays
+                namespace[name] = stand_in
 
 
-def _release() -> None:
-    global _steps
+def _remove_stand_ins() -> None:
+    global _running_steps
     with _lock:
-        _steps -= 1
-        for names, name, real, stand_in in () if _steps else _places:
-            if names[name] is stand_in:
-                names[name] = real
+        _running_steps -= 1
+        if _running_steps:
+            return
+        for namespace, name, real, stand_in in _places:
+            if namespace[name] is stand_in:
+                namespace[name] = real

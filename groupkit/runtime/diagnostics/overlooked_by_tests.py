@@ -1,4 +1,8 @@
-"""What a test has started and never looked at: failed storms, failed tasks, and time that never passed."""
+"""What a test has not looked at: failed storms, failed tasks, violations, and an ``advance`` that was not awaited.
+
+groupkit's code reports to ``oversights`` and ``unread_violations`` at any time. Both collect only while the pytest
+plugin runs a test, which turns what is left into warnings.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +13,8 @@ from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
 
+MOST_WAITS: Final = 10  # earlier calls that ``must_end`` keeps
+
 
 class UnreadErrors:
     """The exceptions that asyncio would only log: of callbacks, and of tasks and gathers that are never awaited."""
@@ -18,7 +24,7 @@ class UnreadErrors:
         self._logged: list[BaseException] = []
 
     def watch(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Collect those of this loop, which groupkit has made."""
+        """Collects the unread exceptions of ``loop``. Only for groupkit's own loops: it replaces two of their hooks."""
         loop.set_task_factory(self._create_task)
         loop.set_exception_handler(self._log)
 
@@ -37,57 +43,63 @@ class UnreadErrors:
         raised = [error for task in self._tasks if (error := asyncio_internals.exception_of(task)) is not None]
         futures: list[asyncio.Future[Any]] = [*self._tasks]
         if raised:  # a gather has read the exception of its task, and holds it
-            futures += [one for one in gc.get_referrers(*raised) if asyncio.isfuture(one)]
-        found = [*[one.exception() for one in futures if asyncio_internals.has_unread_exception(one)], *self._logged]
+            futures += [holder for holder in gc.get_referrers(*raised) if asyncio.isfuture(holder)]
+        unread = [future.exception() for future in futures if asyncio_internals.has_unread_exception(future)]
+        errors = [*unread, *self._logged]
         self._tasks, self._logged = [], []
-        return found
+        return errors
 
 
 class Oversights:
-    """Collects only while the pytest plugin runs a test; tasks and waits only if it has the mark ``seeds``."""
+    """The failed results, failed tasks and unfinished calls that the running test has not looked at.
+
+    It collects only while the pytest plugin runs a test; tasks and calls only if the test has the mark ``seeds``."""
 
     def __init__(self) -> None:
         self.reset()
 
     def reset(self, in_test: bool = False, marked: bool = False) -> None:
-        """A test begins or ends."""
+        """Forgets everything, at the beginning (``in_test``) or the end of a test."""
         self._in_test, self._marked = in_test, marked
-        self._results: dict[int, tuple[object, str]] = {}  # by id
+        self._results: dict[int, tuple[object, str]] = {}  # by id: the unused results of ``failed``, with their texts
         self._unread = UnreadErrors()
-        self._waits: list[tuple[asyncio.Future[None], str]] = []
+        self._waits: list[tuple[asyncio.Future[None], str]] = []  # of ``must_end``, with their calls
         self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # an ordered set
 
     def failed(self, result: object, text: str) -> None:
-        """The test gets a result that says that something failed. Up to its first use, it is of a subclass."""
+        """Notes that the test gets a failed ``result``, such as a storm. ``text`` is the warning if it is never used.
+
+        To notice its first use, the result belongs to a subclass until then."""
         if not self._in_test:
             return
-        kind = type(result)
+        cls = type(result)
 
         def first_use(_: object, name: str) -> Any:
-            object.__setattr__(result, "__class__", kind)
+            object.__setattr__(result, "__class__", cls)
             self._results.pop(id(result), None)
             return getattr(result, name)
 
         self._results[id(result)] = result, text
-        object.__setattr__(result, "__class__", type(kind.__name__, (kind,), {"__getattribute__": first_use}))
+        object.__setattr__(result, "__class__", type(cls.__name__, (cls,), {"__getattribute__": first_use}))
 
     def check_last(self, check: Callable[[], Iterator[str]]) -> None:
-        """Call ``check`` when the test has passed. It raises an error, or yields warnings."""
+        """Calls ``check`` when the test has passed. It raises an error, or yields warnings."""
         if self._in_test:
             self._last_checks[check] = None
 
     def must_end(self, wait: asyncio.Future[None], call: str) -> None:
-        """The test has made a call that is of no use unless it ends."""
+        """Notes that the test has made a ``call`` that is of no use unless ``wait`` ends."""
         if self._marked:
-            self._waits = [*[one for one in self._waits if _dropped(one[0])][:10], (wait, call)]
+            dropped = [(earlier, its_call) for earlier, its_call in self._waits if _is_dropped(earlier)]
+            self._waits = [*dropped[:MOST_WAITS], (wait, call)]
 
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Keep the tasks of this new loop."""
+        """Collects the unread exceptions of the tasks on this new loop."""
         if self._marked:
             self._unread.watch(loop)
 
     def report(self) -> Iterator[str]:
-        """A warning for each oversight. An ``assert`` that failed in a task is raised."""
+        """Yields the texts of the warnings for this test. Raises an ``assert`` that has failed in a task."""
         for check in list(self._last_checks):
             yield from check()
         for error in self._unread.take():
@@ -95,15 +107,15 @@ class Oversights:
                 error.add_note("This failed in a task that the test did not await.")
                 raise error
             yield f"a task raised {error!r}. The test did not notice it: await the task"
-        for _, text in list(self._results.values())[:1]:
+        for _, text in list(self._results.values())[:1]:  # the first is enough
             yield text
         for wait, call in self._waits:
-            if _dropped(wait):
+            if _is_dropped(wait):
                 yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
 
 
-def _dropped(wait: asyncio.Future[None]) -> bool:
-    """Whether it is pending, or has an error that was never raised, and nobody awaits it."""
+def _is_dropped(wait: asyncio.Future[None]) -> bool:
+    """Whether ``wait`` is pending and not awaited, or has an error that was never raised."""
     if not wait.done():
         return not asyncio_internals.callbacks_of(wait)
     error = None if wait.cancelled() else wait.exception()
@@ -114,27 +126,29 @@ oversights: Final = Oversights()
 
 
 class UnreadViolations:
-    """The first violation of each network that nobody has read since, for the pytest plugin."""
+    """The first violation of each network that the running test has not read."""
 
     def __init__(self) -> None:
-        self._first: dict[int, tuple[list[Any], Any]] | None = None  # by the id of its list; None outside of tests
+        # By the id of a network's list of violations: that list, which keeps the id unique, and the first unread one.
+        # None outside of tests.
+        self._first: dict[int, tuple[list[Any], Any]] | None = None
 
     def begin(self) -> None:
-        """A test begins."""
+        """Begins to collect, for a new test."""
         self._first = {}
 
     def added(self, violations: list[Any]) -> None:
-        """The last of these is new."""
+        """Notes that the last of a network's ``violations`` is new."""
         if self._first is not None:
             self._first.setdefault(id(violations), (violations, violations[-1]))
 
     def read(self, violations: list[Any]) -> None:
-        """All of these are known."""
+        """Notes that all of a network's ``violations`` were read."""
         if self._first is not None:
             self._first.pop(id(violations), None)
 
     def end(self) -> list[Any]:
-        """The test ends. Returns what it has not read."""
+        """Stops collecting, and returns the violations that the test has not read."""
         first, self._first = self._first or {}, None
         return [violation for _, violation in first.values()]
 

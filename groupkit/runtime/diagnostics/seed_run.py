@@ -17,9 +17,9 @@ class SeedRun:
     """The run of a marked test with one seed."""
 
     seed: int
-    warned: bool  # with this seed or an earlier one
-    raised: bool = False  # by the test or its fixtures; a failure may be expected (xfail)
-    errors: list[PendingError] = field(default_factory=list)
+    warned: bool  # whether the test has got an ``OversightWarning``, with this seed or an earlier one
+    raised: bool = False  # whether the test or a fixture has raised an error, also an expected one (xfail)
+    errors: list[PendingError] = field(default_factory=list)  # the first that is still pending fails the test
 
 
-running: SeedRun | None = None
+running: SeedRun | None = None  # None outside of tests with the mark ``seeds``

@@ -10,11 +10,13 @@ import asyncio
 import sys
 import traceback
 from types import FrameType
-from typing import Any
+from typing import Any, Final
+
+AWAITED: Final = "f"  # the local variable in which nest-asyncio's ``run_until_complete`` keeps its future
 
 
 def apply(loop: asyncio.AbstractEventLoop) -> None:
-    """Allow nested runs of ``loop``, unless the user has done so."""
+    """Allows nested runs of ``loop``, unless the user has done so."""
     if not can_nest(loop):
         try:
             import nest_asyncio2 as nest
@@ -33,16 +35,18 @@ def can_nest(loop: asyncio.AbstractEventLoop) -> bool:
 
 
 def nested_wait() -> Any:
-    """The future for which nest-asyncio runs the event loop around this call, the innermost one; or None."""
+    """Returns the future for which nest-asyncio runs the event loop around this call, the innermost one; or None."""
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
-    return next((frame.f_locals.get("f") for frame in frames if _is_nested_run(frame)), None)
+    return next((frame.f_locals.get(AWAITED) for frame in frames if _is_nested_run(frame)), None)
 
 
 def called_by_nested_run() -> bool:
-    """Whether nest-asyncio's ``run_until_complete`` has called the caller, with only asyncio in between."""
+    """Whether nest-asyncio's ``run_until_complete`` has called the caller, with only asyncio in between.
+
+    It must still be preparing its future. Once it runs the loop, all callbacks are called by it."""
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe(2)))
-    outside = next((frame for frame in frames if not str(frame.f_globals.get("__name__")).startswith("asyncio")), None)
-    return outside is not None and _is_nested_run(outside) and "f" not in outside.f_locals  # it is not running yet
+    caller = next((frame for frame in frames if not str(frame.f_globals.get("__name__")).startswith("asyncio")), None)
+    return caller is not None and _is_nested_run(caller) and AWAITED not in caller.f_locals
 
 
 def _is_nested_run(frame: FrameType) -> bool:
@@ -56,7 +60,7 @@ _may_hide_tasks = sys.version_info >= (3, 14)
 
 
 def show_tasks() -> None:
-    """If ``nest_asyncio`` has hidden the tasks, let ``asyncio.current_task`` and ``all_tasks`` find them again.
+    """Lets ``asyncio.current_task`` and ``all_tasks`` find the tasks again, if ``nest_asyncio`` has hidden them.
 
     It replaces asyncio's tasks in C by those in Python. From Python 3.14 on, these two functions know only the former,
     so apps, ``run`` and ``asyncio.timeout`` would find no task at all."""

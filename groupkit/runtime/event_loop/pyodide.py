@@ -16,7 +16,7 @@ IN_BROWSER: Final = sys.platform == "emscripten"
 
 @contextmanager
 def suspend_running_loop() -> Iterator[None]:
-    """Let another event loop run in this thread, although one runs already. Its tasks wait meanwhile.
+    """Lets another event loop run in this thread, although one runs already. Its tasks wait meanwhile.
 
     Pyodide's own ``time.sleep`` lets them run, which asyncio does not expect, so the plain one takes its place."""
     sleep, time.sleep = time.sleep, unwrap(time.sleep)
@@ -28,7 +28,7 @@ def suspend_running_loop() -> Iterator[None]:
 
 
 def progress_bar(**options: Any) -> Any:
-    """A progress bar of tqdm. In a browser it has no monitor, which would be a thread."""
+    """Returns a progress bar of tqdm. In a browser it has no monitor, which would be a thread."""
     from tqdm.auto import tqdm
 
     if IN_BROWSER:

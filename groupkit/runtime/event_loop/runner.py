@@ -1,4 +1,8 @@
-"""``groupkit.run``: runs an async function to its end on a new event loop."""
+"""``groupkit.run``: runs an async function to its end on a new event loop.
+
+A thread can run only one loop. Where one runs already, as in a notebook, the new loop gets a ``BackgroundThread``. A
+browser has no threads, so there the running loop is suspended instead (``pyodide.py``).
+"""
 
 from __future__ import annotations
 
@@ -17,24 +21,40 @@ from groupkit.runtime.event_loop import nesting, pyodide
 from groupkit.runtime.event_loop.background_thread import STOP_WITHIN as STOP_WITHIN  # TEMPORARY
 from groupkit.runtime.event_loop.background_thread import BackgroundThread as BackgroundThread
 from groupkit.runtime.event_loop.defaults import default_pace as default_pace  # TEMPORARY
-from groupkit.runtime.event_loop.defaults import default_seed as default_seed  # TEMPORARY
+from groupkit.runtime.event_loop.defaults import default_seed as default_seed
 from groupkit.runtime.event_loop.defaults import in_script as in_script  # TEMPORARY
-from groupkit.runtime.event_loop.defaults import inside_run as inside_run  # TEMPORARY
-from groupkit.runtime.event_loop.defaults import reopening as reopening  # TEMPORARY
+from groupkit.runtime.event_loop.defaults import rerun_networks, run_seed
 from groupkit.runtime.event_loop.sync_waits import run_sync as run_sync  # TEMPORARY
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, catch_interrupts
 
 T = TypeVar("T")
+inside_run, reopening = run_seed, rerun_networks  # TEMPORARY
 
 
 def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int | None = None) -> T:
-    """Run ``async def main(*arguments)`` to its end on an event loop of its own, and return its result.
+    """Runs ``async def main(*arguments)`` to its end on an event loop of its own, and returns its result.
 
-    This works anywhere, also in a running notebook, where it blocks the cell. Inside, networks have pace ``inf`` and
-    this ``seed``, unless they name their own. Its default is 0, or the seed of the test or run around this call. An
-    interrupt (Ctrl-C, the stop button) ends it. A failure that ``main`` has not received, such as that of an app or a
-    violation with ``strict=True``, is raised at the end.
+    This works anywhere, also in a running notebook, where it blocks the cell. Inside, networks have pace ``inf``,
+    unless they name their own. An interrupt (Ctrl-C, the stop button) ends the run. A failure that ``main`` has not
+    received, such as that of an app or a violation with ``strict=True``, is raised at the end.
 
+    Parameters
+    ----------
+    main : async function
+        The function to run. Give the function itself, without brackets.
+    *arguments
+        The arguments for ``main``.
+    seed : int, optional
+        The seed of the networks inside that name none. By default it is the seed of the test or run around this call,
+        or else 0.
+
+    Returns
+    -------
+    object
+        The result of ``main``.
+
+    Examples
+    --------
     >>> async def main(peers):
     ...     return await Cluster(peers).when().leader_elected()
     >>> run(main, 3, seed=7)
@@ -52,7 +72,7 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
     nesting.show_tasks()
     with _less_garbage_collection(), pending_errors() as errors:
         context = copy_context()
-        context.run(inside_run.set, default_seed() if seed is None else seed)
+        context.run(run_seed.set, default_seed() if seed is None else seed)
         result = _run_on_thread(main, context) if needs_thread() else run_here(main, context)
     raise_first(errors)
     return result
@@ -64,7 +84,7 @@ def needs_thread() -> bool:
 
 
 def run_here(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
-    """Run ``main()`` to its end on a new event loop in this thread."""
+    """Runs ``main()`` to its end on a new event loop in this thread, and returns its result."""
     if pyodide.IN_BROWSER:
         with pyodide.suspend_running_loop(), asyncio.Runner(loop_factory=asyncio_internals.InnerLoop) as runner:
             return runner.run(_as_main_task(main), context=context)
@@ -75,6 +95,7 @@ def run_here(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
 
 
 async def _as_main_task(main: Callable[[], Coroutine[Any, Any, T]]) -> T:
+    """Awaits ``main()`` in a task that counts as a main task, see ``pending_errors.py``."""
     coroutine = main()
     if not asyncio.iscoroutine(coroutine):
         raise ValueError(f"run takes a function made by 'async def', not one that returns {coroutine!r}")
@@ -83,21 +104,24 @@ async def _as_main_task(main: Callable[[], Coroutine[Any, Any, T]]) -> T:
 
 
 def _run_on_thread(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
-    """A thread that runs a loop cannot run a second one. Interrupts reach this thread, and are passed on."""
+    """Runs ``main()`` on a new thread, and blocks until it has ended. Interrupts of this thread are passed on."""
     results: list[T] = []
 
     async def cancellable(thread: BackgroundThread) -> T:
-        thread.begun()
+        thread.register_task()
         return await main()
 
-    thread = BackgroundThread(lambda thread: results.append(run_here(lambda: cancellable(thread), context)), "run")
+    def work(thread: BackgroundThread) -> None:
+        results.append(run_here(lambda: cancellable(thread), context))
+
+    thread = BackgroundThread(work, "run")
     try:
-        with catch_interrupts() as caught:
+        with catch_interrupts() as interrupts:
             thread.start()
             while not thread.over(CHECK_EVERY):
-                caught.check()
+                interrupts.check()
     except KeyboardInterrupt:
-        thread.interrupted()
+        thread.pass_on_interrupt()
         raise
     if thread.failure is not None:
         raise thread.failure
@@ -106,10 +130,11 @@ def _run_on_thread(main: Callable[[], Coroutine[Any, Any, T]], context: Context)
 
 @contextmanager
 def _less_garbage_collection() -> Iterator[None]:
-    """Collect after 10,000 new objects instead of 700: a run keeps most of its objects, and few are in cycles."""
+    """Collects after 10,000 new objects instead of 700: a run keeps most of its objects, and few are in cycles."""
     before = gc.get_threshold()
-    if before[0]:
-        gc.set_threshold(max(before[0], 10_000), *before[1:])
+    youngest, *older = before
+    if youngest:  # 0 means that the user has switched collection off
+        gc.set_threshold(max(youngest, 10_000), *older)
     try:
         yield
     finally:

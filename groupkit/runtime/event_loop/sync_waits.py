@@ -1,4 +1,8 @@
-"""``run_sync``: waits for a future from synchronous code."""
+"""``groupkit.run_sync``: waits for a future from synchronous code.
+
+It runs an event loop until the future is done. Unlike ``groupkit.run``, it uses the loop that the network is on
+already. If that loop is running, nest-asyncio lets it run a second time, inside the current callback.
+"""
 
 from __future__ import annotations
 
@@ -14,21 +18,24 @@ from groupkit.runtime.notebook.interrupts import catch_interrupts
 
 T = TypeVar("T")
 
-sync_waits: Final[dict[asyncio.AbstractEventLoop, list[SyncWait[Any]]]] = {}  # nested ones: the innermost is the last
-_own_loop: asyncio.AbstractEventLoop | None = None
+# The calls of ``run_sync`` that are under way on each loop. The innermost of nested calls is the last.
+sync_waits: Final[dict[asyncio.AbstractEventLoop, list[SyncWait[Any]]]] = {}
+_fallback_loop: asyncio.AbstractEventLoop | None = None
 
 
 class SyncWait(Generic[T]):
-    """One call of ``run_sync``. ``caller_runs``: the code around that call is running, so the world must not."""
+    """One call of ``run_sync``."""
 
     __slots__ = ("_awaitable", "caller_runs")
 
     def __init__(self, awaitable: Awaitable[T]) -> None:
         self._awaitable = awaitable
+        # False only while the awaitable is awaited. Before and after that, the pump runs no event: the caller has to
+        # continue at the virtual time of the result.
         self.caller_runs = True
 
-    def on(self, loop: asyncio.AbstractEventLoop) -> T:
-        """Run ``loop`` until the result is there. Nested waits end in the reverse order of their beginning."""
+    def run_on(self, loop: asyncio.AbstractEventLoop) -> T:
+        """Runs ``loop`` until the result is there, and returns it."""
         waits = sync_waits.setdefault(loop, [])
         task = loop.create_task(self._wait())
         main_tasks.add(task)
@@ -36,7 +43,7 @@ class SyncWait(Generic[T]):
         try:
             return loop.run_until_complete(task)
         except BaseException:
-            task.cancel()  # after an interrupt nobody waits: at pace inf, virtual time would go on for nobody
+            task.cancel()  # after an interrupt, it would keep virtual time going at pace inf
             raise
         finally:
             waits.remove(self)
@@ -51,23 +58,30 @@ class SyncWait(Generic[T]):
             self.caller_runs = True
 
 
-def own_loop() -> asyncio.AbstractEventLoop:
-    """groupkit's event loop for code without one. It runs only during ``run_sync``."""
-    global _own_loop
-    if _own_loop is None or _own_loop.is_closed():
-        _own_loop = asyncio.new_event_loop()
-        atexit.register(_own_loop.close)  # or Python would warn that it was not closed
-    return _own_loop
+def fallback_loop() -> asyncio.AbstractEventLoop:
+    """Returns groupkit's event loop for code that has none. It runs only during ``run_sync``."""
+    global _fallback_loop
+    if _fallback_loop is None or _fallback_loop.is_closed():
+        _fallback_loop = asyncio.new_event_loop()
+        atexit.register(_fallback_loop.close)  # or Python would warn that it was not closed
+    return _fallback_loop
 
 
 def run_sync(awaitable: Awaitable[T]) -> T:
-    """Wait for ``awaitable`` from synchronous code, and return its result.
+    """Waits for ``awaitable`` from synchronous code, and returns its result.
 
     Where no event loop runs, groupkit's own one is used. Where one runs (in a callback, in ``%timeit``), a second wait
     is nested inside it with nest-asyncio, which is applied at the first such call and cannot be undone; nested waits
     end in the reverse order of their beginning. In a cell, ``await`` is better. Not possible under uvloop and in the
     browser.
 
+    Parameters
+    ----------
+    awaitable : future or coroutine
+        What ``await`` would be given, such as ``group.execute(command)``.
+
+    Examples
+    --------
     >>> run_sync(Cluster(3, seed=7).when().leader_elected())
     PeerId('a')
     """
@@ -77,8 +91,9 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     wait = SyncWait(awaitable)
     loop = asyncio_internals.running_loop()
     if loop is None:
-        futures = awaitable.get_loop() if asyncio.isfuture(awaitable) else None  # IPython's, between cells
-        return wait.on(own_loop() if futures is None or futures.is_closed() else futures)
+        # A future may have a loop that does not run now, such as IPython's between two cells.
+        future_loop = awaitable.get_loop() if asyncio.isfuture(awaitable) else None
+        return wait.run_on(fallback_loop() if future_loop is None or future_loop.is_closed() else future_loop)
     if pyodide.IN_BROWSER:
         raise RuntimeError("run_sync cannot wait inside a browser: use await instead")
     if type(loop).__module__.split(".")[0] == "uvloop":
@@ -87,7 +102,7 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     due = asyncio_internals.due_count(loop) or 0
     try:
         with catch_interrupts(0):  # the handler of a cell with an await would cancel that cell, which cannot end yet
-            return wait.on(loop)
+            return wait.run_on(loop)
     finally:
         # At the first call, the loop's current iteration began before nest-asyncio was applied. It is going to take
         # ``due`` handles out of its queue, but the nested wait has taken them already.

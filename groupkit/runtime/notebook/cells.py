@@ -1,4 +1,12 @@
-"""The cells of a notebook: which one this code belongs to, what it made before, and what it waits for."""
+"""The cells of a notebook: which one this code belongs to, what it made before, and what it waits for.
+
+The kernel handles each execution of a cell as a request. IPython's shell gives the request that belongs to the current
+context (``get_parent``), and shows output below the cell of that request. The three parts of this file answer:
+
+- Which cell does this code belong to (``Cell``)? Output appears below it, and its next execution ends its simulations.
+- Is a cell running now (``RunningCell``)? Tasks and the simulation also run between cells.
+- Which futures keep that cell from ending (``waits_of_cell``)? Only these get a hint, or the failure of an app.
+"""
 
 from __future__ import annotations
 
@@ -13,38 +21,41 @@ from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from groupkit.runtime.apps.context import current_app, outside_apps
 from groupkit.runtime.asyncio_internals import (
     awaited_by,
     awaited_functions,
     callbacks_of,
-    combines,
+    combines_futures,
     is_task,
     parts_of,
     task_of,
 )
 from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.event_loop.nesting import nested_wait
-from groupkit.runtime.futures import current_app, outside_apps
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait
     from groupkit.runtime.pump import Pump
 
-RUNS_CELL: Final = "run_cell_async"  # the function of IPython
+RUNS_CELL: Final = "run_cell_async"  # the function of IPython that runs a cell
+
+
+# -- the cell that code belongs to
 
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """One execution of a cell. ``id`` is the same when it runs again, or "" if the front end names no cells."""
+    """One execution of a notebook cell."""
 
-    id: str
+    id: str  # the same when the cell runs again; "" if the front end names no cells
     code: str
-    execution: str
-    context: Context
+    execution: str  # the id of the request, which is another one each time
+    context: Context  # what is printed in it appears below the cell
 
     def run(self, function: Callable[..., object], *arguments: Any) -> None:
-        """Call ``function``, whose output appears below this cell."""
+        """Calls ``function``, whose output appears below this cell."""
         self.context.copy().run(function, *arguments)
 
     def repeats(self, earlier: Cell) -> bool:
@@ -58,63 +69,66 @@ class Closable(Protocol):
     def end(self, why: str) -> None: ...
 
 
-_widgets: weakref.WeakKeyDictionary[Any, Cell] = weakref.WeakKeyDictionary()  # comm -> the cell that made it
-_made_by: dict[str, tuple[str, weakref.WeakSet[Closable]]] = {}  # cell -> its last execution, the simulations it began
-_callback: ContextVar[Cell | None] = ContextVar("groupkit_callback", default=None)
+_cells_of_widgets: weakref.WeakKeyDictionary[Any, Cell] = weakref.WeakKeyDictionary()  # by comm
+# By the id of a cell: its last execution, and the simulations that this has begun.
+_made_by: dict[str, tuple[str, weakref.WeakSet[Closable]]] = {}
+# Inside the callback of a widget: the cell that made the widget. It takes the place of the kernel's request.
+_callback_cell: ContextVar[Cell | None] = ContextVar("groupkit_callback", default=None)
 
 
 def current_cell() -> Cell:
-    """The cell whose code runs; in the callback of a widget, the cell that made this widget.
+    """Returns the cell whose code runs; in the callback of a widget, the cell that made this widget.
 
     JupyterLab and VS Code name it in ``cellId``, Colab in ``colab.cell_id``. Outside Jupyter all its texts are ""."""
-    if (cell := _callback.get()) is not None:
+    if (cell := _callback_cell.get()) is not None:
         return cell
     request = getattr(jupyter_shell(), "get_parent", dict[str, Any])() or {}
-    header, about, content = (request.get(part) or {} for part in ("header", "metadata", "content"))
-    id = about.get("cellId") or (about.get("colab") or {}).get("cell_id") or ""
-    return Cell(id, content.get("code", ""), header.get("msg_id", ""), outside_apps(copy_context))
+    header, metadata, content = (request.get(part) or {} for part in ("header", "metadata", "content"))
+    cell_id = metadata.get("cellId") or (metadata.get("colab") or {}).get("cell_id") or ""
+    return Cell(cell_id, content.get("code", ""), header.get("msg_id", ""), outside_apps(copy_context))
 
 
 def note_widget(comm: Any) -> None:
-    """The widget of ``comm`` is being made."""
-    _widgets[comm] = current_cell()
+    """Notes that the current cell makes the widget of ``comm``."""
+    _cells_of_widgets[comm] = current_cell()
 
 
 def cell_of(comm: Any) -> Cell:
-    """The cell that made the widget of ``comm``, or else the current one."""
-    return _widgets[comm] if comm in _widgets else current_cell()
+    """Returns the cell that made the widget of ``comm``, or else the current one."""
+    return _cells_of_widgets[comm] if comm in _cells_of_widgets else current_cell()
 
 
 @contextmanager
 def callback_of(comm: Any) -> Iterator[Cell]:
-    """Inside, the callbacks of this widget run."""
-    token = _callback.set(cell_of(comm))
+    """Surrounds the callbacks of the widget of ``comm``: inside, the cell that made it is the current cell."""
+    token = _callback_cell.set(cell_of(comm))
     try:
         yield current_cell()
     finally:
-        _callback.reset(token)
+        _callback_cell.reset(token)
 
 
 @contextmanager
 def outside_cells() -> Iterator[None]:
-    """Simulations that begin inside belong to no cell: it does not end them that a cell runs again."""
-    token = _callback.set(Cell("", "", "", outside_apps(copy_context)))
+    """Lets the simulations that begin inside the block belong to no cell, so no new execution ends them."""
+    token = _callback_cell.set(Cell("", "", "", outside_apps(copy_context)))
     try:
         yield
     finally:
-        _callback.reset(token)
+        _callback_cell.reset(token)
 
 
 def close_former(run: Closable) -> None:
-    """End the simulations that an earlier execution of the current cell began, and remember ``run`` as begun by it."""
+    """Ends the simulations that an earlier execution of the current cell began, and notes that it begins ``run``."""
     if jupyter_shell() is None or not (cell := current_cell()).id:
         return
     execution, runs = _made_by.setdefault(cell.id, (cell.execution, weakref.WeakSet()))
-    if execution != cell.execution and _callback.get() is None:  # a widget may be left from an earlier execution
+    if execution != cell.execution and _callback_cell.get() is None:  # a widget may be left from an earlier execution
         for former in list(runs):
             former.end("the cell that made it was run again")
-        _made_by[cell.id] = cell.execution, weakref.WeakSet()
-    _made_by[cell.id][1].add(run)
+        runs = weakref.WeakSet()
+        _made_by[cell.id] = cell.execution, runs
+    runs.add(run)
 
 
 # -- the cell that runs now
@@ -127,12 +141,13 @@ class RunningCell:
     at_end: dict[Callable[[], None], None] = field(default_factory=dict)
 
 
-_running: RunningCell | None = None
-_begun_by: ContextVar[RunningCell | None] = ContextVar("groupkit_cell", default=None)  # tasks inherit it
+_running: RunningCell | None = None  # None between cells
+# The cell that has begun this code. A task inherits it, and keeps it after the end of that cell.
+_begun_by: ContextVar[RunningCell | None] = ContextVar("groupkit_cell", default=None)
 
 
 def follow_cells(shell: Any) -> None:
-    """From now on, note when the cells of this IPython shell begin and end. Twice is harmless."""
+    """Notes from now on when the cells of this IPython shell begin and end. A second call does no harm."""
     shell.events.register("pre_run_cell", _cell_begins)
     shell.events.register("post_run_cell", _cell_ends)
     if called_by_cell():
@@ -160,24 +175,26 @@ def _cell_ends(_: object) -> None:
 
 
 def running_cell() -> RunningCell | None:
-    """The cell that has begun and has not ended, if any. It may be awaiting something."""
+    """Returns the cell that has begun and has not ended, if any. It may be awaiting something."""
     return _running
 
 
 def calling_cell() -> RunningCell | None:
-    """The running cell, if the caller is its code or a task that it has started.
+    """Returns the running cell, if the caller is its code or a task that it has started.
 
     None in scripts, apps and the callbacks of widgets, and in tasks that are left from earlier cells."""
     if _running is None or _begun_by.get() is not _running:
         return None
-    return None if in_script() or current_app.get() is not None or _callback.get() is not None else _running
+    if in_script() or current_app.get() is not None or _callback_cell.get() is not None:
+        return None
+    return _running
 
 
 # -- what a cell waits for
 
 
 def waits_of_cell(pump: Pump) -> tuple[list[Wait[Any]], Context]:
-    """The futures that keep the running cell from ending, and the context in which output appears below that cell.
+    """Returns the futures that keep the running cell from ending, and a context that prints below that cell.
 
     Those of tasks in the background are left out. Outside Jupyter there are no cells, and all futures count."""
     waits, shell = list(pump.awaited), jupyter_shell()
@@ -187,35 +204,35 @@ def waits_of_cell(pump: Pump) -> tuple[list[Wait[Any]], Context]:
         blocking = parts_of(nested)
     else:
         blocking = [task for task in asyncio.all_tasks(pump.loop) if RUNS_CELL in awaited_functions(task.get_coro())]
-    found: list[Wait[Any]] = []
+    cell_waits: list[Wait[Any]] = []
     below_cell = copy_context()
-    for part in blocking:
-        if (context := _context_of(part)) is not None:
-            cell, below_cell = _request(shell, context), context.copy()
-            found += [wait for wait in waits if wait is part or _holds_up(wait, part, shell, cell)]
-    return list(dict.fromkeys(found)), below_cell
+    for blocker in blocking:
+        if (context := _context_of(blocker)) is not None:
+            request, below_cell = _request_of(shell, context), context.copy()
+            cell_waits += [wait for wait in waits if wait is blocker or _holds_up(wait, blocker, shell, request)]
+    return list(dict.fromkeys(cell_waits)), below_cell
 
 
 def _context_of(future: Any) -> Context | None:
-    """The context of a task that awaits something; for another future, that of the code which waits for it."""
+    """Returns the context of a task that awaits something; for another future, that of the code which waits for it."""
     if not is_task(future):
         return next((context for _, context in callbacks_of(future)), None)
     callbacks = [] if awaited_by(future) is None else callbacks_of(awaited_by(future))
     return next((context for call, context in callbacks if task_of(call) is future), None)
 
 
-def _holds_up(future: Any, task: asyncio.Task[Any], shell: Any, cell: object) -> bool:
-    """Whether ``task``, which runs the request ``cell``, awaits ``future``: directly, or through other tasks."""
+def _holds_up(future: Any, task: asyncio.Task[Any], shell: Any, request: object) -> bool:
+    """Whether ``task``, which runs the cell of ``request``, awaits ``future``: directly, or through other tasks."""
     for call, context in callbacks_of(future):
         waiting = task_of(call)
         if waiting is not None:
-            if waiting is task or _holds_up(waiting, task, shell, cell):
+            if waiting is task or _holds_up(waiting, task, shell, request):
                 return True
-        elif combines(call) and _request(shell, context) == cell:  # gather and the like show only their context
+        elif combines_futures(call) and _request_of(shell, context) == request:  # gather shows only its context
             return True
     return False
 
 
-def _request(shell: Any, context: Context) -> object:
-    """The message that made the kernel run the code of ``context``."""
+def _request_of(shell: Any, context: Context) -> object:
+    """Returns the header of the message that made the kernel run the code of ``context``."""
     return context.copy().run(getattr(shell, "get_parent", dict[str, Any])).get("header")

@@ -1,4 +1,9 @@
-"""Interrupts (Ctrl-C, the notebook's stop button), and whether this code runs in a notebook."""
+"""Interrupts (Ctrl-C, the notebook's stop button), and whether this code runs in a notebook.
+
+While a cell awaits, an interrupt only cancels the cell's task, which takes effect at its next ``await``. That is not
+enough where the event loop is blocked: ``catch_interrupts`` is for calls that wait for a thread or a process, and
+``StopButton`` for a user's code that never returns inside a simulated event.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,7 @@ from types import FrameType
 from typing import Any
 
 CHECK_EVERY = 0.05  # seconds of wall time between two checks for an interrupt
-_PACKAGE = os.path.dirname(os.path.dirname(os.path.dirname(__file__)))
+_PACKAGE = os.path.dirname(os.path.dirname(os.path.dirname(__file__)))  # the folder groupkit/
 _log = logging.getLogger("groupkit")
 
 
@@ -28,20 +33,20 @@ class Interrupts:
         self._ignored = ignored
 
     def handle(self, number: int, frame: FrameType | None) -> None:
-        """The signal handler."""
+        """Handles SIGINT: counts it, and raises ``KeyboardInterrupt`` unless it is among the ignored ones."""
         self.count += 1
         if self.count > self._ignored:
             raise KeyboardInterrupt
 
     def check(self) -> None:
-        """Raise ``KeyboardInterrupt`` if there was an interrupt."""
+        """Raises ``KeyboardInterrupt`` if there was an interrupt."""
         if self.count:
             raise KeyboardInterrupt
 
 
 @contextmanager
 def catch_interrupts(ignored: int = 1) -> Iterator[Interrupts]:
-    """Handle interrupts in a call that blocks a running event loop.
+    """Handles interrupts in a call that blocks a running event loop.
 
     ``asyncio.run``, and a cell with an ``await`` in it, install a handler that only informs the event loop; while the
     loop is blocked, that has no effect. Where the signal is ignored or has its default handler, nothing changes.
@@ -81,20 +86,20 @@ class StopButton:
     its clock is paused by ``pause``, or the ``apply`` of the next peer would not return either.
     """
 
-    __slots__ = ("_before", "_pause", "_presses", "_stopping")
+    __slots__ = ("_previous_handler", "_pause", "_presses", "_stopping")
 
     def __init__(self, pause: Callable[[], None]) -> None:
-        self._before: Any = None
+        self._previous_handler: Any = None  # of SIGINT, from before this turn
         self._pause = pause
-        self._presses = 0
-        self._stopping = False
+        self._presses = 0  # during this turn
+        self._stopping = False  # True while a stopped turn is cleaned up; further presses are ignored then
 
     def during(self, turn: Callable[[], None], stopped: Callable[[], None]) -> None:
-        """Call ``turn()``. If the button ends it, pause the clock and call ``stopped()``."""
+        """Calls ``turn()``. If the button ends it, pauses the clock and calls ``stopped()``."""
         if threading.current_thread() is not threading.main_thread():
             turn()
             return
-        self._presses, self._stopping, self._before = 0, False, signal.signal(signal.SIGINT, self.pressed)
+        self._presses, self._stopping, self._previous_handler = 0, False, signal.signal(signal.SIGINT, self.pressed)
         try:
             turn()
         except Stopped as where:
@@ -108,21 +113,21 @@ class StopButton:
                 str(where),  # a log that keeps the error itself would keep everything in its traceback
             )
         finally:
-            signal.signal(signal.SIGINT, self._before)
+            signal.signal(signal.SIGINT, self._previous_handler)
 
     def pressed(self, number: int, frame: FrameType | None) -> None:
-        """The signal handler. The first press is passed on to the kernel, which cancels the cell."""
+        """Handles SIGINT. The first press is passed on to the kernel, which cancels the cell."""
         if self._stopping:
             return
         self._presses += 1
         if self._presses > 1 and (where := _users_function(frame)):
             raise Stopped(where)
-        if callable(self._before):
-            self._before(number, frame)
+        if callable(self._previous_handler):
+            self._previous_handler(number, frame)
 
 
 def _users_function(frame: FrameType | None) -> str:
-    """The outermost function outside groupkit that the simulation has called; "" if there is none."""
+    """Returns the name of the user's function that groupkit has called on the way to ``frame``, or ""."""
     called = ""
     while frame is not None:
         if frame.f_code.co_filename.startswith(_PACKAGE):
@@ -132,16 +137,18 @@ def _users_function(frame: FrameType | None) -> str:
 
 
 def stop_button_for(machine: object, pause: Callable[[], None]) -> StopButton | None:
-    """A ``StopButton`` in a notebook, if ``machine`` is the user's own: it costs about 8 µs a turn."""
-    own = not type(machine).__module__.startswith("groupkit.")
-    return StopButton(pause) if own and in_notebook() else None
+    """Returns a ``StopButton`` in a notebook, if ``machine`` is the user's own.
+
+    Otherwise it returns None, since a button costs about 8 µs a turn."""
+    is_users = not type(machine).__module__.startswith("groupkit.")
+    return StopButton(pause) if is_users and in_notebook() else None
 
 
 # -- notebooks
 
 
 def jupyter_shell() -> Any:
-    """IPython's shell in a Jupyter kernel, otherwise None."""
+    """Returns IPython's shell in a Jupyter kernel, otherwise None."""
     ipython = sys.modules.get("IPython")  # not imported here: without it there is no notebook
     shell = ipython.get_ipython() if ipython is not None else None
     return shell if shell is not None and hasattr(shell, "kernel") else None

@@ -1,7 +1,29 @@
 """Adapts ipykernel, so that the callbacks of ipywidgets run on the event loop of the cells, also while a cell awaits.
 
-This file has all private names of ipykernel and of matplotlib's backends that groupkit uses. A kernel that lacks
-one of them stays as it is.
+How it works
+------------
+The page sends the kernel an ``execute_request`` for a cell, and a ``comm_msg`` for a click or the move of a slider. The
+kernel publishes the status "busy" before it handles a message, and "idle" after it. Output appears at the message that
+is the kernel's current *parent*. While a cell awaits, this goes wrong in ways that depend on the version:
+
+- ipykernel 6 holds the click back until the cell has ended. ``_Kernel6`` takes the messages of widgets before they
+  enter the kernel's queue, and handles them at once.
+- From 7.4 on, the click arrives at once. But after a widget's first answer, its messages may go to a *subshell*, which
+  is another thread. ``_Kernel7`` keeps them on the shell that made the widget.
+- That kernel also publishes no "idle" for the message, and a slider sends its next value only after that.
+  ``_Adapter.confirm`` publishes it.
+
+In both versions, ``_Adapter.handle`` surrounds the callbacks: the stop button can end them, and they do not take the
+figures of the cell that awaits.
+
+What always holds
+-----------------
+- A kernel is adapted completely or not at all. The constructors only look private names up, and ``install`` replaces
+  them. A kernel that lacks one stays as it is, and so do ipykernel 7.0 to 7.3.
+- While a cell runs, "busy" follows each "idle" that the adapter adds, so the page never shows an idle kernel then.
+- Messages on a subshell are handled by the kernel's own code.
+
+This file has all private names of ipykernel and of matplotlib's backends that groupkit uses.
 """
 
 from __future__ import annotations
@@ -18,20 +40,22 @@ from typing import Any, Final
 from groupkit.runtime.notebook.cells import called_by_cell
 
 SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # the environment variable; "0" switches all of this off
-Message = dict[str, Any]
+Message = dict[str, Any]  # of the Jupyter protocol
+OnOpen = Callable[[Any], None]  # gets the comm of a widget
+AroundCallbacks = Callable[[Any], AbstractContextManager[None]]  # gets the comm of a widget, too
 
 
-def adapt(kernel: Any, opened: Callable[[Any], None], around: Callable[[Any], AbstractContextManager[None]]) -> None:
-    """Adapt ipykernel 6, or 7 from 7.4 on. Twice is harmless.
+def adapt(kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> None:
+    """Adapts ipykernel 6, or 7 from 7.4 on. A second call changes nothing.
 
-    From now on ``opened(comm)`` is called for each widget, and its callbacks run inside ``around(comm)``."""
-    major = getattr(sys.modules.get("ipykernel"), "version_info", (0,))[0]
-    kind = {6: _Kernel6, 7: _Kernel7}.get(major)
-    if kind is None or is_adapted(kernel) or os.environ.get(SWITCH) == "0":
+    From now on ``on_open(comm)`` is called for each widget, and its callbacks run inside ``around_callbacks(comm)``."""
+    major, *_ = getattr(sys.modules.get("ipykernel"), "version_info", (0,))
+    adapter_class = {6: _Kernel6, 7: _Kernel7}.get(major)
+    if adapter_class is None or is_adapted(kernel) or os.environ.get(SWITCH) == "0":
         return
     try:
-        adapter = kind(kernel, opened, around)
-    except (AttributeError, KeyError):
+        adapter = adapter_class(kernel, on_open, around_callbacks)
+    except (AttributeError, KeyError):  # a private name is missing
         return
     adapter.install()
     kernel._groupkit_adapted = True
@@ -43,65 +67,73 @@ def is_adapted(kernel: Any) -> bool:
 
 
 class _Adapter:
-    """What both versions need. The constructor only looks names up; ``install`` changes the kernel."""
+    """The changes that both versions of ipykernel need. Each ``_usual_`` attribute is a function that it replaces."""
 
-    def __init__(
-        self, kernel: Any, opened: Callable[[Any], None], around: Callable[[Any], AbstractContextManager[None]]
-    ) -> None:
-        self.kernel, self._opened, self._around = kernel, opened, around
-        self.comms, self._usual_register = kernel.comm_manager.comms, kernel.comm_manager.register_comm
-        self._usual_handle, self._usual_publish = kernel.shell_handlers["comm_msg"], kernel._publish_status
-        self.cell: Message | None = kernel.get_parent("shell") if called_by_cell() else None  # its request
-        self.confirmed: Message | None = None  # the last message that was answered with "idle"
+    def __init__(self, kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> None:
+        self.kernel = kernel
+        self._on_open = on_open
+        self._around_callbacks = around_callbacks
+        self.comms = kernel.comm_manager.comms  # the kernel's own table, by id; each widget has one comm
+        self._usual_register = kernel.comm_manager.register_comm
+        self._usual_handle = kernel.shell_handlers["comm_msg"]
+        self._usual_publish = kernel._publish_status
+        # The request of the cell that runs on the main shell; None between cells. At first, the cell of the import.
+        self.cell_request: Message | None = kernel.get_parent("shell") if called_by_cell() else None
+        # The last message, other than that of a cell, that was answered with "idle". It needs no second answer.
+        self.confirmed: Message | None = None
 
     def install(self) -> None:
+        """Replaces the functions of the kernel."""
         for comm in filter(_is_widget, self.comms.values()):
-            self._opened(comm)
+            self._on_open(comm)
         self.kernel.comm_manager.register_comm = self._register
-        self.kernel.shell_handlers["comm_msg"], self.kernel._publish_status = self.handle, self.publish
+        self.kernel.shell_handlers["comm_msg"] = self.handle
+        self.kernel._publish_status = self.publish
 
     def _register(self, comm: Any) -> Any:
+        """Registers a new comm. For a widget, also notes which cell and which shell make it."""
         if _is_widget(comm):
-            self._opened(comm)
+            self._on_open(comm)
             comm._groupkit_subshell = None if _on_main_thread() else self._subshell()
         return self._usual_register(comm)
 
     def _subshell(self) -> str | None:
-        """The subshell whose request is being handled; None for the main shell."""
+        """Returns the subshell whose request is being handled; None for the main shell."""
         return (self.kernel.get_parent("shell").get("header") or {}).get("subshell_id")
 
     def handle(self, stream: Any, sender: Any, message: Message) -> Any:
-        """Run the callbacks for one message."""
+        """Runs the callbacks for one ``comm_msg``."""
         if not _on_main_thread():
             return self._usual_handle(stream, sender, message)
         comm = self.comms.get(message["content"].get("comm_id"))
-        with _inline_figures_set_aside(), _ipympl_figures_set_aside(), _stoppable(), self._around(comm):
+        with _inline_figures_set_aside(), _ipympl_figures_set_aside(), _stoppable(), self._around_callbacks(comm):
             return self._usual_handle(stream, sender, message)
 
     def publish(self, status: str, channel: str, parent: Message | None = None) -> None:
-        """Tell the page "busy" or "idle", and note which cell runs."""
+        """Publishes the status "busy" or "idle" for a message, and notes which cell runs."""
         self._usual_publish(status, channel, parent)
         if channel == "shell" and _on_main_thread():
             message = parent or self.kernel.get_parent("shell")
             if message.get("msg_type") == "execute_request":
-                self.cell = message if status == "busy" else None
+                self.cell_request = message if status == "busy" else None
             elif status == "idle":
                 self.confirmed = message
 
     def confirm(self, message: Message) -> None:
-        """A slider sends its next value only after "idle". The page shows the last status, so "busy" follows."""
+        """Publishes "idle" for ``message``. The page shows the last status, so "busy" follows while a cell runs."""
         self.publish("idle", "shell", message)
-        if self.cell is not None:
-            self.publish("busy", "shell", self.cell)
+        if self.cell_request is not None:
+            self.publish("busy", "shell", self.cell_request)
 
 
 class _Kernel7(_Adapter):
-    """ipykernel 7.4 moves a widget to another thread after its first answer, and confirms nothing during a cell."""
+    """Adapts ipykernel 7.4 and later: keeps a widget on the shell that made it, and confirms messages during a cell."""
 
     def __init__(self, kernel: Any, *hooks: Any) -> None:
         super().__init__(kernel, *hooks)
         self._comm_class = sys.modules["ipykernel.comm.comm"].BaseComm
-        self._usual_route, self._usual_dispatch = self._comm_class._reply_subshell_for, kernel.dispatch_shell
+        self._usual_route = self._comm_class._reply_subshell_for  # chooses the shell for the next message of a comm
+        self._usual_dispatch = kernel.dispatch_shell
 
     def install(self) -> None:
         def route(comm: Any, *arguments: Any, **options: Any) -> Any:
@@ -109,15 +141,17 @@ class _Kernel7(_Adapter):
             return self._home_of(comm) if _is_widget(comm) else subshell
 
         super().install()
-        self._comm_class._reply_subshell_for, self.kernel.dispatch_shell = route, self._dispatch
+        self._comm_class._reply_subshell_for = route
+        self.kernel.dispatch_shell = self._dispatch
 
     def _home_of(self, comm: Any) -> str | None:
-        """The subshell that made this widget, while it exists. None: the main shell."""
+        """Returns the subshell that made this widget, while it exists; otherwise None, for the main shell."""
         subshell = getattr(comm, "_groupkit_subshell", None)
         exists = subshell is not None and subshell in self.kernel.shell_channel_thread.manager.list_subshell()
         return subshell if exists else None
 
     async def _dispatch(self, *arguments: Any, **options: Any) -> None:
+        """Handles any message as usual, and confirms a ``comm_msg`` that has arrived during a cell."""
         await self._usual_dispatch(*arguments, **options)
         if options.get("concurrent") and _on_main_thread():
             message = self.kernel.get_parent("shell")
@@ -126,18 +160,22 @@ class _Kernel7(_Adapter):
 
 
 class _Kernel6(_Adapter):
-    """ipykernel 6 puts all messages into one queue, whose next one waits for the end of the cell."""
+    """Adapts ipykernel 6: lets the messages of widgets pass the queue in which all others wait for the cell's end."""
 
     def __init__(self, kernel: Any, *hooks: Any) -> None:
         super().__init__(kernel, *hooks)
-        self._session, self._senders, self._loop = kernel.session, kernel._parent_ident, kernel.io_loop
-        self._on_receive, self._enqueue = kernel.shell_stream.on_recv, kernel.schedule_dispatch
+        self._session = kernel.session  # unpacks messages
+        self._senders = kernel._parent_ident  # by channel: the sender of the current parent
+        self._loop = kernel.io_loop
+        self._on_receive = kernel.shell_stream.on_recv  # sets the function that gets each message from the socket
+        self._enqueue = kernel.schedule_dispatch
 
     def install(self) -> None:
         super().install()
         self._on_receive(self._receive, copy=False)
 
     def _receive(self, parts: list[Any]) -> None:
+        """Gets each message of the shell channel, as the raw parts in which it has arrived."""
         if self._is_for_widget(parts):
             copy_context().run(self._handle_at_once, parts)
         else:
@@ -151,18 +189,20 @@ class _Kernel6(_Adapter):
         return False
 
     def _handle_at_once(self, parts: list[Any]) -> None:
+        """Handles the message of a widget as the kernel would, then makes the former parent current again."""
         kernel = self.kernel
         sender, rest = self._session.feed_identities(parts, copy=False)
         message = self._session.deserialize(rest, content=True, copy=False)  # checks the signature
-        before = self._senders["shell"], kernel.get_parent("shell")
+        former_sender, former_parent = self._senders["shell"], kernel.get_parent("shell")
 
         def share_with_cell() -> None:
-            """The callback waits in ``run_sync``. The cell may end meanwhile, and needs its parent for the result."""
+            # This has an effect only if the callback waits in ``run_sync``. The cell may end meanwhile, and needs its
+            # parent for the result.
             if kernel.get_parent("shell") is message:
-                kernel.set_parent(*before)
+                kernel.set_parent(former_sender, former_parent)
                 kernel.shell.display_pub.set_parent(message)
 
-        _flush()
+        _flush()  # what the cell has printed so far belongs to the cell
         kernel.set_parent(sender, message)  # an Output widget catches only what answers this message
         self._loop.add_callback(share_with_cell)
         try:
@@ -171,8 +211,9 @@ class _Kernel6(_Adapter):
         finally:
             _flush()
             self.confirm(message)
-            if any(kernel.get_parent("shell") is one for one in (message, before[1])):  # else another cell has begun
-                kernel.set_parent(*before)
+            parent = kernel.get_parent("shell")
+            if parent is message or parent is former_parent:  # else another cell has begun
+                kernel.set_parent(former_sender, former_parent)
 
 
 def _is_widget(comm: Any) -> bool:
@@ -190,12 +231,14 @@ def _flush() -> None:
 
 @contextmanager
 def _stoppable() -> Iterator[None]:
-    """The stop button ends the callback inside, and then the cell that awaits, whose handler alone ends no callback."""
-    before = signal.getsignal(signal.SIGINT)
+    """Lets the stop button end the callback inside the block, and then the cell that awaits.
+
+    The cell's own signal handler only cancels the cell, so it would end no callback."""
+    previous_handler = signal.getsignal(signal.SIGINT)
 
     def stop(number: int, frame: Any) -> None:
-        if callable(before):
-            before(number, frame)
+        if callable(previous_handler):
+            previous_handler(number, frame)
         raise KeyboardInterrupt
 
     signal.signal(signal.SIGINT, stop)
@@ -204,17 +247,20 @@ def _stoppable() -> Iterator[None]:
             yield
     finally:
         if signal.getsignal(signal.SIGINT) is stop:  # else the cell has ended, during run_sync
-            signal.signal(signal.SIGINT, before)
+            signal.signal(signal.SIGINT, previous_handler)
 
 
 @contextmanager
 def _inline_figures_set_aside() -> Iterator[None]:
-    """After each message of a widget, matplotlib shows and closes all figures: also those of the cell that awaits."""
+    """Hides the figures of the awaiting cell from matplotlib's inline backend inside the block.
+
+    After each message of a widget, that backend shows and closes all figures."""
     inline: Any = sys.modules.get("matplotlib_inline.backend_inline")
     if not getattr(getattr(inline, "show", None), "_to_draw", None):
         yield
         return
-    figures, to_draw, inline.show._to_draw = dict(inline.Gcf.figs), inline.show._to_draw, []
+    figures, to_draw = dict(inline.Gcf.figs), inline.show._to_draw
+    inline.show._to_draw = []
     inline.Gcf.figs.clear()
     try:
         yield
@@ -225,7 +271,9 @@ def _inline_figures_set_aside() -> Iterator[None]:
 
 @contextmanager
 def _ipympl_figures_set_aside() -> Iterator[None]:
-    """The same for ``%matplotlib widget``, which would show them as an answer to that message, where no page looks."""
+    """Hides the figures of the awaiting cell from ipympl (``%matplotlib widget``) inside the block.
+
+    ipympl would send them as an answer to the widget's message, for which the page has no output area."""
     backend: Any = getattr(sys.modules.get("ipympl.backend_nbagg"), "_Backend_ipympl", None)
     if not getattr(backend, "_to_show", None):
         yield
