@@ -92,4 +92,5 @@ def test_a_stored_storm_has_its_cell(release: str) -> None:
 )
 def test_a_class_that_has_moved_is_not_taken_for_another_of_its_name(old: str, name: str, new: str) -> None:
     found = pickle.loads(f"cgroupkit.{old}\n{name}\n.".encode())
-    assert (found.__module__, found.__name__) == (f"groupkit.{new}", name)
+    name_today = {"Operation": "RequestOperation"}.get(name, name)
+    assert (found.__module__, found.__name__) == (f"groupkit.{new}", name_today)
