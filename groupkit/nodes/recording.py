@@ -25,7 +25,7 @@ STANDARD: Final = ("role", "term", "leader", "log", "committed")  # the attribut
 class NodeRecording:
     """Compares a node with what was recorded of it last. Changes go to the recorder and the listener of its host."""
 
-    __slots__ = ("_standard", "_host", "_log", "_raw_state", "_state", "_values", "committed", "shows")
+    __slots__ = ("_host", "_log", "_raw_state", "_standard", "_state", "_values", "committed", "shows")
 
     def __init__(self, host: NodeHost) -> None:
         self._host = host
