@@ -1,0 +1,110 @@
+"""``groupkit.run_sync``: waits for a future from synchronous code.
+
+It runs an event loop until the future is done. Unlike ``groupkit.run``, it uses the loop that the network is on
+already. If that loop is running, nest-asyncio lets it run a second time, inside the current callback.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+from collections.abc import Awaitable
+from typing import Any, Final, Generic, TypeVar
+
+from groupkit.runtime import asyncio_internals
+from groupkit.runtime.diagnostics.pending_errors import main_tasks
+from groupkit.runtime.event_loop import nesting, pyodide
+from groupkit.runtime.notebook.interrupts import catch_interrupts
+
+T = TypeVar("T")
+
+# The calls of ``run_sync`` that are under way on each loop. The innermost of nested calls is the last.
+sync_waits: Final[dict[asyncio.AbstractEventLoop, list[SyncWait[Any]]]] = {}
+_fallback_loop: asyncio.AbstractEventLoop | None = None
+
+
+class SyncWait(Generic[T]):
+    """One call of ``run_sync``."""
+
+    __slots__ = ("_awaitable", "caller_runs")
+
+    def __init__(self, awaitable: Awaitable[T]) -> None:
+        self._awaitable = awaitable
+        # False only while the awaitable is awaited. Before and after that, the pump runs no event: the caller has to
+        # continue at the virtual time of the result.
+        self.caller_runs = True
+
+    def run_on(self, loop: asyncio.AbstractEventLoop) -> T:
+        """Runs ``loop`` until the result is there, and returns it."""
+        waits = sync_waits.setdefault(loop, [])
+        task = loop.create_task(self._wait())
+        main_tasks.add(task)
+        waits.append(self)
+        try:
+            return loop.run_until_complete(task)
+        except BaseException:
+            task.cancel()  # after an interrupt, it would keep virtual time going at pace inf
+            raise
+        finally:
+            waits.remove(self)
+            if not waits:
+                del sync_waits[loop]
+
+    async def _wait(self) -> T:
+        self.caller_runs = False
+        try:
+            return await self._awaitable
+        finally:
+            self.caller_runs = True
+
+
+def fallback_loop() -> asyncio.AbstractEventLoop:
+    """Returns groupkit's event loop for code that has none. It runs only during ``run_sync``."""
+    global _fallback_loop
+    if _fallback_loop is None or _fallback_loop.is_closed():
+        _fallback_loop = asyncio.new_event_loop()
+        atexit.register(_fallback_loop.close)  # or Python would warn that it was not closed
+    return _fallback_loop
+
+
+def run_sync(awaitable: Awaitable[T]) -> T:
+    """Waits for ``awaitable`` from synchronous code, and returns its result.
+
+    Where no event loop runs, groupkit's own one is used. Where one runs (in a callback, in ``%timeit``), a second wait
+    is nested inside it with nest-asyncio, which is applied at the first such call and cannot be undone; nested waits
+    end in the reverse order of their beginning. In a cell, ``await`` is better. Not possible under uvloop and in the
+    browser.
+
+    Parameters
+    ----------
+    awaitable : future or coroutine
+        What ``await`` would be given, such as ``group.execute(command)``.
+
+    Examples
+    --------
+    >>> run_sync(Cluster(3, seed=7).when().leader_elected())
+    PeerId('a')
+    """
+    if not hasattr(awaitable, "__await__"):
+        hint = ": call it, with brackets" if callable(awaitable) else ""
+        raise TypeError(f"run_sync takes something that can be awaited, not {awaitable!r}{hint}")
+    wait = SyncWait(awaitable)
+    loop = asyncio_internals.running_loop()
+    if loop is None:
+        # A future may have a loop that does not run now, such as IPython's between two cells.
+        future_loop = awaitable.get_loop() if asyncio.isfuture(awaitable) else None
+        return wait.run_on(fallback_loop() if future_loop is None or future_loop.is_closed() else future_loop)
+    if pyodide.IN_BROWSER:
+        raise RuntimeError("run_sync cannot wait inside a browser: use await instead")
+    if type(loop).__module__.split(".")[0] == "uvloop":
+        raise RuntimeError("run_sync cannot nest in uvloop: use await, or run the notebook on asyncio's own loop")
+    nesting.apply(loop)
+    due = asyncio_internals.due_count(loop) or 0
+    try:
+        with catch_interrupts(0):  # the handler of a cell with an await would cancel that cell, which cannot end yet
+            return wait.run_on(loop)
+    finally:
+        # At the first call, the loop's current iteration began before nest-asyncio was applied. It is going to take
+        # ``due`` handles out of its queue, but the nested wait has taken them already.
+        for _ in range(due - (asyncio_internals.due_count(loop) or 0)):
+            loop.call_soon(lambda: None)

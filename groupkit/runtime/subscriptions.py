@@ -1,0 +1,172 @@
+"""Subscriptions: the futures and iterators that wait for one kind of change, such as a new leader or a commit.
+
+``cluster/waits/changes.py`` owns the topics, and reports each change to them. A topic has only weak references to its
+subscribers, so it forgets a future or an iterator that the user has dropped.
+"""
+
+from __future__ import annotations
+
+import heapq
+import weakref
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.runtime.futures import Wait
+
+if TYPE_CHECKING:
+    from groupkit.runtime.pump import Pump
+
+NOT_YET: Final = object()
+Check = Callable[..., Any]  # called with the change; returns the result of the future, or NOT_YET
+# Futures that are done or dropped are removed from a list when it has doubled, and has grown by so many more.
+SLACK: Final = 64
+
+
+class Topic:
+    """The futures that wait for one kind of change."""
+
+    __slots__ = ("_clean_waits_at", "waits")
+
+    def __init__(self) -> None:
+        self.waits: list[tuple[weakref.ref[Wait[Any]], Check]] = []
+        self._clean_waits_at = SLACK  # above this length, futures that are done or dropped are removed
+
+    def add(self, wait: Wait[Any], check: Check) -> None:
+        """Resolves ``wait`` at the first change for which ``check(*change)`` returns a result."""
+        self.waits.append((weakref.ref(wait), check))
+        if len(self.waits) > self._clean_waits_at:
+            self.waits = [(ref, its_check) for ref, its_check in self.waits if _is_pending(ref)]
+            self._clean_waits_at = 2 * len(self.waits) + SLACK
+
+    def notify(self, *change: Any) -> None:
+        """Resolves the futures that have waited for this change."""
+        if not self.waits:
+            return
+        still_waiting = []
+        for ref, check in self.waits:
+            wait = ref()
+            if wait is None or wait.done():
+                continue
+            result = check(*change)
+            if result is NOT_YET:
+                still_waiting.append((ref, check))
+            else:
+                wait.resolve(result)
+        self.waits = still_waiting
+
+    def fail(self, error: BaseException) -> None:
+        """Lets all futures raise ``error``, since there will be no more changes."""
+        waits, self.waits = self.waits, []
+        _fail_all([ref for ref, _ in waits], error)
+
+
+class PositionTopic(Topic):
+    """The futures and iterators that wait for a position in the log: the committed index, or the last entry."""
+
+    __slots__ = ("_clean_targets_at", "_serial", "streams", "targets")
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.streams: list[weakref.ref[Stream]] = []
+        # A heap of (index, serial number, future). Futures for one index are resolved in the order of their calls.
+        self.targets: list[tuple[int, int, weakref.ref[Wait[Any]]]] = []
+        self._clean_targets_at = SLACK
+        self._serial = 0
+
+    def __bool__(self) -> bool:
+        """Whether the topic has any subscriber."""
+        return bool(self.targets or self.waits or self.streams)
+
+    def add_target(self, index: int, wait: Wait[Any]) -> None:
+        """Resolves ``wait`` when the position is at least ``index``."""
+        self._serial += 1
+        heapq.heappush(self.targets, (index, self._serial, weakref.ref(wait)))
+        if len(self.targets) > self._clean_targets_at:
+            self.targets = [(target, serial, ref) for target, serial, ref in self.targets if _is_pending(ref)]
+            heapq.heapify(self.targets)
+            self._clean_targets_at = 2 * len(self.targets) + SLACK
+
+    def add_stream(self, stream: Stream) -> None:
+        """Pushes every position from now on into ``stream``."""
+        self.streams.append(weakref.ref(stream))
+
+    def moved(self, position: Any, index: int, back: bool) -> None:
+        """Passes a new ``position``, which has the log index ``index``, to the subscribers.
+
+        ``back`` says that the committed index has fallen, or that log entries were removed."""
+        while self.targets and self.targets[0][0] <= index:  # the lowest target is reached
+            _, _, target = heapq.heappop(self.targets)
+            wait = target()
+            if wait is not None:
+                wait.resolve(position)
+        self.notify(position, back)
+        for ref in list(self.streams):
+            stream = ref()
+            if stream is None:
+                self.streams.remove(ref)
+            else:
+                stream.push(position)
+
+    def fail(self, error: BaseException) -> None:
+        """Lets all futures and iterators raise ``error``, since there will be no more changes."""
+        super().fail(error)
+        targets, self.targets = self.targets, []
+        _fail_all([*(ref for _, _, ref in targets), *self.streams], error)
+
+
+def _fail_all(refs: list[weakref.ref[Any]], error: BaseException) -> None:
+    for ref in refs:
+        subscriber = ref()
+        if subscriber is not None:
+            subscriber.fail(error)
+
+
+def _is_pending(ref: weakref.ref[Wait[Any]]) -> bool:
+    wait = ref()
+    return wait is not None and not wait.done()
+
+
+class Stream:
+    """The iterator behind ``async for value in watcher``: every change since it was made, in order.
+
+    ``what`` describes it in errors. If the present value is given as ``last``, repeated values are left out.
+    """
+
+    def __init__(self, pump: Pump, what: str, last: Any = None) -> None:
+        self._pump = pump
+        self._what = what
+        self._last = last
+        self._values: deque[Any] = deque()  # pushed, and not taken yet
+        self._wait: Wait[None] | None = None  # ``__anext__`` awaits it while there is no value
+        self._error: BaseException | None = None
+
+    def push(self, value: Any) -> None:
+        """Adds a value, and wakes the task that waits for one."""
+        if self._last is not None:
+            if value == self._last:
+                return
+            self._last = value
+        self._values.append(value)
+        if self._wait is not None:
+            self._wait.resolve(None)
+
+    def fail(self, error: BaseException) -> None:
+        """Ends the stream: it raises ``error`` after its last value."""
+        self._error = error
+        if self._wait is not None:
+            self._wait.resolve(None)
+
+    def __aiter__(self) -> Stream:
+        return self
+
+    def __repr__(self) -> str:
+        return f"<async for over {self._what}: {len(self._values)} not taken yet>"
+
+    async def __anext__(self) -> Any:
+        while not self._values:
+            if self._error is not None:
+                raise self._error
+            self._wait = Wait(self._pump, self._what)
+            await self._wait
+        return self._values.popleft()
