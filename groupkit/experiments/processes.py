@@ -19,7 +19,7 @@ from groupkit.runtime.event_loop import pyodide
 
 
 def cores() -> int:
-    """How many cores this process may use."""
+    """Returns the number of cores that this process may use."""
     if pyodide.IN_BROWSER:
         return 1
     allowed = getattr(os, "sched_getaffinity", None)  # not on every system
@@ -27,8 +27,10 @@ def cores() -> int:
 
 
 class _Worker(SpawnProcess):
-    """A worker process that does not import the user's script again, so that needs no ``if __name__ == "__main__"``.
-    cloudpickle sends what the scenario uses of it."""
+    """A worker process that does not import the user's script again.
+
+    So the script needs no ``if __name__ == "__main__"``. cloudpickle sends the parts of it that the scenario uses.
+    """
 
     def start(self) -> None:
         main = sys.modules["__main__"]
@@ -42,6 +44,7 @@ class _Worker(SpawnProcess):
 
 
 def _hold_interrupts(hold: bool) -> None:
+    """Blocks or unblocks Ctrl-C in this thread. A blocked signal arrives when it is unblocked."""
     if hasattr(signal, "pthread_sigmask"):  # not on Windows
         signal.pthread_sigmask(signal.SIG_BLOCK if hold else signal.SIG_UNBLOCK, {signal.SIGINT})
 
@@ -54,12 +57,12 @@ class _Workers(SpawnContext):
         self._started: list[_Worker] = []
 
     def Process(self, *arguments: Any, **options: Any) -> _Worker:  # type: ignore[override]
-        """Called by the pool."""
+        """Returns a new worker process. The pool calls this method."""
         self._started.append(_Worker(*arguments, **options))
         return self._started[-1]
 
     def terminate(self) -> None:
-        """End them at once."""
+        """Ends all worker processes at once."""
         for worker in self._started:
             if worker.is_alive():
                 worker.terminate()
@@ -67,9 +70,11 @@ class _Workers(SpawnContext):
 
 @contextmanager
 def own_processes(runs: int, interruptible: Callable[..., Any] | None = None) -> Iterator[Executor]:
-    """A pool with a process for each core, for so many runs. No process is left when it ends, even by an interrupt.
+    """Yields a pool with one process for each core, but not more processes than ``runs``.
 
-    Ctrl-C raises ``KeyboardInterrupt`` in a worker only while that runs the function ``interruptible``."""
+    No process is left after the ``with`` block, even after an interrupt. Ctrl-C raises ``KeyboardInterrupt`` in a
+    worker only while that runs the function ``interruptible``.
+    """
     workers = _Workers()
     pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker, (interruptible,))
     try:
@@ -80,14 +85,14 @@ def own_processes(runs: int, interruptible: Callable[..., Any] | None = None) ->
 
 
 def _prepare_worker(interruptible: Callable[..., Any] | None) -> None:
-    """Called in each new worker process. Ctrl-C reaches all processes of a terminal or a notebook."""
+    """Sets up a new worker process. It needs a signal handler, since Ctrl-C reaches all processes of a terminal."""
     signal.signal(signal.SIGINT, partial(_interrupt, interruptible))
     _hold_interrupts(False)
     threading.Thread(target=_end_with_parent, daemon=True).start()
 
 
-def _interrupt(function: Callable[..., Any] | None, number: int, frame: FrameType | None) -> None:
-    """The signal handler of a worker: ends ``function``; a worker that waits for a task ignores it."""
+def _interrupt(function: Callable[..., Any] | None, signal_number: int, frame: FrameType | None) -> None:
+    """Handles Ctrl-C in a worker: ends ``function`` if it runs. A worker that waits for a task ignores the signal."""
     while function is not None and frame is not None:
         if frame.f_code is function.__code__:
             raise KeyboardInterrupt
@@ -95,7 +100,7 @@ def _interrupt(function: Callable[..., Any] | None, number: int, frame: FrameTyp
 
 
 def _end_with_parent() -> None:
-    """A notebook's kernel may be killed in the middle of a sweep."""
+    """Ends this worker when its parent has ended. A notebook's kernel may be killed in the middle of a sweep."""
     parent = multiprocessing.parent_process()
     if parent is not None:
         parent.join()

@@ -1,4 +1,11 @@
-"""``storm(setup=)``: starts the apps of a run, checks its end, and finds out whether the run can be repeated."""
+"""Apps in storms, ``storm(setup=)``: starts them, checks the end, and finds out whether the run can be repeated.
+
+``setup(cluster)`` starts the apps, and may return a check. After the faults the apps go on for ``CALM`` seconds. Then
+the check runs, exceptions that no app has read are reported, and the apps are stopped.
+
+Apps are ordinary Python, so they can use things that the seed does not decide. ``play_watched`` looks for these, and
+plays the plan a second time if the run may differ. A storm that does not repeat is not shrunk.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +27,7 @@ from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.global_state import Outside
-from groupkit.experiments.storm.real_world import RealCalls, used_by_apps
+from groupkit.experiments.storm.real_world import RealCalls, real_clock_warnings
 from groupkit.experiments.storm.script import CALM, Culprit
 from groupkit.plain import short_repr
 from groupkit.plain.user_code import UserCode
@@ -39,7 +46,7 @@ DIFFERS: Final = (
     "random.Random(cluster.seed) or inside an app from the module random, read no real clock, and do not depend on "
     "the order of a set, such as those of asyncio.wait and as_completed"
 )
-OF_CHANCE: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
+RANDOM_WORDS: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
 LONGEST_CHECK: Final = 600  # virtual seconds
 IDLE: Final = 1000  # iterations of the event loop, after which a check that awaits nothing of the cluster is stuck
 
@@ -53,30 +60,34 @@ class CheckFailed(Exception):
 
 
 class WrongSetup(TypeError):
-    """A storm cannot judge what ``setup`` has made. This is no failure of the apps."""
+    """A mistake in ``setup`` or its check that keeps the storm from judging the run. The apps have not failed."""
 
 
 class Apps:
-    """Calls ``setup(cluster)``, if there is one. ``doubt`` says if nothing can fail; ``checked`` names its check."""
+    """The apps of one run. The constructor calls ``setup(cluster)``, unless that is None.
+
+    ``checked`` is the name of the check that ``setup`` returned. ``doubt`` says why nothing can fail, or is "".
+    """
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
         self._cluster, self._setup = cluster, setup
         before = asyncio.all_tasks()
-        made = None if setup is None else setup(cluster)
+        returned = None if setup is None else setup(cluster)
         if not all(map(belongs_to_apps, asyncio.all_tasks() - before)):
             raise WrongSetup(
                 "setup has started a task outside its apps, whose timers and failures a storm does not follow: put "
                 "its code into an app, or give it to the storm in invariants=[...]"
             )
-        apps = made if isinstance(made, list | tuple) and made else [made]
-        self._check = None if all(isinstance(one, App | None) for one in apps) else made
+        # ``lambda cluster: cluster.on_leader(job)`` returns an app, which is no check.
+        apps = returned if isinstance(returned, list | tuple) and returned else [returned]
+        self._check = None if all(isinstance(app, App | None) for app in apps) else returned
         if self._check is not None:
             check_function(self._check, "setup returns nothing, or a function that checks the end: return lambda: ...")
         self.checked = "" if self._check is None else name_of(self._check).replace("<lambda>", "the check of setup")
         self.doubt = NO_APP if setup is not None and not cluster.apps else ""
 
     async def finish(self) -> None:
-        """Let the apps go on without faults, check the end, and stop them: peers cannot settle while apps write."""
+        """Lets the apps go on without faults, checks the end, and stops them: peers cannot settle while apps write."""
         if self._setup is None or self._cluster.violations:
             return
         await self._cluster.clock.advance(CALM)
@@ -94,7 +105,7 @@ class Apps:
             raise error
 
     async def _check_unread(self) -> None:
-        """Fail for an exception of a task that its app does not read. The app may be about to, so it gets more time."""
+        """Raises ``CheckFailed`` for an exception of a task that its app does not read, even with more time."""
         earlier = {raised for app in self._cluster.apps.values() for raised in unread_of(app)}
         if not earlier:
             return
@@ -109,12 +120,13 @@ class Apps:
                     raise CheckFailed(str(failure), culprit) from failure
 
     async def _check_end(self, check: Callable[[], Any]) -> None:
+        """Calls the check of ``setup``. Raises ``CheckFailed`` if it raises an exception or returns False."""
         failed, call = f"{self.checked} does not hold at the end", "check_end()"
         try:
             result = check()
             if isawaitable(result):
                 call = "await check_end()"
-                result = await self._ended(result)
+                result = await self._await_check(result)
         except (WrongSetup, AppFailed, asyncio.CancelledError, KeyboardInterrupt):
             raise
         except BaseException as raised:  # pytest.fail raises no Exception
@@ -123,17 +135,19 @@ class Apps:
             why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
             raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised
         if result is None:
-            self.doubt = self.doubt or ("" if can_fail(check, self._setup, returned_none=True) else CANNOT_FAIL)
+            if not self.doubt and not can_fail(check, self._setup, returned_none=True):
+                self.doubt = CANNOT_FAIL
         elif not is_verdict(result):
             raise WrongSetup(
                 f"{self.checked} returned {short_repr(result)}: let it return True or False, or use assert"
             )
         elif not result:
-            or_none = isfunction(check) and may_return_none(check.__code__)
-            raise CheckFailed(failed, Culprit("check", "", line=f"assert {call}{' is not False' * or_none}"))
+            none_passes = isfunction(check) and may_return_none(check.__code__)
+            line = f"assert {call} is not False" if none_passes else f"assert {call}"
+            raise CheckFailed(failed, Culprit("check", "", line=line))
 
-    async def _ended(self, result: Awaitable[Any]) -> Any:
-        """The result of an async check. As in the printed cell, time passes only while it awaits the cluster."""
+    async def _await_check(self, result: Awaitable[Any]) -> Any:
+        """Returns the result of an async check. As in a cell, time passes only while it awaits the cluster."""
 
         async def awaited() -> Any:
             try:
@@ -153,7 +167,7 @@ class Apps:
             raise WrongSetup(
                 f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
             )
-        if check.cancel():
+        if check.cancel():  # it is not done
             raise WrongSetup(
                 f"{self.checked} waits for something other than the cluster, so virtual time stands still: await "
                 "cluster.clock.sleep(seconds), and then assert what must be true"
@@ -162,43 +176,56 @@ class Apps:
 
 
 def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> Culprit:
-    """What a smaller storm has to raise to count as the same failure."""
+    """Returns the ``Culprit`` of an exception. A smaller storm has the same failure if its culprit is equal."""
     frames = walk_tb(error.__traceback__)
-    own = [(frame.f_code.co_name, at) for frame, at in frames if frame.f_globals.get("__name__") in UserCode()]
-    return Culprit(part, type(error).__name__, line=line, where=own[-1] if own else None)
+    user_lines = [
+        (frame.f_code.co_name, number) for frame, number in frames if frame.f_globals.get("__name__") in UserCode()
+    ]
+    return Culprit(part, type(error).__name__, line=line, where=user_lines[-1] if user_lines else None)
 
 
 def play_watched(plan: Any, play: Callable[[Any], Storm]) -> Storm:
-    """``play(plan)``. Its ``doubt`` names what makes one run differ from the next, and ``repeats`` whether they do."""
+    """Returns ``play(plan)``, and finds out whether a storm with apps can be repeated.
+
+    The result's ``doubt`` names what may make one run differ from the next, and ``repeats`` is False if they do differ.
+    """
     setup = plan.setup
     if setup is None:
         return play(plan)
     given = [getattr(setup, name, None) for name in ("args", "keywords", "__self__")]  # of a partial or a method
-    outside, drawn = Outside([setup], {"an argument of setup": given}), random.getstate()
+    outside, random_before = Outside([setup], {"an argument of setup": given}), random.getstate()
     calls, context = RealCalls(), copy_context()
     context.run(around_steps.set, calls)
-    found = context.run(play, plan)
-    doubts = [found.doubt]
+    result = context.run(play, plan)
+    doubts = [result.doubt]
     if name := outside.changed():
         doubts.append(f"the run has changed {name}, and the next run begins with that: make it inside setup")
-    doubts += used_by_apps(calls)
-    named = any(word in name.lower() for name in _names_used(outside) for word in OF_CHANCE)
-    may_differ = not found or named or bool(calls.draws) or random.getstate() != drawn
-    course = _course(found), random.getstate()
-    with silence(logs=True):
-        repeats = not may_differ or course == (_course(play(plan)), random.getstate())
-    return replace(found, doubt="\n".join(filter(None, [*doubts, "" if repeats else DIFFERS])), repeats=repeats)
+    doubts += real_clock_warnings(calls)
+    names_random = any(word in name.lower() for name in _names_used(outside) for word in RANDOM_WORDS)
+    may_draw = names_random or bool(calls.draws) or random.getstate() != random_before
+    repeats = True
+    if may_draw or not result:  # a second run takes as long as the first, so most storms that held have none
+        first_course = _course_of(result), random.getstate()
+        with silence(logs=True):
+            repeats = first_course == (_course_of(play(plan)), random.getstate())
+    if not repeats:
+        doubts.append(DIFFERS)
+    return replace(result, doubt="\n".join(filter(None, doubts)), repeats=repeats)
 
 
 def _names_used(outside: Outside) -> Iterator[str]:
-    """The global names that the user's functions use, such as "numpy.random.rand"."""
+    """Yields the global names that the user's functions use, such as "numpy.random.rand"."""
     for function in filter(isfunction, outside.shared.values()):
         yield from map(".".join, global_paths(function.__code__))
 
 
-def _course(found: Storm) -> object:
-    """When what happened in a run. The values may differ without any effect, as random ids of requests do."""
-    assert found.cluster is not None
-    run = run_of(found.cluster)
-    calls, alarms = [call[:3] for call in run.inputs or ()], sorted(alarm[:2] for alarm in run.world.alarms)
-    return bool(found), found.culprit, run.world.now, calls, alarms
+def _course_of(storm: Storm) -> object:
+    """Returns a value that is equal for runs in which the same calls happened at the same times.
+
+    It leaves out their arguments, which may differ without any effect, as random ids of requests do.
+    """
+    assert storm.cluster is not None
+    run = run_of(storm.cluster)
+    calls = [(events, time, verb) for events, time, verb, *_ in run.inputs or ()]
+    alarms = sorted((due, number) for due, number, *_ in run.world.alarms)
+    return bool(storm), storm.culprit, run.world.now, calls, alarms

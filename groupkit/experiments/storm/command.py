@@ -1,4 +1,8 @@
-"""``groupkit storm``: many storms over a class in a file, on all cores, for continuous integration."""
+"""``groupkit storm``: many storms over a class in a file, on all cores, for continuous integration.
+
+Each worker process loads the user's file itself, and runs storms without shrinking them. Then the main process runs the
+first seed that failed again, shrinks it, and prints it as a script. A pass counts only if something was checked.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ from groupkit.codegen.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
 from groupkit.experiments.storm.apps import NO_APP
-from groupkit.experiments.storm.recovery import answers, checked_text
+from groupkit.experiments.storm.recovery import answer_counts, checked_text
 from groupkit.experiments.storm.unchecked import cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
@@ -31,35 +35,35 @@ from groupkit.raft.machine import StateMachine
 from groupkit.warning_types import StormWarning
 from groupkit.whole_files import write_whole
 
-FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")
+FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")  # of ``storm``, from the file
 SHOWN: Final = 20  # failed storms in the table
-FAILED, WRONG_USE = 1, 2
+HELD, FAILED, WRONG_USE = 0, 1, 2  # exit statuses
 
 
-class Task(NamedTuple):
-    """What to run. ``names``: what the user named for each of ``FUNCTIONS``; without a name, the file may define it."""
+class StormTask(NamedTuple):
+    """What the command line asks for. It has only names, so it can be sent to a worker process."""
 
-    path: str
-    subject: str
-    names: dict[str, str]
-    options: dict[str, Any]
+    path: str  # of the user's file
+    subject: str  # the name of the class to run
+    names: dict[str, str]  # what the user named for each of ``FUNCTIONS``; without a name, the file may define it
+    options: dict[str, Any]  # peers, seconds and faults
 
 
-class Result(NamedTuple):
-    """The outcome of one storm; ``harm`` is empty if everything held."""
+class SeedResult(NamedTuple):
+    """The part of a ``Storm`` that a worker process sends back, with its time and its counts of requests."""
 
     seed: int
     harm: str
-    seconds: float
-    answered: int
+    seconds: float  # of wall time
+    answered: int  # requests
     asked: int
     note: str
     doubt: str
     check: str
 
 
-class Checked(NamedTuple):
-    """What all storms have checked. With ``errors`` they do not count as held."""
+class CheckSummary(NamedTuple):
+    """What all storms together have checked. With ``errors`` they do not pass. The fields are keys of the JSON file."""
 
     invariants: list[str]
     answered: int
@@ -69,8 +73,7 @@ class Checked(NamedTuple):
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run the command. Returns the exit status: 0 if every storm held, 1 if one failed, 2 for a wrong call
-    or if nothing was checked."""
+    """Runs the command. Returns 0 if all storms held, 1 if one failed, 2 for a wrong call or if nothing was checked."""
     parser = _parser()
     given = parser.parse_args(arguments)
     path, _, subject = given.file.rpartition(".py:")
@@ -82,14 +85,14 @@ def main(arguments: Sequence[str]) -> int:
             parser.error(f"there is no folder for {file!r}")
     names = {name: getattr(given, name) for name in FUNCTIONS if getattr(given, name)}
     options = {"peers": given.peers, "seconds": given.seconds, "faults": given.faults and given.faults.split(",")}
-    task = Task(os.path.abspath(path), subject if path != given.file else "", names, options)
+    task = StormTask(os.path.abspath(path), subject if path != given.file else "", names, options)
     begun = time.monotonic()
     try:
-        task = task._replace(subject=_subject(task).__name__)
+        task = task._replace(subject=_class_to_run(task).__name__)
         results = list(_run_all(task, given.seeds))
-        checked = _checked(task, results)
-        first = next((one.seed for one in results if one.harm), None)
-        script = "" if first is None else _storm(task, first, shrink=True).script
+        checked = _summary(task, results)
+        failed_seed = next((result.seed for result in results if result.harm), None)
+        script = "" if failed_seed is None else _storm(task, failed_seed, shrink=True).script
     except (Exception, SystemExit) as error:  # of an argument, or of the user's functions
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
@@ -105,7 +108,9 @@ def main(arguments: Sequence[str]) -> int:
     except OSError as error:
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
-    return FAILED if first is not None else WRONG_USE if checked.errors else 0
+    if failed_seed is not None:
+        return FAILED
+    return WRONG_USE if checked.errors else HELD
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -130,6 +135,7 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _seeds(text: str) -> range:
+    """Parses ``--seeds``: a count, or a range such as "100-299". argparse shows this function's name in its error."""
     first, dash, last = text.partition("-")
     seeds = range(int(first), int(last) + 1) if dash else range(int(first))
     if not seeds:
@@ -140,71 +146,75 @@ def _seeds(text: str) -> range:
 # -- Running -------------------------------------------------------------------------------------------------------
 
 
-def _run_all(task: Task, seeds: range) -> Iterator[Result]:
+def _run_all(task: StormTask, seeds: range) -> Iterator[SeedResult]:
     with own_processes(len(seeds)) as pool:
         yield from pool.map(partial(_run_one, task), seeds, chunksize=max(1, min(10, len(seeds) // 20)))
 
 
-def _run_one(task: Task, seed: int) -> Result:
+def _run_one(task: StormTask, seed: int) -> SeedResult:
     begun = time.monotonic()
-    found = _storm(task, seed, shrink=False)
-    return Result(
-        seed, found.harm, time.monotonic() - begun, *answers(found.cluster), found.note, found.doubt, found.check
-    )
+    result = _storm(task, seed, shrink=False)
+    seconds = time.monotonic() - begun
+    answered, asked = answer_counts(result.cluster)
+    return SeedResult(seed, result.harm, seconds, answered, asked, result.note, result.doubt, result.check)
 
 
-def _storm(task: Task, seed: int, *, shrink: bool) -> Any:
-    with catch_warnings(action="ignore", category=StormWarning):  # ``_checked`` reports them once for all seeds
+def _storm(task: StormTask, seed: int, *, shrink: bool) -> Any:
+    with catch_warnings(action="ignore", category=StormWarning):  # ``_summary`` reports them once for all seeds
         return storm(seed, shrink=shrink, **_arguments(task))
 
 
-def _arguments(task: Task) -> dict[str, Any]:
-    module, subject = load_file(task.path), _subject(task)
-    of_nodes = issubclass(subject, Node)
-    given: dict[str, Any] = {"node" if of_nodes else "machine": subject, **task.options}
-    for name in ("requests", "settled") if of_nodes else ("commands",):
+def _arguments(task: StormTask) -> dict[str, Any]:
+    """Returns the arguments of ``storm``: those that the command line names, and those that the file defines."""
+    module, subject = load_file(task.path), _class_to_run(task)
+    with_nodes = issubclass(subject, Node)
+    given: dict[str, Any] = {"node" if with_nodes else "machine": subject, **task.options}
+    for name in ("requests", "settled") if with_nodes else ("commands",):
         given[name] = getattr(module, name, None)
-    for name in ("setup",) if of_nodes else ("queries", "setup"):
+    for name in ("setup",) if with_nodes else ("queries", "setup"):
         if _defines(module, name):
             given[name] = getattr(module, name)
     for name, wanted in task.names.items():
-        found = [_named(module, one) for one in wanted.split(",")]
-        given[name] = found if name == "invariants" else found[0]
+        values = [_value_in_file(module, part) for part in wanted.split(",")]
+        given[name] = values if name == "invariants" else values[0]
     checks = given.pop("invariants", None) or getattr(module, "invariants", ())
     checks = [checks] if callable(checks) else checks
     return {**given, "invariants": [check() if isinstance(check, type) else check for check in checks]}
 
 
 def _defines(module: ModuleType, name: str) -> bool:
-    """Whether the file has such a function of one argument. It may use the name for something else."""
+    """Whether the file defines ``name`` as a function of one argument. It may use the name for something else."""
     with suppress(TypeError):
         check_function(getattr(module, name, None), name, None)
         return True
     return False
 
 
-def _subject(task: Task) -> type:
-    """The class to run: the named one, or the last protocol or state machine that the file defines. Apps also run
-    on the one that it imports, or else on ``KeyValue``."""
+def _class_to_run(task: StormTask) -> type:
+    """Returns the class that the command line names, or else the last protocol or state machine that the file defines.
+
+    Apps also run on the one class that the file imports, or else on ``KeyValue``.
+    """
     module, file = load_file(task.path), os.path.basename(task.path)
-    classes = [one for one in vars(module).values() if isinstance(one, type) and issubclass(one, Node | StateMachine)]
-    own = [one.__name__ for one in classes if one.__module__ == module.__name__]
-    named = [one for one in classes if one.__name__ == (task.subject or (own or [""])[-1])]
+    classes = [cls for cls in vars(module).values() if isinstance(cls, type) and issubclass(cls, Node | StateMachine)]
+    defined = [cls.__name__ for cls in classes if cls.__module__ == module.__name__]
+    name = task.subject or (defined[-1] if defined else "")
+    named = [cls for cls in classes if cls.__name__ == name]
     if not named and task.subject in ("", "KeyValue") and ("setup" in task.names or _defines(module, "setup")):
-        imported = [one for one in classes if one not in (Node, StateMachine)]
+        imported = [cls for cls in classes if cls not in (Node, StateMachine)]
         if len(imported) > 1:
             raise LookupError(
                 f"{file} imports several classes: name the one for its apps, as in {file}:{imported[0].__name__}"
             )
         return imported[0] if imported else KeyValue
     if not named:
-        what = f"{file} has no class {task.subject}" if task.subject else f"{file} defines no class"
-        known = f"; it has {', '.join(own)}" if own else ""
-        raise LookupError(f"{what} that inherits from Node or StateMachine{known}")
+        problem = f"{file} has no class {task.subject}" if task.subject else f"{file} defines no class"
+        others = f"; it has {', '.join(defined)}" if defined else ""
+        raise LookupError(f"{problem} that inherits from Node or StateMachine{others}")
     return named[0]
 
 
-def _named(module: ModuleType, name: str) -> Any:
+def _value_in_file(module: ModuleType, name: str) -> Any:
     if not hasattr(module, name):
         raise LookupError(f"{os.path.basename(str(module.__file__))} has no {name!r}")
     return getattr(module, name)
@@ -213,55 +223,63 @@ def _named(module: ModuleType, name: str) -> Any:
 # -- The results ---------------------------------------------------------------------------------------------------
 
 
-def _checked(task: Task, results: Sequence[Result]) -> Checked:
+def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
+    """Returns what the storms have checked, with errors and warnings where that is too little."""
     given, defined = _arguments(task), vars(load_file(task.path))
-    checks, of_nodes = given["invariants"], "node" in given
-    answered, asked = sum(one.answered for one in results), sum(one.asked for one in results)
-    errors, warnings = [], sorted({one.note for one in results if one.note})
-    for wanted in [name for name in FUNCTIONS if name in given and not given[name] and name not in defined]:
+    checks, with_nodes, with_apps = given["invariants"], "node" in given, "setup" in given
+    answered, asked = sum(result.answered for result in results), sum(result.asked for result in results)
+    errors = list(_misnamed(given, defined))
+    warnings = sorted({result.note for result in results if result.note})
+    warnings += cannot_fail(checks, _class_to_run(task))  # a guess, so no error
+    if not checks and not with_apps:
+        on_purpose = not with_nodes or given["settled"] or "invariants" in defined
+        text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
+        (warnings if on_purpose else errors).append(text)
+    needs_answers = needs_history(checks)
+    takes_requests = with_nodes and not with_apps and hasattr(given["node"], "on_client_request")
+    if with_nodes and not answered and (needs_answers or takes_requests):
+        way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
+        (errors if needs_answers else warnings).append(f"no request was answered: {way_out}")
+    else:
+        for doubt in sorted({line for result in results for line in result.doubt.splitlines()}):
+            is_error = doubt == NO_APP or (with_nodes and not with_apps)
+            (errors if is_error else warnings).append(doubt)
+    app_checks = sorted({result.check for result in results if result.check})
+    return CheckSummary([*map(name_of, checks), *app_checks], answered, asked, errors, warnings)
+
+
+def _misnamed(given: dict[str, Any], defined: dict[str, Any]) -> Iterator[str]:
+    """Yields an error for each name in the file that is nearly one of ``FUNCTIONS``, such as ``invariant``."""
+    missing = [name for name in FUNCTIONS if name in given and not given[name] and name not in defined]
+    for wanted in missing:
         for name, value in defined.items():
             usable = (callable(value) and not isinstance(value, type)) or wanted == "invariants"
             if usable and name.lower().strip("_") in (wanted, wanted[:-1]):
-                errors.append(f"{name} is not used: rename it to {wanted}")
-    warnings += cannot_fail(checks, _subject(task))  # a guess, so no error
-    if not checks and "setup" not in given:
-        meant = not of_nodes or given["settled"] or "invariants" in defined
-        text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
-        (warnings if meant else errors).append(text)
-    needed = needs_history(checks)
-    takes_requests = of_nodes and "setup" not in given and hasattr(given["node"], "on_client_request")
-    if of_nodes and not answered and (needed or takes_requests):
-        way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
-        (errors if needed else warnings).append(f"no request was answered: {way_out}")
-    else:
-        for doubt in sorted({line for one in results for line in one.doubt.splitlines()}):
-            is_error = doubt == NO_APP or (of_nodes and "setup" not in given)
-            (errors if is_error else warnings).append(doubt)
-    return Checked(
-        [*map(name_of, checks), *sorted({one.check for one in results} - {""})], answered, asked, errors, warnings
-    )
+                yield f"{name} is not used: rename it to {wanted}"
 
 
-def _table(task: Task, results: Sequence[Result], checked: Checked, script: str, seconds: float) -> str:
-    what = f"{task.subject} ({os.path.basename(task.path)})"
-    failed = [one for one in results if one.harm]
+def _table(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, script: str, seconds: float) -> str:
+    """Returns what the command prints: the seeds that failed, and the script of the first one."""
+    subject = f"{task.subject} ({os.path.basename(task.path)})"
+    failed = [result for result in results if result.harm]
     counts = checked_text(checked.invariants, checked.answered, checked.asked)
     if not failed and checked.errors:
-        return f"{len(results)} storms over {what} ran, but checked too little to pass.\n{counts}"
+        return f"{len(results)} storms over {subject} ran, but checked too little to pass.\n{counts}"
     if not failed:
-        return f"All {len(results)} storms over {what} held, in {seconds:.1f} s.\n{counts}"
-    lines = [" seed  what broke", *[f"{one.seed:5}  {one.harm.splitlines()[0]}" for one in failed[:SHOWN]]]
+        return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
+    lines = [" seed  what broke", *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:SHOWN]]]
     if len(failed) > SHOWN:
         lines.append(f"       and {len(failed) - SHOWN} more; --json FILE has all of them")
-    lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {what} failed, in {seconds:.1f} s.")
+    lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {subject} failed, in {seconds:.1f} s.")
     return "\n".join([*lines, f"The failure of seed {failed[0].seed}, as short as was found:\n", script])
 
 
-def _as_json(task: Task, results: Sequence[Result], checked: Checked, script: str) -> str:
+def _as_json(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, script: str) -> str:
     storms = [
-        {"seed": one.seed, "held": not one.harm, "harm": one.harm, "seconds": round(one.seconds, 3)} for one in results
+        {"seed": result.seed, "held": not result.harm, "harm": result.harm, "seconds": round(result.seconds, 3)}
+        for result in results
     ]
-    failed = sum(bool(one.harm) for one in results)
+    failed = sum(bool(result.harm) for result in results)
     data = {
         "file": short_path(task.path),
         "class": task.subject,
@@ -273,18 +291,18 @@ def _as_json(task: Task, results: Sequence[Result], checked: Checked, script: st
     return json.dumps(data, indent=1, ensure_ascii=False) + "\n"
 
 
-def _as_junit(task: Task, results: Sequence[Result], checked: Checked, script: str) -> bytes:
-    failed = [one for one in results if one.harm]
-    spent = f"{sum(one.seconds for one in results):.3f}"
+def _as_junit(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, script: str) -> bytes:
+    failed = [result for result in results if result.harm]
+    spent = f"{sum(result.seconds for result in results):.3f}"
     errors = len(checked.errors)
     counts = {"tests": str(len(results) + errors), "failures": str(len(failed)), "errors": str(errors), "time": spent}
     suite = ElementTree.Element("testsuite", {"name": f"storms over {task.subject}", **counts})
-    for one in results:
-        facts = {"classname": task.subject, "name": f"seed {one.seed}", "time": f"{one.seconds:.3f}"}
+    for result in results:
+        facts = {"classname": task.subject, "name": f"seed {result.seed}", "time": f"{result.seconds:.3f}"}
         case = ElementTree.SubElement(suite, "testcase", facts)
-        if one.harm:
-            failure = ElementTree.SubElement(case, "failure", {"message": _for_xml(one.harm)})
-            failure.text = _for_xml(script if one is failed[0] else one.harm)
+        if result.harm:
+            failure = ElementTree.SubElement(case, "failure", {"message": _for_xml(result.harm)})
+            failure.text = _for_xml(script if result is failed[0] else result.harm)
     for text in checked.errors:
         case = ElementTree.SubElement(suite, "testcase", {"classname": task.subject, "name": text.partition(":")[0]})
         ElementTree.SubElement(case, "error", {"message": text})
@@ -292,5 +310,5 @@ def _as_junit(task: Task, results: Sequence[Result], checked: Checked, script: s
 
 
 def _for_xml(text: str) -> str:
-    """Text without the characters that XML cannot hold."""
+    """Returns ``text`` with a replacement for each character that XML cannot hold."""
     return re.sub(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]", "�", text)

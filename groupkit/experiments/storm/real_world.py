@@ -21,10 +21,11 @@ from groupkit.raft.machine import Context, StateMachine
 from groupkit.runtime.apps import time_and_random
 
 CLOCKS: Final = ("time", "monotonic", "perf_counter", "clock_gettime")  # of the module time, also with "_ns"
-NOW_BY_DEFAULT: Final = {"strftime": 1, "localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0}  # with so many arguments
+# These functions of the module time read the clock if they are called with so many arguments.
+NOW_BY_DEFAULT: Final = {"strftime": 1, "localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0}
 SLEEP: Final = "time.sleep"
 # What these packages read does not reach the code that calls them.
-FOR_THEMSELVES: Final = ("logging", "importlib", "ipykernel", "IPython", "threading", "concurrent", "warnings")
+IGNORED_PACKAGES: Final = ("logging", "importlib", "ipykernel", "IPython", "threading", "concurrent", "warnings")
 
 
 class RealCall(NamedTuple):
@@ -36,8 +37,11 @@ class RealCall(NamedTuple):
 
 
 class RealCalls:
-    """Inside ``with`` it, notes the calls of this thread that use the real ``clocks`` or real random numbers
-    (``draws``). It sees nothing while a profiler runs, since that could not be put back."""
+    """A context manager that notes the calls of this thread which use real ``clocks`` or real random numbers
+    (``draws``).
+
+    It notes nothing while a profiler runs, since that could not be put back.
+    """
 
     def __init__(self) -> None:
         self.clocks: dict[RealCall, None] = {}  # ordered sets
@@ -66,13 +70,12 @@ class RealCalls:
         while name == SLEEP and frame.f_globals is vars(time_and_random) and frame.f_back is not None:
             frame = frame.f_back  # the stand-in sleeps for its caller
         if _is_for_user(frame):
-            calls[RealCall(name, frame.f_globals.get("__name__", ""), frame.f_code.co_qualname.rpartition(">.")[2])] = (
-                None
-            )
+            _, _, caller = frame.f_code.co_qualname.rpartition(">.")  # without "outer.<locals>."
+            calls[RealCall(name, frame.f_globals.get("__name__", ""), caller)] = None
 
 
 def _clock_name(function: Any, caller: FrameType) -> str:
-    """Such as "time.time" if this call uses the real time; else ""."""
+    """Returns the name of ``function``, such as "time.time", if this call uses the real time; else ""."""
     owner = function.__self__
     if owner is time:
         name = function.__name__
@@ -85,28 +88,29 @@ def _clock_name(function: Any, caller: FrameType) -> str:
 
 
 def _arguments_given(caller: FrameType) -> int | None:
-    """How many arguments the call has that ``caller`` is making; None for ``f(*arguments)``."""
+    """Returns the number of arguments in the call that ``caller`` is making; None for ``f(*arguments)``."""
     operation, count = caller.f_code.co_code[caller.f_lasti : caller.f_lasti + 2]
     return count if dis.opname[operation] in ("PRECALL", "CALL") else None
 
 
 def _random_name(function: Any) -> str:
-    if function.__self__ is _SHARED:
+    """Returns the name of ``function``, such as "os.urandom", if it draws real random numbers; else ""."""
+    if function.__self__ is _MODULE_GENERATOR:
         return f"random.{function.__name__}"
     return "os.urandom" if function.__name__ == "urandom" else ""
 
 
-_SHARED: Final = random.random.__self__  # type: ignore[attr-defined]  # the generator behind the module's functions
+_MODULE_GENERATOR: Final = random.random.__self__  # type: ignore[attr-defined]  # behind the functions of ``random``
 
 
 def _is_for_user(caller: FrameType) -> bool:
-    """False for the calls of groupkit and asyncio, and inside logging, imports and the garbage collector."""
+    """Whether a call serves the user's code, and not groupkit, asyncio, an ignored package or the garbage collector."""
     if _package(caller) in ("groupkit", "groupkit_widgets", "asyncio"):
         return False
-    of_collector = [getattr(callback, "__code__", None) for callback in gc.callbacks]
+    gc_callbacks = [getattr(callback, "__code__", None) for callback in gc.callbacks]
     frame: FrameType | None = caller
     while frame is not None and _package(frame) != "groupkit":
-        if _package(frame) in FOR_THEMSELVES or frame.f_code.co_name == "__del__" or frame.f_code in of_collector:
+        if _package(frame) in IGNORED_PACKAGES or frame.f_code.co_name == "__del__" or frame.f_code in gc_callbacks:
             return False
         frame = frame.f_back
     return True
@@ -116,8 +120,8 @@ def _package(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
-def used_by_apps(calls: RealCalls) -> list[str]:
-    """A warning for each function of the real clock that apps have called."""
+def real_clock_warnings(calls: RealCalls) -> list[str]:
+    """Returns a warning for each function of the real clock that apps have called."""
     first_calls = {call.function: call for call in reversed(calls.clocks)}
     return [_app_warning(call) for _, call in sorted(first_calls.items())]
 
@@ -133,19 +137,20 @@ def _app_warning(call: RealCall) -> str:
 
 
 def read_by_apply(machine: StateMachine, commands: Sequence[Any]) -> str:
-    """A warning if ``apply`` does so for these commands, also through other functions; else "".
+    """Returns a warning if ``machine.apply`` uses the real time or real random numbers for these commands; else "".
 
-    Replicas seldom show it by a difference: they all run within the same second of real time."""
+    A comparison of replicas seldom shows this mistake: they all run within the same second of real time.
+    """
     context, copies, calls = Context(), deepcopy(commands), RealCalls()
     with calls:
         for index, command in enumerate(copies, 1):
             context._index, context._term = index, 1
             with suppress(Exception):  # the group may never have committed the commands in this order
                 machine.apply(command, context)
-    found = [call.function for call in (*calls.clocks, *calls.draws) if call.function != SLEEP]
-    if not found:
+    functions = [call.function for call in (*calls.clocks, *calls.draws) if call.function != SLEEP]
+    if not functions:
         return ""
     return (
-        f"{type(machine).__name__}.apply calls {found[0]}(), which gives another value on each real server and after "
-        "each restart: let the client put the value into the command"
+        f"{type(machine).__name__}.apply calls {functions[0]}(), which gives another value on each real server and "
+        "after each restart: let the client put the value into the command"
     )

@@ -1,4 +1,8 @@
-"""Checks of a user's state machine for what equal snapshots do not show: results, and state outside of snapshots."""
+"""Checks that a user's state machine is deterministic, and that its snapshots hold all of its state.
+
+A storm compares the snapshots of its peers. That does not show results that differ, or state outside of snapshots. So
+the commands are applied again here, to new machines without a cluster.
+"""
 
 from __future__ import annotations
 
@@ -15,15 +19,15 @@ from groupkit.raft.machine_prints import machines_equal
 
 
 class Comparison(NamedTuple):
-    """``harm``: how replicas differed after ``commands``, or "". ``warning``: what may be a mistake, or ""."""
+    """The result of ``compare_replicas``."""
 
-    harm: str = ""
-    commands: tuple[Any, ...] = ()
-    warning: str = ""
+    harm: str = ""  # how the replicas differed; "" if they did not
+    commands: tuple[Any, ...] = ()  # after which they differed
+    warning: str = ""  # what may be a mistake
 
 
 def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) -> Comparison:
-    """Apply the commands to three new machines. The third restarts from its snapshot before each command."""
+    """Applies the commands to three new machines, and compares them. The third restarts from its snapshot each time."""
     running, second, restarted = Replica(make(), make), make(), Replica(make(), make)
     first = running.machine
     name = type(first).__name__
@@ -41,13 +45,14 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) 
             )
         try:
             restored = _apply(restarted.machine, command, index)
-            if how := _difference(running, result, restarted, restored):
-                return Comparison(f"{call} {how} after a restart: snapshot() and restore() must keep all state", so_far)
+            if difference := _difference(running, result, restarted, restored):
+                harm = f"{call} {difference} after a restart: snapshot() and restore() must keep all state"
+                return Comparison(harm, so_far)
             restarted.restore(restarted.snapshot(), index)
         except Exception as error:
             cause = short_repr(error.__cause__ or error)
             return Comparison(warning=f"{name} cannot go on from a snapshot: {cause}. Check snapshot() and restore()")
-    if lost := ", ".join(_lost(first, restarted.machine, make())):
+    if lost := ", ".join(_lost_attributes(first, restarted.machine, make())):
         return Comparison(warning=f"{name}.query reads {lost}, which a restart resets: add it to the snapshot")
     return Comparison()
 
@@ -58,24 +63,25 @@ def _apply(machine: StateMachine, command: Any, index: int) -> Any:
     return machine.apply(deepcopy(command), context)
 
 
-def _difference(one: Replica, result: Any, other: Replica, other_result: Any) -> str:
+def _difference(replica: Replica, result: Any, other: Replica, other_result: Any) -> str:
+    """Returns how two replicas differ in the result of a command or in their state; "" if they do not."""
     if not same(result, other_result):
         return f"returns {short_repr(result)}, but {short_repr(other_result)}"
-    if machines_equal(one, other):
+    if machines_equal(replica, other):
         return ""
-    return f"leads to {short_repr(one.state())}, but to {short_repr(other.state())}"
+    return f"leads to {short_repr(replica.state())}, but to {short_repr(other.state())}"
 
 
-def _lost(running: StateMachine, restarted: StateMachine, new: StateMachine) -> Iterator[str]:
-    """The attributes for queries that commands have changed, and that are as new after a restart."""
-    for name in sorted(_queried(running) & attributes(running).keys()):
+def _lost_attributes(running: StateMachine, restarted: StateMachine, new: StateMachine) -> Iterator[str]:
+    """Yields the attributes that ``query`` reads, that commands have changed, and that a restart has reset."""
+    for name in sorted(_read_by_query(running) & attributes(running).keys()):
         now, after, before = [getattr(machine, name, None) for machine in (running, restarted, new)]
         if same(after, before) and not same(after, now) and not callable(now):
             yield name
 
 
-def _queried(machine: StateMachine) -> set[str]:
-    """The names that ``query`` reads. What it also sets is a cache."""
+def _read_by_query(machine: StateMachine) -> set[str]:
+    """Returns the names that the machine's ``query`` reads. A name that it also sets is a cache, and is left out."""
     with suppress(AttributeError):  # it is no function
         code = type(machine).query.__code__
         return {*attributes_read(code), *globals_read(code)} - {*attributes_set(code)}
@@ -83,8 +89,8 @@ def _queried(machine: StateMachine) -> set[str]:
 
 
 def shared_state(changed: str, machine: StateMachine, make: Callable[[], StateMachine]) -> str:
-    """A warning if ``changed``, a class attribute or global variable, is used as state and not as a cache or a log."""
+    """Returns a warning if ``changed``, a class attribute or global variable, is state and not a cache or a log."""
     owner, _, name = changed.rpartition(".")
-    if name in _queried(machine) or (owner and fingerprint(machine.snapshot()) == fingerprint(make().snapshot())):
+    if name in _read_by_query(machine) or (owner and fingerprint(machine.snapshot()) == fingerprint(make().snapshot())):
         return f"all peers share {changed}, so it is not replicated: set self.{name} in __init__"
     return ""

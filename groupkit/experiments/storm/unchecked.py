@@ -1,4 +1,4 @@
-"""Why a storm that held may have checked too little: invariants that cannot fail, and requests without answers."""
+"""Warnings that a storm which held has checked too little: invariants that cannot fail, requests without answers."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from groupkit.check.doubts import name_of_call
 from groupkit.check.formats.reading import NAMES
 from groupkit.cluster.invariants import checked_invariants, name_of
 from groupkit.experiments.explore.can_fail import can_fail
+from groupkit.experiments.storm.actions import as_actions
 from groupkit.warning_types import StormWarning as StormWarning
 
 if TYPE_CHECKING:
@@ -18,40 +19,45 @@ if TYPE_CHECKING:
 
 
 def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
-    """A sentence for each invariant that seems always to hold. ``subject``: the class under test, or a dict of them."""
+    """Returns a warning for each invariant that seems always to hold. ``subject``: the classes under test."""
     idle = [check for check in checks if not can_fail(check, subject)]
     return [f"{name_of(check)} cannot fail: it must return False or raise" for check in idle]
 
 
 def needs_history(checks: Iterable[Any]) -> bool:
-    """Whether an invariant asks for the history."""
+    """Whether one of these invariants has the parameter ``history``."""
     return any("history" in wanted for _, wanted in checked_invariants(checks))
 
 
-def unanswered(plan: NodePlan, cluster: Cluster, run: Callable[[NodePlan], Any]) -> str:
-    """Which requests never get an answer although an invariant needs the history; "" if there are none.
+def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]) -> str:
+    """Returns a warning if an invariant needs the history, but some kind of request is never answered; else "".
 
-    Faults may prevent all answers of a sound protocol. So a run without faults, which asks each peer, has to agree."""
+    Faults may prevent all answers of a sound protocol. So it warns only if a run without faults, which asks each peer,
+    gets no answer either.
+    """
     if not needs_history(plan.invariants):
         return ""
     answered = _answered(cluster)
     if not plan.requests:
         return "" if answered else "no request was answered: give requests, a function that makes one"
-    examples = {name_of_call(action[3]): action[3] for action in plan.requests}
+    examples = {name_of_call(value): value for action in plan.requests for value in action.sent_values}
     missing = [name for name in examples if not answered or name in NAMES - answered]
     if not missing:
         return ""
     peers = [str(peer.id) for peer in cluster if hasattr(peer.node, "on_client_request")]
     start = max(plan.length, 10.0)  # time for an election
     more = [(start + place, "request", peer, examples[name]) for place, peer in enumerate(peers) for name in missing]
-    calm = replace(plan, actions=(*plan.requests, *more), length=start + len(peers), invariants=(), settled=None)
-    answered |= _answered(run(calm).cluster)
+    calm = replace(
+        plan, actions=plan.requests + as_actions(more), length=start + len(peers), invariants=(), settled=None
+    )
+    answered |= _answered(play(calm).cluster)
     never = sorted(NAMES.intersection(missing) - answered)
     if answered and not never:
         return ""
-    what = f"{never[0]!r} request" if answered else "request"
-    return f"no {what} was answered: call self.answer(request, value) in the node"
+    requests = f"{never[0]!r} request" if answered else "request"
+    return f"no {requests} was answered: call self.answer(request, value) in the node"
 
 
 def _answered(cluster: Cluster) -> set[str]:
-    return {name_of_call(one.input) for one in cluster.history() if one.ret is not None}
+    """Returns the kinds of requests that got an answer, such as "read"."""
+    return {name_of_call(operation.input) for operation in cluster.history() if operation.ret is not None}

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from groupkit import Group, KeyValue, OutcomeUnknown, Rules, schedules, storm
-from groupkit.experiments.storm.faults import possible
+from groupkit.experiments.storm.members import possible_actions
 from groupkit.experiments.storm.plan import draw_plan
 from groupkit.experiments.storm.script import raft_code
 from groupkit.raft.safety import Watchdog
@@ -194,8 +194,8 @@ def test_peers_join_before_they_do_anything_else() -> None:
     """Also in a plan that was shrunk: a cell must not fail because it names a peer that is not there."""
     join, leave, kill, ask = ("add_peer", "new1"), ("leave", "a"), ("kill", "new1"), ("kill", "a")
     actions = [(3, *leave), (1, *kill), (2, *join), (2, *kill), (2, *ask), (4, *ask)]
-    assert possible(actions) == ((2, *join), (2, *kill), (2, *ask), (3, *leave))
-    assert possible(actions[:2]) == ((3, *leave),)
+    assert possible_actions(actions) == ((2, *join), (2, *kill), (2, *ask), (3, *leave))
+    assert possible_actions(actions[:2]) == ((3, *leave),)
 
 
 def test_the_members_of_a_bonded_group_change_in_storms() -> None:

@@ -1,0 +1,96 @@
+"""``StormAction``: one entry in the plan of a storm, such as a fault or the request of a client."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from groupkit.cluster.actions import EVERYBODY, LEADER
+from groupkit.timeline.verbs import DESCRIPTIONS, undo
+
+CLIENT_VERBS: Final = ("submit", "query", "request")
+
+Call = tuple[Any, ...]  # (verb, *arguments); ``cluster/actions.py`` lists the verbs
+RawAction = tuple[Any, ...]  # (time, verb, *arguments) as a plain tuple, the form in which actions are drawn
+
+
+class StormAction(tuple[Any, ...]):
+    """One action of a storm: the tuple ``(time, verb, *arguments)``, such as ``(2.5, "kill", "a")``.
+
+    It compares, prints and pickles as that plain tuple, since programs read ``plan.actions``.
+    """
+
+    __slots__ = ()
+
+    @property
+    def time(self) -> float:
+        """The virtual time of the action, in seconds."""
+        time: float = self[0]
+        return time
+
+    @property
+    def verb(self) -> str:
+        """The name of the action, such as "kill" or "submit"."""
+        verb: str = self[1]
+        return verb
+
+    @property
+    def arguments(self) -> tuple[Any, ...]:
+        """The arguments of the verb."""
+        return self[2:]
+
+    @property
+    def call(self) -> Call:
+        """The action without its time: ``(verb, *arguments)``."""
+        return self[1:]
+
+    @property
+    def peer(self) -> Any:
+        """The peer that the action concerns. Only for verbs whose first argument is a peer."""
+        return self.arguments[0]
+
+    @property
+    def is_client_call(self) -> bool:
+        """Whether a client sends a command, a query or a request, as opposed to a fault or a change of members."""
+        return self.verb in CLIENT_VERBS
+
+    @property
+    def sent_values(self) -> tuple[Any, ...]:
+        """The commands, the query or the request that a client sends; empty for other actions."""
+        match self.call:
+            case ("submit", _, _, commands):
+                return tuple(commands)
+            case ("query" | "request", _, value):
+                return (value,)
+        return ()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return tuple, (tuple(self),)
+
+
+def as_actions(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:
+    """Returns plain tuples as ``StormAction`` objects, in the same order."""
+    return tuple(map(StormAction, actions))
+
+
+def in_time_order(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:
+    """Returns the actions sorted by time. Those at the same time keep their order, on which a seed's run depends."""
+    return tuple(sorted(as_actions(actions), key=lambda action: action.time))
+
+
+def named_peers(action: StormAction) -> set[str]:
+    """Returns the peers that an action names. The set may have other texts too, such as the setting of a link."""
+    if action.is_client_call:
+        return {action.peer}
+    groups = [argument if isinstance(argument, tuple) else (argument,) for argument in action.arguments]
+    return {name for group in groups for name in group if isinstance(name, str)}
+
+
+def repairs_of(action: StormAction, usual_latency: tuple[float, float]) -> list[Call]:
+    """Returns the calls that end the fault of ``action``; none if it is no fault that lasts."""
+    match action.call:
+        case ("link", a, b, setting, _):
+            return [("link", a, b, setting, usual_latency if setting == "latency" else 0.0)]
+        case (verb, peer, *_) if verb in DESCRIPTIONS:
+            return undo(verb, EVERYBODY if peer is LEADER else peer)
+    return []

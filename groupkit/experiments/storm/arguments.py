@@ -1,0 +1,57 @@
+"""Checks of the arguments of ``storm``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from inspect import iscoroutinefunction
+from typing import Any
+
+from groupkit.arguments import check_function
+from groupkit.experiments.storm.faults import ALL_KINDS, NODE_FAULTS, RAFT_KINDS
+from groupkit.plain import short_repr
+
+
+def check_arguments(given: Mapping[str, Any], with_nodes: bool) -> None:
+    """Raises ``TypeError`` for arguments that are no functions though they should be, or that do not belong together.
+
+    ``given`` has None for an argument that was left out. ``with_nodes``: the storm is over a user's protocol.
+    """
+    if with_nodes:
+        misplaced = ["machine", "commands", "queries", "quorum", "rules"]
+        owner = "groupkit's own Raft: leave it out with node="
+    else:
+        misplaced = ["requests", "settled"]
+        owner = "protocols of your own: give node="
+    for name in misplaced:
+        if (value := given[name]) is not None:
+            raise TypeError(f"{name}={short_repr(value)} belongs to {owner}")
+    for name in ("requests", "commands", "queries"):
+        if (value := given[name]) is not None and not callable(value):
+            raise TypeError(f"{name} takes a function of a random.Random that makes one, not {short_repr(value)}")
+    machine, commands, settled, setup = given["machine"], given["commands"], given["settled"], given["setup"]
+    if settled is not None and not callable(settled):
+        raise TypeError(f"settled takes a function of the nodes, not {short_repr(settled)}")
+    if given["queries"] is not None and machine is None:
+        raise TypeError("queries= needs machine= and commands=: queries(random) makes the next query of the machine")
+    if setup is not None:
+        check_function(setup, "setup takes a function of the cluster, which starts apps", "cluster")
+        if iscoroutinefunction(setup):
+            raise TypeError("setup is a plain function: write it without async, and await inside its apps")
+    commands_missing = machine is not None and commands is None and setup is None  # apps can send commands instead
+    machine_missing = machine is None and commands is not None
+    if commands_missing or machine_missing:
+        raise TypeError(
+            f"machine={short_repr(machine)} and commands={short_repr(commands)} are given together: commands(random) "
+            "makes the next command of the machine"
+        )
+
+
+def checked_kinds(faults: Any, with_nodes: bool) -> list[str]:
+    """Returns the kinds of faults that the argument ``faults`` names, in a fixed order; for None, the default."""
+    if faults is None:
+        return [kind for kind in ALL_KINDS if kind in RAFT_KINDS or (with_nodes and kind in NODE_FAULTS)]
+    given = [faults] if isinstance(faults, str) else list(faults)
+    for kind in given:
+        if kind not in ALL_KINDS:
+            raise ValueError(f"there is no kind of fault {kind!r}; the kinds are {', '.join(ALL_KINDS)}")
+    return [kind for kind in ALL_KINDS if kind in given]
