@@ -4,6 +4,7 @@ import ast
 import gzip
 import json
 import pickle
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -92,4 +93,5 @@ def test_a_stored_storm_has_its_cell(release: str) -> None:
 )
 def test_a_class_that_has_moved_is_not_taken_for_another_of_its_name(old: str, name: str, new: str) -> None:
     found = pickle.loads(f"cgroupkit.{old}\n{name}\n.".encode())
-    assert (found.__module__, found.__name__) == (f"groupkit.{new}", name)
+    assert found.__module__ == f"groupkit.{new}"
+    assert found is getattr(import_module(found.__module__), name)  # a renamed class keeps its old name there

@@ -1,4 +1,15 @@
-"""Sweeps in other processes: a chunk of runs in a worker, and all runs on an executor.
+"""Runs a sweep in other processes: on a process pool, on Dask, or on any other executor.
+
+The runs are sent in chunks. ``run_chunk`` does one in a worker, and ``ExecutorRuns`` submits them and collects the
+outcomes. Scenario, parameters and results travel as bytes of cloudpickle, so that a function from a notebook works with
+every executor.
+
+What must always hold:
+
+- Unless the sweep is interrupted, each run is reported exactly once: with its result, or with why it has none.
+- A run that kills its worker costs no other run its result. Runs without an outcome are sent again one by one. A
+  process pool that has lost a worker takes no more tasks, so new pools do the rest.
+- A worker with another groupkit refuses the scenario, since the same seed may give another run there.
 
 Worker processes import this module, so it loads neither pandas nor a progress bar.
 """
@@ -18,20 +29,20 @@ from uuid import uuid4
 
 import cloudpickle
 
-from groupkit.experiments.sweep.runs import Outcome, Plan, Scenario, error_text, name_of, run_jobs, short_text
+from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, error_text, name_of, run_jobs, short_text
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
 # -- A chunk of runs in a worker process ---------------------------------------------------------------------------
 
 
 def run_chunk(scenario_bytes: bytes, jobs: bytes, ticket: object) -> bytes:
-    """Do some runs. An interrupt ends the chunk; what is done by then is returned.
+    """Does some runs in a worker, and returns their pickled outcomes. After an interrupt these are the finished ones.
 
     ``ticket`` is different for each chunk. Dask treats two calls with equal arguments as one: it answers the second
     with the result of the first, and cancels both together.
     """
     scenario, parameters = _unpacked(scenario_bytes)
-    done: list[Outcome] = []
+    done: list[RunOutcome] = []
     with suppress(KeyboardInterrupt):  # also while the parameters are opened
         run_jobs(scenario, cloudpickle.loads(jobs), parameters, done.append)
     try:
@@ -45,18 +56,21 @@ def _unpacked(scenario_bytes: bytes) -> tuple[Scenario, tuple[str, ...]]:
     return cloudpickle.loads(scenario_bytes)  # type: ignore[no-any-return]
 
 
-def _sendable(outcome: Outcome) -> Outcome:
+def _sendable(outcome: RunOutcome) -> RunOutcome:
+    """Returns ``outcome``, or an error in its place if its result cannot be pickled."""
     try:
         cloudpickle.dumps(outcome)
     except Exception as error:
         text = f"its result cannot be sent back ({error_text(error)}): return numbers and text"
-        return Outcome(outcome.number, {}, f"TypeError: {text}")
+        return RunOutcome(outcome.number, {}, f"TypeError: {text}")
     return outcome
 
 
-def _pack_scenario(plan: Plan) -> bytes:
-    """By value if it was written in a notebook, otherwise by the name of its module. Only a worker with the same
-    groupkit opens it."""
+def _pack_scenario(plan: SweepPlan) -> bytes:
+    """Returns the scenario and the names of its parameters as a pickle that opens only with the same groupkit.
+
+    A scenario from a notebook is pickled by value, any other by the name of its module.
+    """
     try:
         scenario = cloudpickle.dumps((plan.scenario, plan.names))
     except Exception as error:
@@ -67,11 +81,11 @@ def _pack_scenario(plan: Plan) -> bytes:
     return cloudpickle.dumps(_ForSameGroupkit(scenario))  # type: ignore[no-any-return]
 
 
-PROCESS = uuid4().hex  # of this process, and of those that are forked from it
+PROCESS = uuid4().hex  # identifies this process; those that are forked from it have the same value
 
 
-def _installed() -> str:
-    """The version of groupkit on this machine, and a digest of its files: two states can have one version number."""
+def _installed_version() -> str:
+    """Returns the version of groupkit on this machine, with a digest of its files: the number alone may be equal."""
     from hashlib import sha1
     from pathlib import Path
 
@@ -82,28 +96,29 @@ def _installed() -> str:
     return f"{groupkit.__version__} (files {digest.hexdigest()[:7]})"
 
 
-def _open(data: bytes, process: str, expected: str) -> Any:
-    """Called in a worker when it unpickles a scenario."""
+def _open_if_same_version(data: bytes, process: str, expected: str) -> Any:
+    """Unpickles a scenario in a worker. Raises ``ImportError`` if the worker has another groupkit than ``expected``."""
     import platform
 
     import cloudpickle
 
-    found = expected
+    installed = expected
     if getattr(sys.modules.get("groupkit.experiments.sweep.executors"), "PROCESS", None) != process:
-        found = _installed()
-    if found != expected:
+        installed = _installed_version()
+    if installed != expected:
         raise ImportError(
-            f"a worker on {platform.node()} has groupkit {found}, and this process has {expected}, so the same run may "
-            "give another result there: install the same groupkit everywhere, and restart Python here and the workers; "
-            "or leave out executor=",
+            f"a worker on {platform.node()} has groupkit {installed}, and this process has {expected}, so the same run "
+            "may give another result there: install the same groupkit everywhere, and restart Python here and the "
+            "workers; or leave out executor=",
             name="groupkit",
         )
     return cloudpickle.loads(data)
 
 
 # cloudpickle sends functions of __main__ as code. So they also run in a worker whose older groupkit lacks them.
-_installed.__module__ = _open.__module__ = "__main__"
-_loaded = lru_cache(_installed)  # once: files that are changed later are not those that this process has loaded
+_installed_version.__module__ = _open_if_same_version.__module__ = "__main__"
+# Computed once: files that are changed later are not those that this process has loaded.
+_loaded_version = lru_cache(_installed_version)
 
 
 class _ForSameGroupkit:
@@ -113,11 +128,11 @@ class _ForSameGroupkit:
         self._data = data
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _open, (self._data, PROCESS, _loaded())
+        return _open_if_same_version, (self._data, PROCESS, _loaded_version())
 
 
 def _check_points(points: Sequence[dict[str, Any]]) -> None:
-    """Refuse parameters that cannot be sent to another process, before the first run."""
+    """Raises ``TypeError``, before the first run, for a parameter that cannot be sent to another process."""
     try:
         cloudpickle.dumps(points)
     except Exception:
@@ -142,12 +157,15 @@ def _ready() -> bool:
 # -- All runs on an executor ---------------------------------------------------------------------------------------
 
 CHUNKS = 64  # about so many, so that any number of workers is busy until the end
-LONGEST = 32  # runs in a chunk at most: a lost worker loses little, and the progress bar moves
-FAILED, NOTHING = "its worker failed: ", "its worker was interrupted in this run"
-KILLED = FAILED + "KilledWorker"  # Dask says this of every task on a worker that died, whichever of them was the cause
-DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
+LARGEST_CHUNK = 32  # runs: a lost worker loses little, and the progress bar moves
 QUIET = 30.0  # seconds of wall time without a result, after which Dask is asked whether it has workers
 INTERRUPT_WAIT = 1.0  # seconds of wall time that an interrupt waits for running chunks
+
+# Why a run has no outcome, as the column "error" says it:
+FAILED = "its worker failed: "
+INTERRUPTED = "its worker was interrupted in this run"
+KILLED = FAILED + "KilledWorker"  # Dask says this of every task on a worker that died, whichever of them was the cause
+DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
 
 Running = dict[Future[bytes], Sequence[int]]  # chunks, with the numbers of their runs
 _tickets = itertools.count()
@@ -160,7 +178,7 @@ class ExecutorRuns:
     """
 
     def __init__(
-        self, plan: Plan, executor: Executor, report: Callable[[Outcome], None], warn: Callable[[str], object]
+        self, plan: SweepPlan, executor: Executor, report: Callable[[RunOutcome], None], warn: Callable[[str], object]
     ) -> None:
         self._plan = plan
         self._executor = executor
@@ -168,41 +186,43 @@ class ExecutorRuns:
         self._warn = warn
         self._scenario = _pack_scenario(plan)
         _check_points(plan.points)
-        self._left = dict.fromkeys(range(plan.runs))
+        self._missing = dict.fromkeys(range(plan.runs))  # the runs that were not reported yet, as an ordered set
         self._interrupts = Interrupts(0)
         self._broken = False  # the pool has lost a worker and takes no more tasks
         self._warned = False  # that Dask has no workers
         self.replaced = False  # a new pool has done the rest
 
     def run(self) -> bool:
-        """Do every run. Returns False if it was interrupted before the last."""
+        """Does every run. Returns False if it was interrupted before the last."""
         try:
             with catch_interrupts() as self._interrupts:
                 self._run_chunks()
-                if self._left:
+                if self._missing:
                     self._recover()
         except KeyboardInterrupt:
             return False
         return True
 
     def _run_chunks(self) -> None:
-        size = max(1, min(LONGEST, self._plan.runs // CHUNKS))
+        """Submits all runs in chunks, and then each run without an outcome as a task of its own."""
+        size = max(1, min(LARGEST_CHUNK, self._plan.runs // CHUNKS))
         runs = range(self._plan.runs)
         failed = self._run_on(self._executor, [runs[first : first + size] for first in range(0, len(runs), size)])
-        again = [number for number in self._left if not failed.get(number, "").startswith(KILLED)]
+        again = [number for number in self._missing if not failed.get(number, "").startswith(KILLED)]
         if self._broken:
             return
         failed |= self._run_on(self._executor, [[number] for number in again])
-        for number in [number for number in self._left if failed.get(number, "").startswith(KILLED)]:
+        for number in [number for number in self._missing if failed.get(number, "").startswith(KILLED)]:
             failed |= self._run_on(self._executor, [[number]])  # alone: Dask blames all tasks on the worker that died
         if not self._broken:
-            for number in list(self._left):
+            for number in list(self._missing):
                 self._give_up(number, failed[number])
 
     def _run_on(self, executor: Executor, chunks: Sequence[Sequence[int]], most: int | None = None) -> dict[int, str]:
-        """Submit the chunks, ``most`` at a time or all at once, and report their outcomes until the executor breaks.
+        """Submits the chunks, ``most`` at a time or all at once, and reports their outcomes until the executor breaks.
 
-        Returns the runs that were submitted and have no outcome, and why."""
+        Returns the runs that were submitted and have no outcome, each with the reason.
+        """
         waiting, most = iter(chunks), most or len(chunks)
         running: Running = {}
         failed: dict[int, str] = {}
@@ -213,17 +233,17 @@ class ExecutorRuns:
                     future.add_done_callback(done.put)
                 if not running or (self._broken and done.empty()):  # a pool may forget a task that it got as it broke
                     break
-                future = self._next(done)
-                why = self._take(future)
+                future = self._next_finished(done)
+                why = self._report_chunk(future)
                 failed |= dict.fromkeys(running.pop(future), why)
         except BaseException:
             self._stop(running)
             raise
         failed |= {number: DIED for numbers in running.values() for number in numbers}
-        return {number: why for number, why in failed.items() if number in self._left}
+        return {number: why for number, why in failed.items() if number in self._missing}
 
-    def _next(self, done: SimpleQueue[Future[bytes]]) -> Future[bytes]:
-        """Wait for the next finished chunk. Dask does not report it when all workers are gone, so this asks."""
+    def _next_finished(self, done: SimpleQueue[Future[bytes]]) -> Future[bytes]:
+        """Waits for the next finished chunk. Warns once if Dask has no workers, which Dask does not report itself."""
         quiet = 0.0
         while True:
             self._interrupts.check()
@@ -242,7 +262,7 @@ class ExecutorRuns:
                         )
 
     def _submit(self, executor: Executor, chunks: Iterable[Sequence[int]], running: Running) -> list[Future[bytes]]:
-        """Adds each future to ``running`` at once, so that an interrupt can cancel it. Returns the new ones."""
+        """Submits chunks, and returns their futures. Each enters ``running`` at once, for an interrupt to cancel."""
         new = []
         try:
             for numbers in chunks:
@@ -253,8 +273,8 @@ class ExecutorRuns:
             self._broken = True
         return new
 
-    def _take(self, future: Future[bytes]) -> str:
-        """Report the outcomes of a finished chunk. Returns the reason for those of its runs that have none."""
+    def _report_chunk(self, future: Future[bytes]) -> str:
+        """Reports the outcomes of a finished chunk. Returns the reason for those of its runs that have none."""
         if future.cancelled():
             return "its executor cancelled it"
         error = future.exception()
@@ -271,37 +291,38 @@ class ExecutorRuns:
             return f"its result cannot be opened here ({error_text(reason)}): return numbers and text"
         for outcome in outcomes:
             self._finish(outcome)
-        return NOTHING
+        return INTERRUPTED
 
     def _stop(self, futures: Iterable[Future[bytes]]) -> None:
-        """After an interrupt: start nothing more, and keep what running chunks return soon."""
+        """Cancels the chunks that have not started, and reports those that end within ``INTERRUPT_WAIT``."""
         running = [future for future in futures if not future.cancel()]
         for future in wait(running, timeout=INTERRUPT_WAIT).done:
             if not future.cancelled() and future.exception() is None:
-                self._take(future)
+                self._report_chunk(future)
 
-    def _finish(self, outcome: Outcome) -> None:
-        if outcome.number in self._left:
-            del self._left[outcome.number]
+    def _finish(self, outcome: RunOutcome) -> None:
+        if outcome.number in self._missing:
+            del self._missing[outcome.number]
             self._report(outcome)
 
     def _give_up(self, number: int, why: str) -> None:
-        self._finish(Outcome(number, {}, why))
+        self._finish(RunOutcome(number, {}, why))
 
     # -- when a process pool breaks --------------------------------------------------------------------------------
 
     def _recover(self) -> None:
-        """A process pool that lost a worker takes no more tasks: go on in new pools, and find the run that kills."""
+        """Does the missing runs in new pools after the executor broke. A run that kills its worker gets an error."""
         if not isinstance(self._executor, ProcessPoolExecutor):
-            for number in list(self._left):
+            for number in list(self._missing):
                 self._give_up(number, "its executor broke: make a new one, and sweep again over what is missing")
             return
         self.replaced = True
         workers = int(getattr(self._executor, "_max_workers", 1))
-        while self._left:
-            for number in self._run_in_new_pool(list(self._left), workers) or list(self._left)[:1]:
+        while self._missing:
+            suspects = self._run_in_new_pool(list(self._missing), workers)
+            for number in suspects or list(self._missing)[:1]:  # one at least, so that the loop ends
                 self._run_in_new_pool([number], 1)
-                self._give_up(number, f"{DIED}, and again when it ran alone")
+                self._give_up(number, f"{DIED}, and again when it ran alone")  # no effect if it has an outcome now
 
     def _new_pool(self, workers: int) -> ProcessPoolExecutor:
         # How the user's pool was made stands in private attributes. Where a later Python renames them, defaults do.
@@ -310,22 +331,23 @@ class ExecutorRuns:
         return ProcessPoolExecutor(workers, getattr(old, "_mp_context", None), initializer, arguments)
 
     def _run_in_new_pool(self, numbers: Sequence[int], workers: int) -> list[int]:
-        """One run in each task, as many at once as there are workers. Returns the runs that ran when the pool broke."""
+        """Does the runs in a new pool, one for each worker at a time. Returns those that ran when the pool broke."""
         self._broken = False
         with self._new_pool(workers) as pool:
-            if len(self._left) == self._plan.runs:  # no run has succeeded yet
+            if len(self._missing) == self._plan.runs:  # no run has succeeded yet
                 self._check_start(pool)
             failed = self._run_on(pool, [[number] for number in numbers], workers)
         for number, why in failed.items():
             if why != DIED:
                 self._give_up(number, why)
-        return [number for number in failed if number in self._left]
+        return [number for number in failed if number in self._missing]
 
     def _check_start(self, pool: ProcessPoolExecutor) -> None:
+        """Raises ``RuntimeError`` if the workers of ``pool`` do not even start. No run is to blame for that."""
         done: SimpleQueue[Future[Any]] = SimpleQueue()
         try:
             pool.submit(_ready).add_done_callback(done.put)
-            self._next(done).result()
+            self._next_finished(done).result()
         except BrokenExecutor as error:
             initializer = " and look at the pool's initializer" if getattr(pool, "_initializer", None) else ""
             raise RuntimeError(

@@ -8,8 +8,9 @@ import warnings
 from typing import TYPE_CHECKING, Any
 
 from groupkit.arguments import is_number, is_whole
-from groupkit.experiments.sweep import SweepWarning, checked_scenario, plans, python_number
-from groupkit.experiments.sweep.runs import Outcome, Plan, Scenario, name_of, run_plan, short_text
+from groupkit.experiments.sweep import SweepWarning, plans
+from groupkit.experiments.sweep.arguments import checked_scenario, python_number
+from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, run_plan, short_text
 from groupkit.runtime.event_loop.runner import reopening
 
 if TYPE_CHECKING:
@@ -23,13 +24,28 @@ EXACT = 2**53  # a float holds every whole number up to here
 def rerun(
     row: pd.Series[Any] | pd.DataFrame, *, scenario: Scenario | None = None, network: int | None = None
 ) -> Timeline:
-    """Do the run of a row of ``sweep``'s frame again. It is recorded, also if the scenario says ``record=False``.
+    """Repeat the run of one row of ``sweep``'s frame, and return its timeline.
 
-    ``row`` is ``frame.iloc[3]``, ``frame.loc[3]`` or a frame of one row. A frame that was read from a file, or made by
-    another process, needs ``scenario=``. If the run makes several networks, ``network=`` names one (0: the first).
-    A CSV file keeps only parameters that are numbers or strings; ``frame.to_pickle`` keeps all of them.
-    If the run raises, the timeline ends there. Warns if the results differ from those in the row.
+    The run is recorded, also if the scenario says ``record=False``. A ``SweepWarning`` says if its results differ from
+    those in the row.
 
+    Parameters
+    ----------
+    row : Series or DataFrame
+        ``frame.iloc[3]``, ``frame.loc[3]`` or a frame of one row.
+    scenario : callable, optional
+        The scenario of the sweep. It is needed for a frame that was read from a file, or made by another process.
+        A CSV file keeps only parameters that are numbers or strings; ``frame.to_pickle`` keeps all of them.
+    network : int, optional
+        Which network to return if the run makes several; 0 is the first.
+
+    Returns
+    -------
+    Timeline
+        The recorded run. If the run raises an exception, the timeline ends there.
+
+    Examples
+    --------
     >>> async def election(seed, peers):
     ...     return {"leader": await Cluster(peers).when().leader_elected()}
     >>> runs = sweep(election, {"peers": [3]}, 10, progress=False)
@@ -43,9 +59,9 @@ def rerun(
     values, attrs = _one_row(row)
     plan = _plan_of(values, plans.get(attrs.get("sweep", "")), scenario)
     networks: list[Any] = []
-    token = reopening.set(networks)
+    token = reopening.set(networks)  # each network that the run makes is recorded, and adds itself to this list
     try:
-        outcomes: list[Outcome] = []
+        outcomes: list[RunOutcome] = []
         run_plan(plan, outcomes.append)
     finally:
         reopening.reset(token)
@@ -58,12 +74,12 @@ def rerun(
         raise LookupError(f"this run made {len(networks)} networks: say which, rerun(row, network=0) for the first")
     if network is not None and not -len(networks) <= network < len(networks):
         raise ValueError(f"this run made {len(networks)} networks, numbered from 0: there is no network={network}")
-    _compare(values, outcomes[0])
+    _warn_if_different(values, outcomes[0])
     return networks[network or 0].timeline  # type: ignore[no-any-return]
 
 
 def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The values by column, and the frame's ``attrs``."""
+    """Returns the values of the row by column, and the ``attrs`` of its frame."""
     kind, shape = type(row).__name__, getattr(row, "shape", ())
     if kind == "DataFrame":
         if len(row) != 1:
@@ -78,13 +94,17 @@ def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
     return {name: python_number(value) for name, value in values.items()}, dict(row.attrs)
 
 
-def _plan_of(values: dict[str, Any], sweep: Plan | None, scenario: Scenario | None) -> Plan:
-    """The one run of a row. Takes the parameters from the known sweep if possible: a row of numbers has only floats."""
+def _plan_of(values: dict[str, Any], sweep: SweepPlan | None, scenario: Scenario | None) -> SweepPlan:
+    """Returns a plan with the one run of a row.
+
+    The parameters come from the plan of its ``sweep`` if that is known, since a row of numbers has only floats.
+    Otherwise they are the row's values for the parameters of ``scenario``.
+    """
     seed = _seed(values["seed"])
     if sweep is not None and seed in sweep.seeds:
         for point in sweep.points:
             if all(_equal(values.get(name), point.get(name)) for name in sweep.names):
-                return Plan(scenario or sweep.scenario, (point,), (seed,))
+                return SweepPlan(scenario or sweep.scenario, (point,), (seed,))
     if scenario is None:
         if sweep is not None:
             raise LookupError("this row is not one of its sweep's: its parameters or its seed were changed")
@@ -100,10 +120,9 @@ def _plan_of(values: dict[str, Any], sweep: Plan | None, scenario: Scenario | No
         )
     params = {}
     for name, parameter in list(signature.items())[1:]:
-        if name in values and not (_missing(values[name]) and parameter.default is not parameter.empty):
-            value = values[name]
-            params[name] = None if _missing(value) else int(value) if _is_whole_float(value) else value
-    return Plan(scenario, (params,), (seed,))
+        if name in values and not (_is_missing(values[name]) and parameter.default is not parameter.empty):
+            params[name] = _as_parameter(values[name])
+    return SweepPlan(scenario, (params,), (seed,))
 
 
 def _seed(value: Any) -> int:
@@ -117,26 +136,29 @@ def _seed(value: Any) -> int:
     return int(value)
 
 
-def _is_whole_float(value: Any) -> bool:
-    return isinstance(value, float) and value.is_integer()
+def _as_parameter(value: Any) -> Any:
+    """Returns a value of a row as it probably was before pandas turned None into NaN and whole numbers into floats."""
+    if _is_missing(value):
+        return None
+    return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
-def _missing(value: Any) -> bool:
-    """Whether the row's point does not have the parameter: a frame has None or NaN there."""
+def _is_missing(value: Any) -> bool:
+    """Whether a value of a row is None or NaN, as it is for a parameter that the row's point does not have."""
     return value is None or (isinstance(value, float) and value != value)
 
 
-def _equal(one: Any, other: Any) -> bool:
-    if isinstance(one, float) and isinstance(other, float) and math.isclose(one, other, rel_tol=1e-14):
+def _equal(left: Any, right: Any) -> bool:
+    if isinstance(left, float) and isinstance(right, float) and math.isclose(left, right, rel_tol=1e-14):
         return True  # pandas may change the last digit when it reads a CSV file
     try:
-        return bool(one == other) or (_missing(one) and _missing(other))
+        return bool(left == right) or (_is_missing(left) and _is_missing(right))
     except ValueError:  # arrays
-        return repr(one) == repr(other)
+        return repr(left) == repr(right)
 
 
-def _compare(values: dict[str, Any], outcome: Outcome) -> None:
-    """Warn about the first result that differs from the row."""
+def _warn_if_different(values: dict[str, Any], outcome: RunOutcome) -> None:
+    """Warns about the first result of ``outcome`` that differs from the row's ``values``."""
     error = values.get("error")
     before = {**values, "error": error if isinstance(error, str) else None}
     for name, now in {**outcome.result, "error": outcome.error}.items():

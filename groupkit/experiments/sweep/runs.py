@@ -28,11 +28,11 @@ Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
 RESERVED = ("seed", "error")  # columns that the frame of every sweep has
 
 
-class Plan(NamedTuple):
-    """Every point of the grid with every seed. Run ``number`` has the point ``number // len(seeds)``."""
+class SweepPlan(NamedTuple):
+    """The runs of a sweep: every point with every seed. They are numbered by point, and then by seed."""
 
     scenario: Scenario
-    points: tuple[dict[str, Any], ...]
+    points: tuple[dict[str, Any], ...]  # the parameters of each point
     seeds: tuple[int, ...]
 
     @property
@@ -42,26 +42,29 @@ class Plan(NamedTuple):
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The parameters, in the order in which they first appear."""
+        """The names of the parameters, in the order in which they first appear."""
         return tuple(dict.fromkeys(name for point in self.points for name in point))
 
     def job(self, number: int) -> Job:
-        """What run ``number`` needs."""
+        """Returns the number, the parameters and the seed of one run."""
         point, seed = divmod(number, len(self.seeds))
         return number, self.points[point], self.seeds[seed]
 
 
-class Outcome(NamedTuple):
-    """The result of a run. ``error`` is None or one line; ``misuse`` is set if the scenario's result is wrong."""
+class RunOutcome(NamedTuple):
+    """How one run of a sweep ended."""
 
     number: int
-    result: dict[str, Any]
-    error: str | None = None
-    misuse: type[Exception] | None = None
+    result: dict[str, Any]  # what the scenario returned; empty after an error
+    error: str | None = None  # the exception in one line
+    misuse: type[Exception] | None = None  # what to raise if the scenario returned something that cannot be a row
 
 
-def run_plan(plan: Plan, report: Callable[[Outcome], None]) -> bool:
-    """Do every run and report its outcome. Returns False if it was interrupted before the last.
+Plan, Outcome = SweepPlan, RunOutcome  # the names in pickles of 0.4.0
+
+
+def run_plan(plan: SweepPlan, report: Callable[[RunOutcome], None]) -> bool:
+    """Does every run, and calls ``report`` with its outcome. Returns False if it was interrupted before the last.
 
     While an event loop runs in this thread, as in a notebook, the runs have a thread of their own.
     """
@@ -72,8 +75,12 @@ def run_plan(plan: Plan, report: Callable[[Outcome], None]) -> bool:
         return _run_in_thread(work, report, interrupts)
 
 
-def _run_in_thread(work: Callable[..., bool], report: Callable[[Outcome], None], interrupts: Interrupts) -> bool:
-    done: deque[Outcome] = deque()
+def _run_in_thread(work: Callable[..., bool], report: Callable[[RunOutcome], None], interrupts: Interrupts) -> bool:
+    """Does ``work`` in another thread, and reports its outcomes in this one. Returns False if it was interrupted.
+
+    The first interrupt stops the thread and waits for it. A second one ends the wait.
+    """
+    done: deque[RunOutcome] = deque()
     finished: list[bool] = []
     thread = BackgroundThread(lambda thread: finished.append(work(done.append, thread)), "sweep")
     thread.start()
@@ -102,12 +109,12 @@ def run_jobs(
     scenario: Scenario,
     jobs: Iterable[Job],
     parameters: Collection[str],
-    report: Callable[[Outcome], None],
+    report: Callable[[RunOutcome], None],
     thread: BackgroundThread | None = None,
 ) -> bool:
-    """Do the runs one after the other, and report their outcomes. Returns False if it was interrupted before the last.
+    """Does the runs one after the other, and reports their outcomes. Returns False after an interrupt.
 
-    If this is the work of a ``thread``, to stop that is an interrupt too.
+    ``thread`` is the thread in which this function runs, if it has its own. To stop that counts as an interrupt.
     """
     try:
         with closing(_LoopOfRuns()) as loop:
@@ -121,14 +128,16 @@ def run_jobs(
 
 
 class _LoopOfRuns:
-    """An event loop for many runs, one after the other. If a run leaves a task or a timer on it, the next run gets a
-    new one."""
+    """An event loop that many runs use, one after the other.
+
+    If a run leaves a task or a timer on it, the next run gets a new loop.
+    """
 
     def __init__(self) -> None:
         self._runner: asyncio.Runner | None = None
 
     def run(self, main: Callable[[], Coroutine[Any, Any, Any]], context: Context) -> Any:
-        """The result of ``main()``."""
+        """Runs ``main()`` in ``context``, and returns its result."""
         if pyodide.IN_BROWSER:
             return run_here(main, context)
         if self._runner is None:
@@ -141,7 +150,7 @@ class _LoopOfRuns:
                 self.close()
 
     def close(self) -> None:
-        """Cancel what is left on the loop, and close it."""
+        """Cancels what is left on the loop, and closes it."""
         runner, self._runner = self._runner, None
         if runner is not None:
             runner.close()
@@ -149,8 +158,8 @@ class _LoopOfRuns:
 
 def _run_one(
     loop: _LoopOfRuns, scenario: Scenario, job: Job, parameters: Collection[str], thread: BackgroundThread | None
-) -> Outcome:
-    """Do one run on ``loop``. Its networks have pace ``inf`` and the run's seed.
+) -> RunOutcome:
+    """Does one run on ``loop``. Its networks have pace ``inf`` and the run's seed.
 
     Every exception becomes the outcome's ``error``, except an interrupt. The run gets copies of its parameters, as it
     would in another process.
@@ -160,7 +169,7 @@ def _run_one(
     async def main() -> Any:
         if thread is not None:
             thread.begun()
-        return await scenario(seed, **{name: _copy(value) for name, value in params.items()})
+        return await scenario(seed, **{name: _copied_parameter(value) for name, value in params.items()})
 
     try:
         with pending_errors() as errors:
@@ -173,11 +182,11 @@ def _run_one(
     except BaseException as error:
         if thread is not None and thread.stopped:
             raise KeyboardInterrupt from None
-        return Outcome(number, {}, _error_line(scenario, error))
-    return _checked(scenario, number, result, parameters)
+        return RunOutcome(number, {}, _error_line(scenario, error))
+    return _outcome_of(scenario, number, result, parameters)
 
 
-def _copy(value: Any) -> Any:
+def _copied_parameter(value: Any) -> Any:
     if not isinstance(value, list | dict | set | tuple | bytearray) and type(value).__name__ != "ndarray":
         return value
     try:
@@ -186,26 +195,30 @@ def _copy(value: Any) -> Any:
         return value
 
 
-def _checked(scenario: Scenario, number: int, result: Any, parameters: Iterable[str]) -> Outcome:
+def _outcome_of(scenario: Scenario, number: int, result: Any, parameters: Iterable[str]) -> RunOutcome:
+    """Returns the outcome of a run that returned ``result``. That must be a dict whose keys can name new columns."""
     name = name_of(scenario)
     if not isinstance(result, dict):
         text = f"{name} returned {short_text(result)}: return a dict of results, such as {{'downtime': 0.3}}"
-        return Outcome(number, {}, f"TypeError: {text}", TypeError)
+        return RunOutcome(number, {}, f"TypeError: {text}", TypeError)
     for key in result:
         if not isinstance(key, str):
             text = f"{name} returned a result called {key!r}: the name of a result must be a string"
-            return Outcome(number, {}, f"TypeError: {text}", TypeError)
+            return RunOutcome(number, {}, f"TypeError: {text}", TypeError)
         if key in RESERVED or key in parameters:
-            what = "a column of every sweep" if key in RESERVED else "a parameter"
-            text = f"{name} returned a result called {key!r}, which is {what}: give it another name"
-            return Outcome(number, {}, f"ValueError: {text}", ValueError)
-    return Outcome(number, dict(result))
+            owner = "a column of every sweep" if key in RESERVED else "a parameter"
+            text = f"{name} returned a result called {key!r}, which is {owner}: give it another name"
+            return RunOutcome(number, {}, f"ValueError: {text}", ValueError)
+    return RunOutcome(number, dict(result))
 
 
 def _error_line(scenario: Scenario, error: BaseException) -> str:
-    """The exception and the line of the scenario that it came from. Without a path, which differs between machines."""
+    """Returns the exception in one line, with the line of the scenario from which it came.
+
+    It names no path, since paths differ between machines and the frame must not.
+    """
     if isinstance(error, BaseExceptionGroup):  # its own text only counts the exceptions in it
-        inner = "; ".join(_error_line(scenario, one) for one in error.exceptions)
+        inner = "; ".join(_error_line(scenario, part) for part in error.exceptions)
         return f"{type(error).__name__}: {inner}"
     code = getattr(getattr(scenario, "func", scenario), "__code__", None)
     where = ""
@@ -216,7 +229,7 @@ def _error_line(scenario: Scenario, error: BaseException) -> str:
 
 
 def error_text(error: BaseException) -> str:
-    """The exception in one line."""
+    """Returns the class and the text of an exception in one line."""
     try:
         text = " ".join(str(error).split())
     except Exception:
@@ -225,11 +238,11 @@ def error_text(error: BaseException) -> str:
 
 
 def name_of(scenario: Any) -> str:
-    """The name of a scenario, also if it is a ``functools.partial``."""
+    """Returns the name of a scenario, also if it is a ``functools.partial``."""
     inner = getattr(scenario, "func", scenario)
     return str(getattr(inner, "__name__", type(inner).__name__))
 
 
 def short_text(value: Any) -> str:
-    """A repr on one line. A value given by mistake may be a whole table."""
+    """Returns a short ``repr`` on one line. A value given by mistake may be a whole table."""
     return cut(" ".join(full_repr(value).split()), MOST)

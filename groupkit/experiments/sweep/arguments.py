@@ -1,0 +1,150 @@
+"""Checks of the arguments of ``sweep``: the scenario, the parameters and the seeds."""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from groupkit.arguments import is_whole
+from groupkit.experiments.sweep.runs import RESERVED, Scenario, SweepPlan, name_of, short_text
+
+MOST_SEEDS = 10_000_000
+
+
+def checked_plan(scenario: Any, over: Any, seeds: Any) -> SweepPlan:
+    """Returns the plan of a sweep. Raises an error before the first run for what would fail in every run."""
+    plan = SweepPlan(checked_scenario(scenario), _checked_points(over), _checked_seeds(seeds))
+    signature = inspect.signature(scenario)
+    for point in plan.points:
+        try:
+            signature.bind(plan.seeds[0], **point)
+        except TypeError as error:
+            call = ", ".join(["seed", *(f"{name}={value!r}" for name, value in point.items())])
+            raise TypeError(
+                f"the scenario {name_of(scenario)}{signature} cannot be called with ({call}): {error}"
+            ) from None
+    return plan
+
+
+def checked_scenario(scenario: Any) -> Scenario:
+    """Returns ``scenario``. Raises ``TypeError`` unless a call of it returns a coroutine."""
+    call = getattr(scenario, "__call__", None)  # noqa: B004 - an object with an async __call__ is allowed
+    if inspect.iscoroutinefunction(scenario) or (not inspect.isclass(scenario) and inspect.iscoroutinefunction(call)):
+        return scenario  # type: ignore[no-any-return]
+    name = name_of(scenario)
+    if inspect.iscoroutine(scenario):
+        scenario.close()
+        raise TypeError(f"leave out the brackets: sweep({name}, ...), not sweep({name}(...), ...)")
+    raise TypeError(
+        f"scenario is a function made by 'async def', called with (seed, **params), "
+        f"not {scenario!r}{_scenario_hint(scenario)}"
+    )
+
+
+def _scenario_hint(scenario: Any) -> str:
+    """Returns the end of an error's text for the usual mistakes in a scenario; else ""."""
+    if inspect.isasyncgenfunction(scenario):
+        return "; it yields: return one dict instead"
+    if inspect.iscoroutinefunction(inspect.unwrap(scenario)):
+        return "; its decorator hides the 'async def': make the function inside the decorator async, and await there"
+    if name_of(scenario) == "<lambda>":
+        return "; in place of a lambda, functools.partial gives a scenario fixed arguments"
+    return "; write 'async def' in place of 'def'" if inspect.isfunction(scenario) else ""
+
+
+def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
+    """Returns the parameters of each point: all combinations of a dict of lists, or the given dicts or rows."""
+    if isinstance(over, Mapping):
+        axes = {_checked_name(name): _checked_values(name, values) for name, values in over.items()}
+        return tuple(dict(zip(axes, choice)) for choice in itertools.product(*axes.values()))
+    if type(over).__name__ == "DataFrame":  # asks for the name, so that pandas need not be loaded
+        over = over.to_dict("records")
+    if isinstance(over, str | bytes) or not isinstance(over, Iterable):
+        raise TypeError(f"over is a dict of lists, such as {{'peers': [3, 5]}}, or a list of dicts, not {over!r}")
+    points = []
+    for point in over:
+        if not isinstance(point, Mapping):
+            hint = "; give the whole DataFrame, or its rows as dicts" if type(point).__name__ == "Series" else ""
+            raise TypeError(
+                f"over is a list of dicts, such as [{{'peers': 3}}, {{'peers': 5}}]; {short_text(point)} is none{hint}"
+            )
+        points.append({_checked_name(name): python_number(value) for name, value in point.items()})
+    if not points:
+        raise ValueError("over is an empty list: there is nothing to run; [{}] runs the scenario without parameters")
+    repeated = _first_repeated(tuple((name, type(value), value) for name, value in point.items()) for point in points)
+    if repeated is not None:
+        raise ValueError(
+            f"over has {points[repeated]!r} twice: its runs would be counted twice; for more runs, give more seeds"
+        )
+    return tuple(points)
+
+
+def _checked_values(name: str, values: Any) -> list[Any]:
+    """Returns the values of the parameter ``name`` as a list. It must have some, and none twice."""
+    if isinstance(values, str | bytes | Mapping) or not isinstance(values, Iterable):
+        raise TypeError(f"over[{name!r}] is a list of values, not {values!r}: write [{values!r}] for just this one")
+    axis = [python_number(value) for value in values]
+    if not axis:
+        raise ValueError(f"over[{name!r}] is empty, so there is nothing to run: give it at least one value")
+    repeated = _first_repeated((type(value), value) for value in axis)
+    if repeated is not None:
+        raise ValueError(
+            f"over[{name!r}] has {axis[repeated]!r} twice: its runs would be counted twice; for more runs, give more "
+            "seeds"
+        )
+    return axis
+
+
+def _first_repeated(values: Iterable[Any]) -> int | None:
+    """Returns the place of the first value that is equal to an earlier one. Values without a hash are skipped."""
+    seen: set[Any] = set()
+    for place, value in enumerate(values):
+        try:
+            if value in seen:
+                return place
+            seen.add(value)
+        except TypeError:
+            continue
+    return None
+
+
+def _checked_name(name: Any) -> str:
+    """Returns the name of a parameter. It must be usable as a keyword argument, and not name another column."""
+    if not isinstance(name, str) or not name.isidentifier():
+        raise TypeError(f"a parameter is called by a name, as in async def scenario(seed, peers), not {name!r}")
+    if name in RESERVED:
+        why = "seeds are given by seeds=" if name == "seed" else "that column has the exception of a run"
+        raise ValueError(f"a parameter cannot be called {name!r}: {why}; give it another name")
+    return name
+
+
+def _checked_seeds(seeds: Any) -> tuple[int, ...]:
+    """Returns the seeds themselves. A count gives 0, 1, 2, and so on."""
+    seeds = python_number(seeds)
+    if is_whole(seeds):
+        if seeds < 1:
+            raise ValueError(f"seeds={seeds} runs nothing: give a count of at least 1, or the seeds themselves")
+        if seeds > MOST_SEEDS:
+            raise ValueError(f"seeds={seeds} would never end: give a count up to {MOST_SEEDS:,}")
+        return tuple(range(seeds))
+    if isinstance(seeds, str | bytes) or not isinstance(seeds, Iterable):
+        raise TypeError(f"seeds is a count or the seeds themselves, such as 100 or range(100, 200), not {seeds!r}")
+    given = tuple(python_number(seed) for seed in seeds)
+    if not given:
+        raise ValueError("seeds is empty: there is nothing to run")
+    for seed in given:
+        if not is_whole(seed):
+            raise TypeError(f"a seed is a whole number, not {seed!r} ({type(seed).__name__})")
+    repeated = _first_repeated(given)
+    if repeated is not None:
+        raise ValueError(f"the seed {given[repeated]} is given twice: the same run would be counted twice")
+    return given
+
+
+def python_number(value: Any) -> Any:
+    """Returns a number of numpy as one of Python, since some functions take nothing else. Other values stay."""
+    if type(value).__module__ == "numpy" and getattr(value, "ndim", None) == 0:
+        return value.item()
+    return value
