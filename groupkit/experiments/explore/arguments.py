@@ -1,4 +1,4 @@
-"""Checks of the arguments that ``explore`` and ``Stepper`` share."""
+"""Checks of the arguments that ``explore`` and ``Stepping`` share."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from groupkit.arguments import check_switch, whole
 from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.peer import checked_peers
 from groupkit.experiments.explore.liveness.goal import Goal
-from groupkit.experiments.explore.models.model import Limits, Model, Wanted
+from groupkit.experiments.explore.models.model import Limits, ProtocolModel, Wanted
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.experiments.explore.search import Subject
@@ -18,7 +18,7 @@ from groupkit.raft.config import ALL_RULES, Rules
 
 
 def checked_subject(node: Any, peers: Any, rules: Any, ignore: Any, ordered: Any) -> Subject:
-    """What is searched. ``model_of`` checks the rest."""
+    """Returns these arguments as a ``Subject``. It checks ``ignore`` and ``ordered``; ``model_of`` checks the rest."""
     check_switch(ordered, "ordered")
     return Subject(node, peers, rules, _checked_names(ignore), ordered)
 
@@ -26,9 +26,9 @@ def checked_subject(node: Any, peers: Any, rules: Any, ignore: Any, ordered: Any
 def checked_limits(
     subject: Subject, invariants: Any, requests: Any, voters: Any, settled: Any, **counts: Any
 ) -> Limits:
-    """``counts``: losses, duplicates, crashes, timers and down."""
+    """Returns these arguments as ``Limits``. ``counts`` are losses, duplicates, crashes, timers and down."""
     if settled is not None:
-        Goal(settled)
+        Goal(settled)  # raises an error if it is no function of the nodes
     return Limits(
         invariants=[check for check, _ in checked_invariants(invariants)],
         requests=_checked_requests(requests),
@@ -38,8 +38,8 @@ def checked_limits(
     )
 
 
-def check_down(limits: Limits, model: Model) -> None:
-    """Refuse a ``down`` that cannot change the result, or that leaves no peer."""
+def check_down(limits: Limits, model: ProtocolModel) -> None:
+    """Raises an error for a ``down`` that cannot change the result, or that leaves no peer."""
     if limits.down and limits.settled is None:
         raise TypeError(
             f"down={limits.down} needs settled=goal: for invariants, a peer that stays down is the same as a slow one. "
@@ -49,8 +49,8 @@ def check_down(limits: Limits, model: Model) -> None:
         raise ValueError(f"down={limits.down} leaves none of the {len(model.peers)} peers: give a smaller number")
 
 
-def model_of(subject: Subject) -> Model:
-    """The protocol, as a search sees it."""
+def model_of(subject: Subject) -> ProtocolModel:
+    """Returns a new model of the protocol. Raises ``TypeError`` for arguments that belong to the other kind."""
     node, peers, rules, ignore, _ = subject
     if isinstance(node, Mapping):
         raise TypeError("a dict of classes is given as peers: explore(peers={...})")
@@ -88,7 +88,7 @@ def _checked_requests(requests: Any) -> Mapping[str, Any] | list[tuple[str, Any]
 
 
 def _checked_voters(voters: Any, subject: Subject) -> dict[str, Wanted]:
-    """As requests."""
+    """Returns the voters that a client asks each peer for."""
     if not voters:
         return {}
     if subject.node is not None or isinstance(subject.peers, Mapping):

@@ -22,7 +22,7 @@ ASSERTING: Final = re.compile(r"assert.*|fail|raises|validate")  # how libraries
 
 
 def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
-    """False if ``check`` seems neither to return False nor to raise. This is a guess: it may warn, but not refuse.
+    """Whether ``check`` seems able to return False or to raise. This is a guess: callers may warn, but not refuse.
 
     Parameters
     ----------
@@ -38,23 +38,24 @@ def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
     if not returned_none and may_return_false(check.__code__):
         return True
     user_code = UserCode([check, *subjects])
-    known = functions_of([check, *_with_neighbours(subjects)])
+    user_functions = functions_of([check, *_with_neighbours(subjects)])
     reached = [check]
     for function in reached:  # grows while it is read
         code = function.__code__
         if function.__module__ not in user_code or raises(code) or (returned_none and returns_false(code)):
             return True
         names, used = set(attributes_read(code)), list(_values_used(function))
-        methods = [method for method in known if method.__name__ in names]
-        unknown = names - {method.__name__ for method in methods} | {getattr(one, "__name__", "") for one in used}
-        if any(ASSERTING.fullmatch(str(name)) for name in unknown):
+        methods = [method for method in user_functions if method.__name__ in names]
+        other_names = names - {method.__name__ for method in methods}
+        other_names |= {getattr(value, "__name__", "") for value in used}
+        if any(ASSERTING.fullmatch(str(name)) for name in other_names):
             return True
         reached += [called for called in dict.fromkeys([*methods, *_called(used, user_code)]) if called not in reached]
     return False
 
 
 def _with_neighbours(subjects: Iterable[Any]) -> Iterator[Any]:
-    """The subjects, and the classes in their modules, whose objects they may hold."""
+    """Yields the subjects, and the classes in their modules, whose objects they may hold."""
     tested = list(under_test(subjects))
     yield from tested
     user_code = UserCode(tested)
@@ -64,7 +65,7 @@ def _with_neighbours(subjects: Iterable[Any]) -> Iterator[Any]:
 
 
 def _values_used(function: FunctionType) -> Iterator[Any]:
-    """The values of its defaults, of variables of outer functions, and of names such as ``numpy.testing``."""
+    """Yields the values of a function's defaults, of its outer variables, and of names such as ``numpy.testing``."""
     yield from function.__defaults__ or ()
     yield from (function.__kwdefaults__ or {}).values()
     for cell in function.__closure__ or ():
@@ -76,7 +77,7 @@ def _values_used(function: FunctionType) -> Iterator[Any]:
 
 
 def _called(values: Iterable[Any], user_code: UserCode) -> Iterator[FunctionType]:
-    """The functions that may run when these values are used, except those of Python's standard library."""
+    """Yields the functions that may run when these values are used, except those of Python's standard library."""
     for value in values:
         if isinstance(value, FunctionType):
             if package_of(value) not in sys.stdlib_module_names or value.__module__ in user_code:
@@ -94,7 +95,7 @@ def _called(values: Iterable[Any], user_code: UserCode) -> Iterator[FunctionType
 
 
 def _special_methods(kind: type, user_code: UserCode) -> Iterator[FunctionType]:
-    """The methods that the user wrote and that run without being named, such as ``__call__`` and ``__setitem__``."""
+    """Yields the user's methods of ``kind`` that run without being named, such as ``__call__``."""
     for owner in kind.__mro__:
         for name, method in vars(owner).items() if owner.__module__ in user_code else ():
             # a frozen dataclass gets methods that raise; they have no source

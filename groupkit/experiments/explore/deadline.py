@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import threading
 from contextlib import suppress
-from types import TracebackType
 from typing import Final
 
 from groupkit.runtime.asyncio_internals import raise_in_thread
@@ -13,7 +12,7 @@ SLACK: Final = 0.5  # seconds that a search may take longer, since it looks at t
 
 
 class TooLate(BaseException):
-    """Raised in the thread that computes. No ``except Exception`` of a user stops it."""
+    """Raised in the thread that computes when its ``Deadline`` has passed. ``except Exception`` does not catch it."""
 
 
 class Deadline:
@@ -38,7 +37,7 @@ class Deadline:
         with suppress(RuntimeError):  # there are no threads
             self._timer.start()
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
+    def __exit__(self, *error: object) -> None:
         # An exception that was set a moment ago arrives in the call of ``cancel`` at the latest. Do not take it back:
         # after that, Python 3.11 hangs in the next function that a debugger or a profiler traces.
         with self._lock:

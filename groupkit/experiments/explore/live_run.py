@@ -1,4 +1,7 @@
-"""Repeats the steps of a search in a live cluster."""
+"""Repeats the steps of a search in a live cluster: to confirm a violation, and to record, draw or continue it.
+
+The cluster's own events do not run meanwhile. Step n happens at the time ``n * STEP``, and the model does it by hand.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from groupkit.cluster.invariants import UnderWay
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.liveness.goal import Goal
-from groupkit.experiments.explore.models.model import Action, Model
+from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.printing import silence
 from groupkit.runtime.diagnostics.pending_errors import pending_errors, unread_violations
 from groupkit.runtime.event_loop.runner import default_pace
@@ -19,11 +22,12 @@ from groupkit.sim import links
 from groupkit.sim.world import World
 
 STEP: Final = 0.0125  # virtual seconds between two steps
-AFTER: Final = 5_000, 2.0  # events in which a live cluster must not reach the goal, and the seconds that they may take
+STUCK_EVENTS: Final = 5_000  # in which a live cluster must not reach the goal, to count as stuck
+STUCK_SECONDS: Final = 2.0  # of wall time that these events may take
 
 
-def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Callable[..., Any]]) -> Any:
-    """A live cluster that has taken these steps. Its clock is paused."""
+def run_live(model: ProtocolModel, actions: Sequence[Action], invariants: Sequence[Callable[..., Any]]) -> Any:
+    """Returns a live cluster that has taken these steps, with its clock paused. Raises ``LookupError`` if it cannot."""
     # What nodes print was not printed during the search either. What goes wrong is in the result of the search.
     with silence(), pending_errors():
         cluster = model.live(invariants, [action for action in actions if action.kind == "start"])
@@ -31,7 +35,7 @@ def run_live(model: Model, actions: Sequence[Action], invariants: Sequence[Calla
         world = run_of(cluster).world
         for number, action in enumerate(actions, 1):
             world.now = STEP * number
-            model.repeat(cluster, action, _number(model, world, action) if action.sender else 0)
+            model.repeat(cluster, action, _live_number(model, world, action) if action.sender else 0)
             run_of(cluster).touched()
     unread_violations.read(run_of(cluster).violations)
     links.not_before(world, world.now + STEP)
@@ -44,12 +48,14 @@ def stays_stuck(cluster: Any, goal: Goal) -> bool:
     """Whether the goal stays false while the cluster goes on, now with a clock that runs and with real draws."""
     world = run_of(cluster).world
     protocol: Any = protocol_of(cluster)
-    with silence(), pending_errors(), suppress(TooLate), Deadline(AFTER[1]):
-        for _ in range(AFTER[0]):
-            more: dict[str, Any] = {"history": protocol.history()} if "history" in goal.wanted else {}
+    with silence(), pending_errors(), suppress(TooLate), Deadline(STUCK_SECONDS):
+        for _ in range(STUCK_EVENTS):
+            extra: dict[str, Any] = {"history": protocol.history()} if "history" in goal.wanted else {}
             if "messages" in goal.wanted:
-                more["messages"] = [UnderWay(one.src, one.dst, one.kind, one.payload) for one in links.in_flight(world)]
-            if goal.is_reached(protocol.nodes(), more):
+                extra["messages"] = [
+                    UnderWay(sent.src, sent.dst, sent.kind, sent.payload) for sent in links.in_flight(world)
+                ]
+            if goal.is_reached(protocol.nodes(), extra):
                 return False
             if not world.run(math.inf, 1):
                 break
@@ -57,11 +63,11 @@ def stays_stuck(cluster: Any, goal: Goal) -> bool:
     return True
 
 
-def _number(model: Model, world: World, action: Action) -> int:
-    """The number that the message has in a live cluster."""
-    for found in links.in_flight(world):
-        if (found.src, found.dst) == (action.sender, action.peer) and model.find(found) == action.what:
-            return found.number
+def _live_number(model: ProtocolModel, world: World, action: Action) -> int:
+    """Returns the number that the message of ``action`` has in a live cluster."""
+    for message in links.in_flight(world):
+        if (message.src, message.dst) == (action.sender, action.peer) and model.find(message) == action.number:
+            return message.number
     raise LookupError(
         f"this step does not happen again in a live cluster: {model.sentence(action)}. Does the protocol depend on the "
         "order of a set? Sort it first"
@@ -69,7 +75,7 @@ def _number(model: Model, world: World, action: Action) -> int:
 
 
 def pass_message(world: World, action: Action, message: int) -> None:
-    """The message arrives now, or is lost."""
+    """Delivers the message with this number now, or loses it, as ``action`` says."""
     if action.kind == "repeat":
         links.duplicate_message(world, message, 0)
     (links.drop_message if action.kind == "lose" else links.deliver_now)(world, message)

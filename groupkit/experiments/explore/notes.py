@@ -1,4 +1,4 @@
-"""What a result of ``explore`` says besides its verdict: its assumptions, and why it may mean little."""
+"""The sentences in a result of ``explore`` besides its verdict: assumptions, notes and warnings."""
 
 from __future__ import annotations
 
@@ -8,17 +8,18 @@ from math import inf
 from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.can_fail import can_fail
-from groupkit.experiments.explore.models.model import Action, Model
+from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import LONGEST
 from groupkit.sim.links import USUAL
 from groupkit.timeline.sentences import counted
 
 INSTANT: Final = 1e-9  # seconds that a message takes at least
+ROUND_TRIP: Final = 2 * max(USUAL)  # seconds that an answer takes at most with the default latency
 
 
 def assumptions(search: Search) -> Iterator[str]:
-    """What the search took for granted."""
+    """Yields what the search took for granted, such as its limits and the order on links."""
     limits, model, goal = search.limits, search.model, search.goal
     names = ("losses", "duplicates", "crashes", "timers", *(["down"] if goal else []))
     sizes = [counted(len(model.peers), "peer"), counted(len(limits.requests) + len(limits.voters), "request")]
@@ -37,12 +38,12 @@ def assumptions(search: Search) -> Iterator[str]:
 
 
 def notes(search: Search, verdict: str) -> Iterator[str]:
-    """What was not tried, what keeps a search from ending, and what a way needs."""
+    """Yields what was not tried, what keeps a search from ending, and what the way to a violation needs."""
     walks, model = search.walks, search.model
     if walks is not None:
         tried = f"{search.states:,} states were tried completely up to step {search.depth}"
-        found = "found this" if walks.why else "found nothing"
-        yield f"{walks.count:,} walks of up to {LONGEST} steps {found}; {tried}"
+        success = "found this" if walks.why else "found nothing"
+        yield f"{walks.count:,} walks of up to {LONGEST} steps {success}; {tried}"
     if verdict == "broken":
         for peer, state in search.waiting.items():
             shown = ", ".join(f"{name}={value}" for name, value in model.attributes(state).items())
@@ -60,7 +61,7 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
 
 
 def doubts(search: Search, used_random: bool) -> Iterator[str]:
-    """What "holds" warns of: all that was left untried and can hide a violation, unless the caller has excluded it."""
+    """Yields the warnings of "holds": what was not tried and can hide a violation, unless the caller excluded it."""
     limits = search.limits
     for text, way_out in search.model.warnings([*limits.invariants, *filter(None, [limits.settled])]).items():
         yield f"{text}. {way_out}"
@@ -74,10 +75,10 @@ def doubts(search: Search, used_random: bool) -> Iterator[str]:
     if search.goal is not None and search.goal.asserts and not can_fail(limits.settled, *handlers):
         yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Let it return True or False"
     shortest = min((most for timers in search.model.seconds.values() for _, most in timers.values()), default=inf)
-    if search.goal is not None and 0 < shortest < 2 * USUAL[1]:
+    if search.goal is not None and 0 < shortest < ROUND_TRIP:
         yield (
             f"messages were taken to be faster than a timer of {shortest:g} s, and in a cluster an answer takes up to "
-            f"{2 * USUAL[1]:g} s. Use a longer timer, or try storms"
+            f"{ROUND_TRIP:g} s. Use a longer timer, or try storms"
         )
     if search.invariants.broken_before:
         yield f"within the steps of start, {search.invariants.broken_before}. Search without start"
@@ -88,22 +89,27 @@ def _unused_timers(search: Search) -> Iterator[str]:
         yield f"no timer ran out{' before the faults ended' if search.goal else ''}: timers=1 allows one"
 
 
-class _Timer(NamedTuple):
-    """A timer that was set in ``step``, to between ``least`` and ``most`` seconds. ``passed`` has for this step and
-    each later one the seconds that have passed since then at least."""
+class _TimerBounds(NamedTuple):
+    """A running timer on a way without times, and how much time must have passed since it was set."""
 
-    step: int
-    least: float
+    step: int  # in which it was set
+    least: float  # seconds for which it was set
     most: float
-    passed: dict[int, float]
+    passed: dict[int, float]  # for that step and each later one, the seconds that have passed at least
 
 
-def overtaken(model: Model, way: Sequence[Action]) -> Iterator[str]:
-    """Names the first step in which a timer runs out while one that is due earlier still waits."""
+def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
+    """Yields a note about the first step in which a timer runs out while one that is due earlier still waits.
+
+    A search lets timers run out in any order, so its ``way`` may need a drifting clock. A timer that runs out proves
+    that its least seconds have passed since it was set. If that is more than an older timer has at most, it has
+    overtaken it.
+    """
     starts = [(0, action) for action in model.starts(way)]
     states: dict[str, int] = {}
-    timers: dict[Action, _Timer] = {}
-    for step, action in [*starts, *[one for one in enumerate(way, 1) if one[1].kind != "start"]]:
+    timers: dict[Action, _TimerBounds] = {}
+    later = [(step, action) for step, action in enumerate(way, 1) if action.kind != "start"]
+    for step, action in [*starts, *later]:
         peer, fired = action.peer, timers.pop(action.event, None)
         for other, timer in timers.items():
             passed = max(timer.passed.values()) + (INSTANT if action.sender == other.peer else 0)
@@ -118,12 +124,12 @@ def overtaken(model: Model, way: Sequence[Action]) -> Iterator[str]:
                     return
             timer.passed[step] = passed
         if action.kind == "stop":
-            timers = {one: timer for one, timer in timers.items() if one.peer != peer}
+            timers = {event: timer for event, timer in timers.items() if event.peer != peer}
         elif action.kind != "lose":
             outcome = model.outcome(states.get(peer, -1), action)
             if outcome.error:
                 return
             states[peer] = outcome.state
             due = dict(model.timers(outcome.state))
-            timers = {one: timer for one, timer in timers.items() if one.peer != peer or one in due}
-            timers |= {one: _Timer(step, *seconds, {step: 0.0}) for one, seconds in outcome.timers.items()}
+            timers = {event: timer for event, timer in timers.items() if event.peer != peer or event in due}
+            timers |= {event: _TimerBounds(step, *seconds, {step: 0.0}) for event, seconds in outcome.timers.items()}

@@ -1,4 +1,4 @@
-"""``Exploration``, the result of ``explore``."""
+"""``Exploration``, the result of ``explore``: its verdict, its steps, its picture, and how a search continues it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from groupkit.timeline.timeline import Timeline
 
 
 def check_same(given: Any, before: Any, defaults: Any) -> None:
-    """Refuse what differs from an earlier search. What was left out has its default."""
+    """Raises ``ValueError`` for a field of ``given`` that differs from the earlier search, unless it is the default."""
     for name, now, earlier, default in zip(given._fields, given, before, defaults):
         if now not in (earlier, default):
             raise ValueError(f"{name} is not the same as in start, which this search continues: leave out {name}")
@@ -52,8 +52,8 @@ class Exploration:
         self._invariants = search.invariants
         self._actions = search.way() if verdict == "broken" else []
         self.steps = [self._model.sentence(action) for action in self._actions]
-        self._search = search if verdict == "gave up" else None  # it can go on
-        self._stopped = search.stopped
+        self._search = search if verdict == "gave up" else None  # for ``start=``, which lets it go on
+        self._stopped = search.stopped  # a handler has raised an exception
 
     def __bool__(self) -> bool:
         return self.verdict == "holds"
@@ -71,14 +71,14 @@ class Exploration:
         return self.cluster.timeline.until(STEP * len(self._actions))  # type: ignore[no-any-return]
 
     def plot(self, **options: Any) -> Any:
-        """Draw the steps as a space-time diagram, see ``groupkit.plot.spacetime``. Its axis has their numbers."""
+        """Draw the steps as a space-time diagram, with their numbers on its axis. See ``groupkit.plot.spacetime``."""
         return plot_steps(self.timeline, len(self.steps), options)
 
     def _lines(self) -> tuple[str, list[str]]:
-        """A headline, and what else there is to know."""
+        """Returns the headline, and the lines with assumptions, notes and unused handlers."""
         text = f"{self.verdict}: {self.why} ({self.states:,} states, {self.seconds:.1f} s)"
         unused = [f"never ran: {', '.join(self.unused)}"] if self.unused and self.verdict != "broken" else []
-        assumed = [f"assumed: {one}" for one in self.assumptions if self and one not in self.notes]
+        assumed = [f"assumed: {line}" for line in self.assumptions if self and line not in self.notes]
         return text, [*assumed, *self.notes, *unused]
 
     def __repr__(self) -> str:
@@ -92,7 +92,7 @@ class Exploration:
         return f"<div><strong>{escape(headline)}</strong>{rest}<ol>{steps}</ol>{self._picture()}</div>"
 
     def _picture(self) -> str:
-        """The diagram as an image, if there are steps, and matplotlib and pandas are installed."""
+        """Returns the diagram as an HTML image; "" without steps, or if matplotlib or pandas is not installed."""
         if not self.steps or find_spec("matplotlib") is None or find_spec("pandas") is None:
             return ""
         from matplotlib.figure import Figure
@@ -106,7 +106,7 @@ class Exploration:
 
 
 def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:
-    """A space-time diagram of so many steps, with their numbers on its axis."""
+    """Draws a space-time diagram of so many steps, with their numbers on its axis."""
     from groupkit import plot
     from groupkit.plot.spacetime_diagram import number_steps
 
@@ -116,7 +116,7 @@ def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:
 
 
 def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
-    """The search that begins at an earlier result."""
+    """Returns the search for ``start=``: the one that gave up, or a new one that begins after the violation."""
     if start.verdict == "holds":
         raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")
     if start._stopped:

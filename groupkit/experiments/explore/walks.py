@@ -1,4 +1,9 @@
-"""Random walks through the states, for what a search cannot finish: long ways, of which only some are tried."""
+"""Random walks through the states, for a search that cannot try all of them.
+
+A breadth-first search that gives up has seen only short ways. A walk goes deep instead. It gives each link a random
+rank, and delivers the messages of the highest one first. So some links are slow for a long time while others go on. A
+walk that finds a violation is then shortened.
+"""
 
 from __future__ import annotations
 
@@ -12,40 +17,40 @@ from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Option, Space, State
 
 LONGEST: Final = 120  # steps of a walk
-CHANGES: Final = 4  # how often the links change places in one walk: which one is fast, and which one slow
-RATES: Final = (0.02, 0.1, 0.3)  # of events that are no deliveries
-MOST: Final = 20_000  # states that are tried to find a shorter way
-LOST: Final = 0.1  # of the messages, while some may be lost
+CHANGES: Final = 4  # how often the links get new ranks in one walk
+RATES: Final = (0.02, 0.1, 0.3)  # each walk has one of these chances of an event that is no delivery
+SHORTENING_STATES: Final = 20_000  # states that are tried to find a shorter way
+RARELY: Final = 0.1  # the chance that a message is lost or repeated, and that a client asks a follower
 
 
 class Walks:
-    """Walks from each of ``firsts`` in turn. In each, some links are slow for a long time while others go on.
+    """Random walks from each of the states ``firsts`` in turn.
 
-    ``check`` returns what is broken in a state, and the state with what the invariants remember.
-    ``count``: how many there were, with so many ``steps`` altogether. ``why``, ``way``: the violation, if one was
-    found from the state at the place ``origin``."""
+    ``check`` returns what is broken in a state, and that state with what the invariants remember.
+    """
 
     def __init__(self, space: Space, firsts: Sequence[State], check: Callable[[State], tuple[str, State]]) -> None:
         self._space = space
         self._firsts = firsts
-        self._first, self.origin = firsts[0], 0
+        self._first, self.origin = firsts[0], 0  # where the latest walk began, and its place in ``firsts``
         self._check = check
         self._random = Random(0)
-        self.count = self.steps = 0
-        self.why = ""
+        self.count = self.steps = 0  # the walks so far, and their steps
+        self.why = ""  # the violation, if one was found
         self.failed = False  # an exception in a handler is the violation
-        self.way: list[Action] = []
+        self.way: list[Action] = []  # the steps to the violation
 
-    def run(self, most: int, until: float, between: Callable[[], None]) -> None:
-        """Walk until something is broken, ``most`` steps were taken, or the clock shows ``until``.
+    def run(self, most: int, until: float, poll: Callable[[], None]) -> None:
+        """Walks until something is broken, ``most`` steps were taken, or ``time.monotonic()`` reaches ``until``.
 
-        ``between`` is called after each walk."""
+        ``poll`` is called after each walk.
+        """
         while not self.why and self.steps < most and time.monotonic() < until:
             self.origin = self.count % len(self._firsts)
             self._first = self._firsts[self.origin]
             self._walk()
             self.count += 1
-            between()
+            poll()
         if self.why:
             self._shorten()
 
@@ -72,30 +77,32 @@ class Walks:
     def _choose(
         self, state: State, options: list[Option], ranks: dict[tuple[str, str], float], rate: float
     ) -> list[Option]:
-        """What may come next: the messages of the fastest link, or the other events."""
+        """Returns the candidates for the next step: mostly the messages of the fastest link, else other events."""
         random = self._random
         messages = [option for option in options if option.action.sender]
         if not messages or random.random() < rate:
-            others = [one for one in options if not one.action.sender and self._is_useful(state, one.action)]
+            others = [
+                option for option in options if not option.action.sender and self._is_useful(state, option.action)
+            ]
             if others:
                 return others
-        kind = random.choice(["lose", "repeat"]) if random.random() < LOST else "deliver"
-        messages = [one for one in messages if one.action.kind == kind] or messages
+        kind = random.choice(["lose", "repeat"]) if random.random() < RARELY else "deliver"
+        messages = [option for option in messages if option.action.kind == kind] or messages
         for option in messages:
             ranks.setdefault((option.action.sender, option.action.peer), random.random())
-        fastest = max((ranks[one.action.sender, one.action.peer] for one in messages), default=0)
-        return [one for one in messages if ranks[one.action.sender, one.action.peer] == fastest]
+        fastest = max((ranks[option.action.sender, option.action.peer] for option in messages), default=0)
+        return [option for option in messages if ranks[option.action.sender, option.action.peer] == fastest]
 
     def _is_useful(self, state: State, action: Action) -> bool:
-        """Clients mostly ask a leader, if there are leaders."""
-        if action.kind != "request" or self._random.random() < LOST:
+        """Whether a walk considers this event. If nodes have roles, clients mostly ask a leader."""
+        if action.kind != "request" or self._random.random() < RARELY:
             return True
         model = self._space.model
         node = model.view(self._space.locals(state)[action.peer])
         return getattr(node, "role", "leader") == "leader"
 
     def _take(self, state: State, option: Option, way: Sequence[Action]) -> State | None:
-        """The next state, or None if something is broken: then it keeps that violation. ``way`` led to ``state``."""
+        """Returns the next state. If that is a violation, keeps it and returns None. ``way`` has led to ``state``."""
         failed = False
         try:
             why, state = self._check(self._space.take(state, option))
@@ -109,7 +116,7 @@ class Walks:
     # A way to a violation becomes shorter.
 
     def _shorten(self) -> None:
-        """Leave out events as long as something is broken at the end, then look for the shortest way with the rest."""
+        """Leaves out steps as long as something is still broken, and then searches with the events that are left."""
         while True:
             before = len(self.way)
             for place in reversed(range(len(self.way))):
@@ -120,11 +127,11 @@ class Walks:
         self._search_shorter()
 
     def _search_shorter(self) -> None:
-        """Breadth first, with the events of the way alone."""
+        """Searches breadth first for a shorter way that has only events of the present one."""
         events = {action.event for action in self.way}
         ways: dict[State, list[Action]] = {self._first: []}
         waiting = deque([self._first])
-        while waiting and len(ways) < MOST:
+        while waiting and len(ways) < SHORTENING_STATES:
             state = waiting.popleft()
             way = ways[state]
             for event in self._space.options(state) if len(way) + 1 < len(self.way) else ():
@@ -137,26 +144,26 @@ class Walks:
                         waiting.append(after)
 
     def _try(self, way: Sequence[Action]) -> None:
-        """Keep ``way`` if it is shorter, without the events that cannot happen in it."""
+        """Takes the steps of ``way`` that are possible. Keeps them if they break something sooner than before."""
         state = self._first
         taken: list[Action] = []
         for action in way:
             options = self._space.options(state)
-            same = [one for one in options if one.action == action.event] or [
-                one for one in options if self._is_similar(one.action, action)
-            ]
+            same = [option for option in options if option.action == action.event]
+            if not same:  # without an earlier step, the message may have other contents
+                same = [option for option in options if self._is_similar(option.action, action)]
             if same and len(taken) + 1 < len(self.way):
                 draws = self._space.draws(state, same[0])
-                option = next((one for one in draws if one.action.draws == action.draws), draws[0])
+                option = next((drawn for drawn in draws if drawn.action.draws == action.draws), draws[0])
                 after = self._take(state, option, taken)
                 if after is None:
                     return
                 state = after
                 taken.append(option.action)
 
-    def _is_similar(self, one: Action, other: Action) -> bool:
-        """Whether both are messages of one kind on the same link."""
-        if not other.sender or one[:2] != other[:2] or one.sender != other.sender:
+    def _is_similar(self, action: Action, other: Action) -> bool:
+        """Whether both events do the same to a message of the same kind on the same link."""
+        if not other.sender or (action.kind, action.peer, action.sender) != (other.kind, other.peer, other.sender):
             return False
-        link, model = (one.sender, one.peer), self._space.model
-        return model.under_way(link, one.what).kind == model.under_way(link, other.what).kind
+        link, model = (action.sender, action.peer), self._space.model
+        return model.under_way(link, action.number).kind == model.under_way(link, other.number).kind

@@ -37,8 +37,7 @@ class RealCall(NamedTuple):
 
 
 class RealCalls:
-    """A context manager that notes the calls of this thread which use real ``clocks`` or real random numbers
-    (``draws``).
+    """A context manager that notes which calls of this thread use real ``clocks`` or real random numbers (``draws``).
 
     It notes nothing while a profiler runs, since that could not be put back.
     """

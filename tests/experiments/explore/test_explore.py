@@ -549,6 +549,27 @@ def test_a_new_leader_appends_an_entry_of_its_term_before_it_changes_the_voters(
     assert found.verdict == "broken" and found.cluster["a"].group.voters() == ("a", "b", "c")
 
 
+def test_a_state_is_the_number_that_the_example_in_space_py_shows():
+    class Ping(Node):
+        def on_start(self):
+            if self.id == "a":
+                self.send("b", "ping")
+
+        def on_ping(self, sender):
+            self.pinged = True
+            self.send(sender, "pong")
+
+        def on_pong(self, sender):
+            pass
+
+    space = Space(NodeModel(2, Ping, ()), True, False)
+    ((_, before),) = space.beginnings(allowed(space.model, Limits()))
+    ((_, after),) = space.next(before)
+    noise = (1 << 30) - 1
+    assert before & ~noise == 1 << 102
+    assert after & ~noise == (before & ~noise) + (1 << 30) + (1 << 102) + (1 << 78)
+
+
 # -- The steps in a live cluster
 
 

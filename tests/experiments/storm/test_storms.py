@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import pickle
 import re
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -203,3 +205,16 @@ def test_the_members_of_a_bonded_group_change_in_storms() -> None:
     verbs = {verb for plan in plans for _, verb, *_ in plan.actions}
     assert {"add_peer", "leave"} <= verbs
     assert "administer" not in verbs  # a request for other voters
+
+
+def test_actions_have_names_and_stay_plain_tuples() -> None:
+    plan = draw_plan(3, peers=3, seconds=10.0, quorum="members", rules=None)
+    plain = ((1, "kill", "a"), (2.5, "submit", "b", "execute", ("x",)))
+    changed = replace(plan, actions=plain)
+    for actions in changed.actions, pickle.loads(pickle.dumps(changed)).actions:
+        assert actions == plain and repr(actions) == repr(plain)
+        assert [(action.time, action.verb, action.peer, action.sent_values) for action in actions] == [
+            (1, "kill", "a", ()),
+            (2.5, "submit", "b", ("x",)),
+        ]
+    assert b"StormAction" not in pickle.dumps(changed)

@@ -16,9 +16,12 @@ from groupkit.plain import short_repr
 
 
 class Goal:
-    """A user's function of the nodes. ``wanted``: what it asks for besides them. ``excused``: whether it has asked for
-    a peer that is down, which counts as true, as it does for an invariant. ``asserts``: whether it returns nothing, so
-    that it is true unless an ``assert`` fails."""
+    """The user's function ``settled``, which says of the nodes whether the goal is reached.
+
+    - ``wanted``: its parameters besides the nodes, "messages" and "history".
+    - ``excused``: whether it has asked for a peer that is down. That counts as true, as it does for an invariant.
+    - ``asserts``: whether it returns nothing, so that it is true unless an ``assert`` fails.
+    """
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.wanted: frozenset[str] = frozenset()
@@ -31,34 +34,34 @@ class Goal:
         self._outside = Outside([], {self.name: function})
         self.asserts = hasattr(function, "__code__") and returns_nothing(function.__code__) and not sys.flags.optimize
 
-    def is_reached(self, nodes: Nodes, more: Mapping[str, Any]) -> bool:
-        """Whether it is true of these nodes."""
+    def is_reached(self, nodes: Nodes, extra: Mapping[str, Any]) -> bool:
+        """Whether the goal is true of these nodes. ``extra`` has the arguments that it wants besides them."""
         try:
-            reached = self._call(nodes, more)
+            reached = self._call(nodes, extra)
         except NodeDown:
             reached = self.excused = True
         if name := self._outside.changed():
             raise TypeError(f"settled changes {name}, but a goal must only read: let the nodes keep what has happened")
         return reached
 
-    def _call(self, nodes: Nodes, more: Mapping[str, Any]) -> bool:
+    def _call(self, nodes: Nodes, extra: Mapping[str, Any]) -> bool:
         try:
-            result = self._function(nodes, **more)
+            result = self._function(nodes, **extra)
         except AssertionError:
             return False
         if self.asserts:
             return True
-        if type(result).__name__ not in ("bool", "bool_"):  # None and 0 may mean "no" as well as "nobody waits"
+        if type(result).__name__ not in ("bool", "bool_"):  # None and 0 may mean "no" or "no peer waits"
             raise TypeError(
                 f"{self.name} must return True or False, not {short_repr(result)}: compare it, or use all(...)"
             )
         return bool(result)
 
-    def waiting(self, nodes: Nodes, more: Mapping[str, Any], peers: list[str]) -> list[str]:
-        """The peers for which it is false even if it sees only them. If there is none, all wait for each other."""
-        found = []
+    def waiting(self, nodes: Nodes, extra: Mapping[str, Any], peers: list[str]) -> list[str]:
+        """Returns the peers for which the goal is false even if it sees only them. If there is none, all peers wait."""
+        waiting = []
         for node in nodes:
             with suppress(Exception):  # it needs other nodes
-                if not self._call(Nodes([node], [peer for peer in peers if peer != node.id]), more):
-                    found.append(node.id)
-        return found or [node.id for node in nodes]
+                if not self._call(Nodes([node], [peer for peer in peers if peer != node.id]), extra):
+                    waiting.append(node.id)
+        return waiting or [node.id for node in nodes]

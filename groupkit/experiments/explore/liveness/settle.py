@@ -1,10 +1,30 @@
-"""``settled``: from each state that the search found, the goal can be reached once the faults have ended.
+"""Checks ``settled``: from each state of a search, the goal can be reached once the faults have ended.
 
-A state from which it cannot be reached is *stuck*. Each stuck state leads into a *trap*: states that all lead to each
-other, and nowhere else. Until the faults end, a peer that stays down looks like a slow one, so the search itself need
-not know of it.
+How it works
+------------
+A state from which no order of events leads to the goal is *stuck*. Each stuck state leads into a *trap*: states that
+all lead to each other, and nowhere else. A deadlock is a trap of one state::
 
-Where the way to the goal begins with a timer, a run in which timers take their time must reach the goal, too."""
+    A --> B --> goal          A and B are good,
+    |                         C, D and E are stuck,
+    +---> C --> D <--> E      and D and E are a trap.
+
+1. ``Calm`` is the system after the faults: nothing is lost, no peer crashes, and timers have no limit. For a state of
+   the search it follows events until it finds the goal or a good state. If it finds neither, all that it saw is stuck.
+2. ``Settling.run`` does this for all states of the search, those with few steps first. From a stuck one it goes on into
+   a trap, since that shows best what is wrong. It has one ``Calm`` for each set of peers that may stay down. Until the
+   faults end, a peer that stays down looks like a slow one, so the search itself needs no such event.
+3. The way to the goal may begin with a timer that never runs out in reality, because each heartbeat puts it off. So
+   ``Settling.confirm`` checks such states with timers that take their time (``timed.py``).
+
+What must always hold
+---------------------
+- A state counts as stuck only if all that can follow it was tried. If that is too much, the search gives up.
+- All successors of a stuck state are in ``Calm.stuck``, too.
+- Timers wait until no message is on its way. But that must not make a state stuck: in a trap whose messages never end,
+  the timers get their turn (``_busy``).
+- What is known to be good or stuck stays so. A search that goes on after it gave up does not try it again.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +39,7 @@ from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.liveness.goal import Goal
 from groupkit.experiments.explore.liveness.timed import AHEAD, TimedRun, Trap, way_back
 from groupkit.experiments.explore.liveness.timed import FailedLater as FailedLater
-from groupkit.experiments.explore.liveness.timed import Undecided as Undecided
+from groupkit.experiments.explore.liveness.timed import TooManyStates as TooManyStates
 from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
 
@@ -32,108 +52,120 @@ Steps = dict[State, list[tuple[Action, State]]]  # what can happen in each state
 
 
 class Ending(NamedTuple):
-    """What goes wrong after the state at ``place`` of a search, and ``way`` from there.
+    """A violation, and the end of the way to it: from the state at ``place`` of a search, ``way`` leads there."""
 
-    ``waiting``: each peer that waits, with the number of its state. ``failed``: a handler raised an exception."""
-
-    place: int
+    place: int  # -1 if a peer fails at its start
     way: list[Action]
     why: str = ""
-    waiting: Mapping[str, int] = {}
-    failed: bool = False
+    waiting: Mapping[str, int] = {}  # each peer that waits for the goal, with the number of its local state
+    failed: bool = False  # a handler raised an exception
 
 
 class Calm:
-    """The states after the faults, while the peers in ``down`` stay down.
+    """The system after the faults, while the peers in ``down`` stay down. ``before`` is the judge of the search.
 
     All messages and requests arrive. Timers run out without a limit, but only while no message is on its way, or where
-    messages would keep them waiting for ever."""
+    messages would keep them waiting for ever. This class has a ``Space`` of its own: its methods take states that
+    ``adopt`` has returned.
+    """
 
     def __init__(self, before: Judge, goal: Goal, down: Sequence[str] = ()) -> None:
         self._before = old = before.space
         self._goal = goal
         self._space = Space(old.model, old.ordered, "history" in goal.wanted, (*old.down, *down))
         self._judge = Judge(self._space, before.invariants)
-        self._rests: dict[int, int] = {}
+        self._rests: dict[int, int] = {}  # ``Left`` and ``Past`` in the search -> the same here
         self._good: set[State] = set()  # from which the goal can be reached
         self._busy: set[State] = set()  # in which timers do not wait for messages
         self._random = Random(0)
         self._by_timer: set[State] = set()  # good ones whose way to the goal begins with a timer
         self.unconfirmed: dict[State, int] = {}  # those of them that the search has found, with their places
-        self.stops = [Action("stop", peer) for peer in down]
+        self.stops = [Action("stop", peer) for peer in down]  # the steps from the search to this system
         self.stuck: Steps = {}
-        self.traps: dict[State, Sequence[State]] = {}  # of each state that is in one
+        self.traps: dict[State, Sequence[State]] = {}  # for each state in a trap, all states of that trap
         self.cleared = 0  # so many first states of the search are good
 
-    def of(self, state: State) -> State:
-        """A state of the search, when the faults end."""
+    def adopt(self, state: State) -> State:
+        """Returns what a state of the search becomes when the faults end."""
         before = self._before
         rest = self._rests.get(state & before.rest_mask)
         if rest is None:
             past = Past(before.past(state).history if "history" in self._goal.wanted else ())
-            left = Left(before.left(state).requests, 0, 0, None)
+            left = Left(before.left(state).requests, losses=0, crashes=0, timers=None)
             rest = self._rests[state & before.rest_mask] = self._space.rest(left, past)
         return self._space.adopt(before, state) + rest
 
-    def is_stuck(self, state: State, most: int, between: Callable[[], None]) -> bool:
-        """Whether the goal cannot be reached. Raises ``FailedLater``, or ``Undecided`` after ``most`` states."""
+    def is_stuck(self, state: State, most: int, poll: Callable[[], None]) -> bool:
+        """Whether the goal cannot be reached. Raises ``FailedLater``, or ``TooManyStates`` after ``most`` states."""
         if state in self._good or self._judge.reached(state, self._goal):
             return False
         while state not in self._good and state not in self.stuck:
             try:
-                steps = self._follow(state, most, between, broad=False)
-            except Undecided:  # one order of messages may go on for ever, though another one ends soon
-                if self._follow(state, most, between, broad=True):
+                steps = self._follow(state, most, poll, broad=False)
+            except TooManyStates:  # one order of messages may go on for ever, though another one ends soon
+                if self._follow(state, most, poll, broad=True):
                     raise
                 return False
             traps = [trap for trap in _traps(steps) if trap[0] not in self.stuck] if steps else []
-            unfair = [one for trap in traps if self._starves_a_timer(trap) for one in trap]
-            self._busy.update(unfair)
+            unfair = [member for trap in traps if self._starves_a_timer(trap) for member in trap]
+            self._busy.update(unfair)  # the next round lets their timers run out
             if not unfair:
-                self.traps.update({one: trap for trap in traps for one in trap})
-                self.stuck.update({one: steps[one] for one in steps if one not in self.stuck})
+                self.traps.update({member: trap for trap in traps for member in trap})
+                self.stuck.update({new: steps[new] for new in steps if new not in self.stuck})
         return state in self.stuck
 
-    def note(self, state: State, place: int) -> None:
-        """The search has this good state at ``place``. It also has those after each request, and they are enough."""
+    def note_good(self, state: State, place: int) -> None:
+        """Notes a good state, at ``place`` of the search, for a timed run if its way to the goal begins with a timer.
+
+        A state with a request still to come needs none: the search also has the state after that request.
+        """
         if state in self._by_timer:
             if all(request.peer in self._space.down for request in self._space.left(state).requests):
                 self.unconfirmed.setdefault(state, place)
             self._by_timer.remove(state)
 
-    def timed(self, state: State, most: int, between: Callable[[], None], ahead: int = 0) -> Trap | None:
-        """The trap in which a ``TimedRun`` ends. Raises ``FailedLater`` or ``Undecided``."""
+    def timed_trap(self, state: State, most: int, poll: Callable[[], None], ahead: int = 0) -> Trap | None:
+        """Does one ``TimedRun`` from ``state``. Returns the trap in which it ends, or None if it reaches the goal.
 
-        def stuck(one: State) -> bool:
-            with suppress(Undecided, FailedLater):  # the run goes on, and finds out itself
-                return self.is_stuck(one, FEW, between)
+        Raises ``FailedLater`` or ``TooManyStates``.
+        """
+
+        def stuck(later: State) -> bool:
+            with suppress(TooManyStates, FailedLater):  # the run goes on, and finds out itself
+                return self.is_stuck(later, FEW, poll)
             return False
 
         run = TimedRun(self._space, state, self._random, stuck)
-        return run.trap(lambda one: self._judge.reached(one, self._goal), most, ahead, between)
+        return run.trap(lambda later: self._judge.reached(later, self._goal), most, ahead, poll)
 
-    def lost(self, state: State, most: int, between: Callable[[], None]) -> Trap | None:
-        """The same if several runs all end in one. It does not depend on earlier calls."""
+    def certain_trap(self, state: State, most: int, poll: Callable[[], None]) -> Trap | None:
+        """Returns a trap if ``TRIES`` timed runs all end in an endless one; else None. Earlier calls do not matter."""
         self._random.seed(0)
         trap = None
         for _ in range(TRIES if any(self._space.model.seconds.values()) else 0):
-            if (trap := self.timed(state, most, between)) is None or not trap.again:  # another order does not end there
+            trap = self.timed_trap(state, most, poll)
+            if trap is None or not trap.again:  # a deadlock is not certain: another order of events avoids it
                 return None
         return trap
 
     def _options(self, state: State) -> list[Option]:
-        found = self._space.options(state)
-        if found and found[0].action.sender and state not in self._busy:  # messages come first
-            return [one for one in found if one.action.kind != "timer"]
-        return found
+        """Returns the events of ``state``, without timers while a message is on its way, unless the state is busy."""
+        options = self._space.options(state)
+        if options and options[0].action.sender and state not in self._busy:  # messages come first in that list
+            return [option for option in options if option.action.kind != "timer"]
+        return options
 
     def _starves_a_timer(self, trap: Sequence[State]) -> bool:
-        always = set.intersection(*[{one.action for one in self._space.options(state)} for state in trap])
-        return bool(always - {one.action for state in trap for one in self._options(state)})
+        """Whether a timer could run out in every state of ``trap``, and has to wait for messages in all of them."""
+        always = set.intersection(*[{option.action for option in self._space.options(state)} for state in trap])
+        return bool(always - {option.action for state in trap for option in self._options(state)})
 
-    def _follow(self, first: State, most: int, between: Callable[[], None], broad: bool) -> Steps:
-        """All that can follow ``first``, or nothing if it leads to the goal. It goes on with the newest state unless a
-        timer led there; if ``broad``, always with the oldest one, and no timer waits."""
+    def _follow(self, first: State, most: int, poll: Callable[[], None], broad: bool) -> Steps:
+        """Follows the events from ``first``. If they lead to the goal, notes the way as good and returns nothing.
+
+        Otherwise it returns all steps that can follow. It goes depth first, but tries the states after a timer last.
+        With ``broad`` it goes breadth first, and no timer waits for messages.
+        """
         space, good = self._space, self._good
         before: dict[State, tuple[State, Action] | None] = {first: None}
         steps: Steps = {}
@@ -146,12 +178,14 @@ class Calm:
                 good.update([state, *back])
                 return {}
             if len(before) > most:
-                raise Undecided
+                raise TooManyStates
             steps[state] = []
             if not len(steps) % OFTEN:
-                between()
-            options = () if state in self.stuck else space.options(state) if broad else self._options(state)
-            for option in (one for event in options for one in space.draws(state, event)):
+                poll()
+            if state in self.stuck:  # what follows it is known
+                continue
+            options = space.options(state) if broad else self._options(state)
+            for option in (drawn for event in options for drawn in space.draws(state, event)):
                 try:
                     after = space.take(state, option)
                 except HandlerFailed as error:
@@ -163,17 +197,20 @@ class Calm:
                     if after in good:
                         waiting.appendleft(after)
                         break
-                    (waiting.append if broad or option.action.kind == "timer" else waiting.appendleft)(after)
+                    if broad or option.action.kind == "timer":
+                        waiting.append(after)
+                    else:
+                        waiting.appendleft(after)
         return steps
 
     def explain(self, state: State, ending: Ending, trap: Trap | None = None) -> Ending:
-        """``ending``, which leads to the stuck ``state``, with who waits there, and what still happens."""
+        """Returns ``ending``, which leads to the stuck ``state``, with who waits there and what still happens."""
         goal, judge, model = self._goal, self._judge, self._space.model
-        names = goal.waiting(judge.nodes(state), judge.more(state, goal.wanted), list(model.peers))
+        names = goal.waiting(judge.nodes(state), judge.extra_arguments(state, goal.wanted), list(model.peers))
         who = f"{names[0]} waits" if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]} wait"
         why = f"{goal.name} can no longer be reached: {who}"
         if trap is None and state in self.traps:
-            trap = Trap(state, again=[step for one in self.traps[state] for step, _ in self.stuck[one]])
+            trap = Trap(state, again=[step for member in self.traps[state] for step, _ in self.stuck[member]])
         if trap is not None:
             again, put_off = _listed(map(model.sentence, trap.again)), _listed(map(model.sentence, trap.put_off))
             why += f", and only this happens again and again: {again}" if again else ", and nothing more can happen"
@@ -182,41 +219,53 @@ class Calm:
 
 
 def _listed(sentences: Iterable[str]) -> str:
-    found = list(dict.fromkeys(sentences))
-    return "; ".join(found[:SHOWN]) + (f"; and {len(found) - SHOWN} more" if len(found) > SHOWN else "")
+    """Joins the first few different sentences, and counts the others."""
+    different = list(dict.fromkeys(sentences))
+    return "; ".join(different[:SHOWN]) + (f"; and {len(different) - SHOWN} more" if len(different) > SHOWN else "")
 
 
-def _flood(first: State, edges: Mapping[State, Iterable[State]], seen: set[State]) -> list[State]:
-    """The states that ``first`` leads to, itself included, without passing those that are ``seen``. Adds them there."""
-    found = [first]
+def _reachable(first: State, edges: Mapping[State, Iterable[State]], seen: set[State]) -> list[State]:
+    """Returns ``first`` and the states that it leads to without passing one that is ``seen``. Adds them to that."""
+    reached = [first]
     seen.add(first)
-    for state in found:
+    for state in reached:
         for after in edges[state]:
             if after not in seen:
                 seen.add(after)
-                found.append(after)
-    return found
+                reached.append(after)
+    return reached
 
 
 def _traps(steps: Steps) -> Iterator[list[State]]:
-    """Floods against the direction of the steps cannot enter a trap, so one begins in each, and the last one does."""
-    forward = {state: [after for _, after in found] for state, found in steps.items()}
-    back: dict[State, list[State]] = {state: [] for state in steps}
-    for state, found in forward.items():
-        for after in found:
-            back[after].append(state)
+    """Yields the states of each trap in ``steps``.
+
+    No step leaves a trap, so a search against the direction of the steps cannot enter one. If such searches are started
+    until all states are seen, one of them starts inside each trap, and the last one does. Without the states that lead
+    to that trap, the same is true of the last start that is left, and so on.
+    """
+    forward = {state: [after for _, after in successors] for state, successors in steps.items()}
+    backward: dict[State, list[State]] = {state: [] for state in steps}
+    for state, successors in forward.items():
+        for after in successors:
+            backward[after].append(state)
     seen: set[State] = set()
-    sources = [_flood(state, back, seen)[0] for state in steps if state not in seen]
-    seen = set()
-    for state in reversed(sources):
+    starts = []
+    for state in steps:
         if state not in seen:
-            _flood(state, back, seen)
-            yield _flood(state, forward, set())
+            starts.append(state)
+            _reachable(state, backward, seen)
+    seen = set()
+    for state in reversed(starts):
+        if state not in seen:
+            _reachable(state, backward, seen)
+            yield _reachable(state, forward, set())
 
 
 class Settling:
-    """Looks for the shortest way into a trap, with up to ``down`` peers that stay down; if ``early``, only to a state
-    that is stuck. ``undecided``: the first state behind which ``most`` states were tried in vain."""
+    """Looks for the shortest way into a trap, with up to ``down`` peers that stay down.
+
+    With ``early``, the way ends at the first stuck state.
+    """
 
     def __init__(self, judge: Judge, goal: Goal, down: int, early: bool) -> None:
         self._judge = judge
@@ -224,20 +273,23 @@ class Settling:
         self._alive = [peer for peer in judge.space.model.peers if peer not in judge.space.down]
         self._down = min(down, len(self._alive) - 1)
         self._early = early
-        self._calms: dict[Collection[str], Calm] = {}
-        self.most = 0
-        self.undecided: Ending | None = None
+        self._calms: dict[Collection[str], Calm] = {}  # by the peers that stay down
+        self.most = 0  # states that are tried to reach the goal from one state; the search sets it
+        self.undecided: Ending | None = None  # the first state for which that was not enough
 
-    def run(self, states: Sequence[State], levels: Sequence[range], between: Callable[[], None]) -> Ending | None:
-        """``levels``: the places of the ``states`` that take no step, one step, and so on. What an earlier call has
-        found out is not tried again."""
+    def run(self, states: Sequence[State], levels: Sequence[range], poll: Callable[[], None]) -> Ending | None:
+        """Returns the shortest way into a trap or to an exception in a handler, or None if it finds none.
+
+        ``levels`` has the places of the ``states`` that take no step, one step, and so on. In each round, the search of
+        each ``Calm`` goes one step further.
+        """
         self.undecided = None
         searches: list[Iterator[Ending | None]] = []
-        for steps in count():  # to stop a peer is a step, too
+        for steps in count():  # to stop a peer is a step, too: a search with n peers down joins in round n
             for down in combinations(self._alive, steps) if steps <= self._down else ():
                 if down not in self._calms:
                     self._calms[down] = Calm(self._judge, self._goal, down)
-                searches.append(self._search(self._calms[down], states, levels, between))
+                searches.append(self._search(self._calms[down], states, levels, poll))
             if not searches:
                 break
             for search in list(searches):
@@ -249,31 +301,34 @@ class Settling:
         return None
 
     def confirm(
-        self, firsts: Sequence[State], between: Callable[[], None], live: Callable[[Ending, Goal], bool]
+        self, firsts: Sequence[State], poll: Callable[[], None], live: Callable[[Ending, Goal], bool]
     ) -> Ending | None:
-        """After ``run`` has found nothing: what goes wrong if timers take their time. ``live`` asks a live cluster
-        whether it reaches the goal, for a model that does not know the seconds of its timers."""
+        """Returns what goes wrong if timers take their time, or None. Call it after ``run`` has found nothing.
+
+        ``firsts`` are the first states of the search. If the model does not have the seconds of its timers, ``live``
+        says whether a live cluster reaches the goal.
+        """
         for calm, state, place, ahead in self._doubtful(firsts):
             ending = Ending(place, calm.stops)
             try:
                 if not self._judge.space.model.seconds:
-                    between()
+                    poll()
                     if not live(ending, self._goal):
-                        raise Undecided
+                        raise TooManyStates
                 elif self._early:
-                    if trap := calm.lost(state, self.most, between):
+                    if trap := calm.certain_trap(state, self.most, poll):
                         return calm.explain(state, ending, trap)
-                elif trap := calm.timed(state, self.most, between, ahead):
+                elif trap := calm.timed_trap(state, self.most, poll, ahead):
                     return calm.explain(trap.state, Ending(place, [*calm.stops, *trap.way]), trap)
             except FailedLater as error:
                 return Ending(place, [*calm.stops, *error.way], str(error), failed=True)
-            except Undecided:
+            except TooManyStates:
                 self.undecided = ending
                 break
         return None
 
     def _doubtful(self, firsts: Sequence[State]) -> Iterator[tuple[Calm, State, int, int]]:
-        """The states that need a timed run, each with its place, and with the events that the run takes at least."""
+        """Yields the states that need a timed run, each with its place and with the least events of that run."""
         for calm in self._calms.values():
             for state, place in list(calm.unconfirmed.items()):
                 yield calm, state, place, 0
@@ -282,12 +337,16 @@ class Settling:
         if not self._early and any(self._judge.space.model.seconds.values()):
             places = [place for place, state in enumerate(firsts) if state >= 0]
             for place in Random(0).choices(places, k=RUNS):
-                yield self._calms[()], self._calms[()].of(firsts[place]), place, AHEAD
+                yield self._calms[()], self._calms[()].adopt(firsts[place]), place, AHEAD
 
     def _search(
-        self, calm: Calm, states: Sequence[State], levels: Sequence[range], between: Callable[[], None]
+        self, calm: Calm, states: Sequence[State], levels: Sequence[range], poll: Callable[[], None]
     ) -> Iterator[Ending | None]:
-        """Breadth first through the stuck states. Yields what it finds with no step, with one step, and so on."""
+        """Goes breadth first through the stuck states. Yields once for each number of steps: an ``Ending``, or None.
+
+        ``ways`` has the stuck states that take this number of steps: those of the search, and those behind earlier
+        ones.
+        """
         ways: dict[State, Ending] = {}
         seen: set[State] = set()
         waiting = deque(levels)
@@ -297,21 +356,22 @@ class Settling:
                     continue
                 most = FEW if self.undecided else self.most  # it cannot hold any more, but a small trap says more
                 try:
-                    state = calm.of(states[place]) if states[place] >= 0 else -1
-                    if state >= 0 and calm.is_stuck(state, most, between):
+                    state = calm.adopt(states[place]) if states[place] >= 0 else -1
+                    if state >= 0 and calm.is_stuck(state, most, poll):
                         ways[state] = Ending(place, calm.stops)
                     elif place == calm.cleared:
-                        calm.note(state, place)
+                        calm.note_good(state, place)
                         calm.cleared += 1
                 except FailedLater as error:
                     yield Ending(place, [*calm.stops, *error.way], str(error), failed=True)
-                except Undecided:  # most of the later states would take as long
+                except TooManyStates:  # most of the later states would take as long
                     self.undecided = self.undecided or Ending(place, calm.stops)
                     waiting.clear()
                     break
                 if not place % OFTEN:
-                    between()
-            yield next((calm.explain(one, ways[one]) for one in ways if self._early or one in calm.traps), None)
+                    poll()
+            ends = [state for state in ways if self._early or state in calm.traps]
+            yield calm.explain(ends[0], ways[ends[0]]) if ends else None
             seen.update(ways)
             ways = {
                 after: Ending(ending.place, [*ending.way, action])

@@ -1,8 +1,12 @@
-"""Runs after the faults in which timers take their time.
+"""Runs after the faults in which timers take their time, to confirm that the goal of ``settled`` is reached.
 
 The search lets a timer run out at any moment. That finds more violations, but it also reaches a goal by a timeout that
-each heartbeat puts off. A timed run does not. It uses the outcomes that the search knows, so it is much faster than a
-live cluster."""
+each heartbeat puts off. A timed run does not. It is a small simulation with a clock, random latencies and random
+timeouts. It uses the outcomes that the model has computed, so it is much faster than a live cluster.
+
+An event is *new* if it has not led its peer to the same local state before. A run in which nothing is new for a long
+time counts as a trap, unless a timer is still to come or another draw could end it.
+"""
 
 from __future__ import annotations
 
@@ -18,17 +22,17 @@ from groupkit.experiments.explore.space import Space, State
 LATENCY: Final = 0.0125  # the most seconds that a message takes; less if timers are short
 STRETCH: Final = 50  # events without anything new, after which the run skips ahead to a long timer
 ENDLESS: Final = 2_000  # events without anything new, after which the run counts as one that repeats for ever
-PATIENCE: Final = 50_000  # the same, after which it stops waiting for a lucky draw
-AHEAD: Final = 300  # events for which a run goes on though the goal is reached
+GIVE_UP: Final = 50_000  # events without anything new, after which the run stops waiting for a lucky draw
+AHEAD: Final = 300  # events for which a run from the beginning goes on though the goal is reached
 Before = Mapping[State, tuple[State, Action] | None]  # the step that first led to each state
 
 
-class Undecided(Exception):
+class TooManyStates(Exception):
     """Too many states follow a state, and the goal is true in none of those that were tried."""
 
 
 class FailedLater(Exception):
-    """A handler raised an exception, in words, at the end of ``way``."""
+    """A handler raised an exception on the way to the goal, in the last step of ``way``. The text names it."""
 
     def __init__(self, error: str, way: list[Action]) -> None:
         super().__init__(error)
@@ -36,7 +40,10 @@ class FailedLater(Exception):
 
 
 class Trap(NamedTuple):
-    """``way`` leads to ``state``. From there only ``again`` happens, and the timers in ``put_off`` never run out."""
+    """A part of a run that never reaches the goal. ``way`` leads to ``state``.
+
+    From there only the events ``again`` happen, and the timers in ``put_off`` never run out.
+    """
 
     state: State
     way: Sequence[Action] = ()
@@ -45,16 +52,16 @@ class Trap(NamedTuple):
 
 
 def way_back(before: Before, state: State) -> Iterator[tuple[State, Action]]:
-    """The steps to ``state``, from the last one."""
+    """Yields the steps that led to ``state``, the last one first, each with the state before it."""
     while (step := before[state]) is not None:
         yield step
-        state = step[0]
+        state, _ = step
 
 
-class _Timer(NamedTuple):
-    due: float
+class _RunningTimer(NamedTuple):
+    due: float  # first, so that timers compare by it
     seconds: float
-    event: int  # the number of the one that has set it
+    event: int  # how many events had happened when it was set
 
 
 class TimedRun:
@@ -69,46 +76,49 @@ class TimedRun:
         self._now, self._latency = 0.0, LATENCY
         self._steps: list[tuple[Action, State]] = []
         self._before: dict[State, tuple[State, Action] | None] = {state: None}
-        self._timers: dict[Action, _Timer] = {}
-        self._arrivals: list[tuple[float, int, Action]] = []  # a heap
+        self._timers: dict[Action, _RunningTimer] = {}
+        self._arrivals: list[tuple[float, int, Action]] = []  # a heap of messages and requests: time, number, event
         self._numbers = count()
-        self._last: dict[Link, float] = {}  # arrival on each link
+        self._last: dict[Link, float] = {}  # the latest arrival on each link
         for local in self._locals.values():
-            self._set(self._model.seconds[local])
+            self._set_timers(self._model.seconds[local])
         self._send(Action("deliver", to, message, sender) for (sender, to), message in space.messages(state))
         self._send(space.left(state).requests)
 
-    def trap(self, reached: Callable[[State], bool], most: int, ahead: int, between: Callable[[], None]) -> Trap | None:
-        """Run until the goal is ``reached``, and for ``ahead`` events at least while something new happens.
+    def trap(self, reached: Callable[[State], bool], most: int, ahead: int, poll: Callable[[], None]) -> Trap | None:
+        """Runs until the goal is ``reached`` and returns None, or returns the trap in which the run ends.
 
-        Raises ``FailedLater``, or ``Undecided`` after about ``most`` states."""
+        It takes at least ``ahead`` events, as long as something new happens. Raises ``FailedLater``, or
+        ``TooManyStates`` after about ``most`` new events.
+        """
         seen: set[tuple[Action, int]] = set()  # events, each with the state that its peer had afterwards
-        news, good, since = 0, 0, 0.0  # the last events that were new and that reached the goal; the stretch's start
+        last_new = last_good = 0  # the count of events when something was last new, and when the goal was last true
+        stretch_start = 0.0
         for events in range(10 * most + ENDLESS):
             over = not (self._timers or self._arrivals)
             if reached(self._state):
-                if over or events >= min(ahead, news + 3 * STRETCH):
+                if over or events >= min(ahead, last_new + 3 * STRETCH):
                     return None
-                good = events
+                last_good = events
             elif over:
                 return Trap(self._state, self._way_to(self._state))
-            if events > news and not (events - news) % STRETCH:
-                if trap := self._repeats(max(news, good)):
+            if events > last_new and not (events - last_new) % STRETCH:
+                if trap := self._endless_trap(max(last_new, last_good)):
                     return trap
-                self._skip(self._now - since)
-                since = self._now
+                self._skip_ahead(self._now - stretch_start)
+                stretch_start = self._now
             action = self._step()
             if (step := (action, self._locals[action.peer])) not in seen:
                 seen.add(step)
-                news, since = events + 1, self._now
-            if len(seen) > most or events - news > PATIENCE:
+                last_new, stretch_start = events + 1, self._now
+            if len(seen) > most or events - last_new > GIVE_UP:
                 break
             if not events % STRETCH:
-                between()
-        raise Undecided
+                poll()
+        raise TooManyStates
 
-    def _repeats(self, first: int) -> Trap | None:
-        """The events since ``first`` as a trap, unless a timer is still to come or another draw may end it."""
+    def _endless_trap(self, first: int) -> Trap | None:
+        """Returns the events since ``first`` as a trap; None if a timer is still to come or a draw may end them."""
         if len(self._steps) - first < ENDLESS or any(timer.event <= first for timer in self._timers.values()):
             return None
         steps = self._steps[-ENDLESS // 2 :]
@@ -119,15 +129,15 @@ class TimedRun:
         again = [action for action in dict(self._steps) if action in actions]
         return Trap(entry, self._way_to(entry), again, sorted(self._timers.keys() - dict(self._steps[first:]).keys()))
 
-    def _skip(self, stretch: float) -> None:
-        """The events of the last ``stretch`` seconds would only repeat until a longer timer runs out."""
+    def _skip_ahead(self, stretch: float) -> None:
+        """Brings long timers forward: the events of the last ``stretch`` seconds would only repeat until then."""
         long = {action: timer for action, timer in self._timers.items() if timer.seconds > stretch}
         skipped = min((timer.due for timer in long.values()), default=0) - self._now - stretch
         if skipped > 0:
             self._timers |= {action: timer._replace(due=timer.due - skipped) for action, timer in long.items()}
 
     def _step(self) -> Action:
-        """Let the next event happen."""
+        """Lets the next event happen, and returns it."""
         timers, before = self._timers, self._state
         event = min(timers, key=timers.__getitem__, default=None)
         if event is None or (self._arrivals and self._arrivals[0][0] <= timers[event].due):
@@ -144,18 +154,20 @@ class TimedRun:
         for cancelled in self._model.seconds[self._locals[peer]].keys() - self._model.seconds[outcome.state].keys():
             timers.pop(cancelled, None)
         self._locals[peer] = outcome.state
-        self._set(outcome.timers)
+        self._set_timers(outcome.timers)
         self._send(Action("deliver", to, message, peer) for to, message in outcome.sent)
         return action
 
-    def _set(self, timers: Mapping[Action, tuple[float, float]]) -> None:
+    def _set_timers(self, timers: Mapping[Action, tuple[float, float]]) -> None:
+        """Starts these timers, each with random seconds within its bounds."""
         for action, (least, most) in timers.items():
             share = min(1.0, max(0.0, self._random.uniform(-0.1, 1.1)))  # the bounds themselves are drawn, too
             seconds = least + share * (most - least)
-            self._timers[action] = _Timer(self._now + seconds, seconds, len(self._steps))
+            self._timers[action] = _RunningTimer(self._now + seconds, seconds, len(self._steps))
             self._latency = min(self._latency, most / 4 or LATENCY)
 
     def _send(self, events: Iterable[Action]) -> None:
+        """Gives these messages or requests a random time of arrival. Those to a peer that is down are lost."""
         for event in events:
             if event.peer in self._locals:
                 arrival, link = self._now + self._latency * self._random.uniform(0.2, 1), (event.sender, event.peer)

@@ -1,4 +1,4 @@
-"""Steps by hand as Python: a test that repeats them."""
+"""Writes the steps of a ``Stepping`` as Python: a test that repeats them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from groupkit.experiments.explore.search import Subject
 
 
 def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
-    """For the notebook that has defined the protocol, or for a file of tests."""
+    """Returns a test that takes ``steps`` and expects ``violation``, for the user's notebook or a file of tests."""
     arguments = _arguments(board)
     preamble = Preamble(arguments.values())
     return "\n".join(
@@ -35,7 +35,7 @@ def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
 
 
 def _arguments(board: Board) -> dict[str, Any]:
-    """Those that differ from their defaults."""
+    """Returns the arguments of ``Stepping`` that differ from their defaults."""
     asked = [(str(action.peer), board.model.asked(action)) for action in board.left.requests]
     requests = [(peer, value) for peer, value in asked if not isinstance(value, Wanted)]
     given = board.subject._asdict() | board.limits._asdict()

@@ -11,7 +11,7 @@ from typing import Final
 
 from groupkit.experiments.explore.manual.position import Effect, Position
 from groupkit.experiments.explore.manual.raft_effects import raft_effects
-from groupkit.experiments.explore.models.model import Action, Model, Outcome
+from groupkit.experiments.explore.models.model import Action, ProtocolModel, StepOutcome
 from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.plain import short_repr
 
@@ -20,40 +20,43 @@ FRAMES: Final = 4  # of a traceback, the innermost
 
 
 def effects(way: Sequence[Position]) -> list[Effect]:
-    """What the last step of ``way`` did. Before the first step: what the peers did at their start."""
+    """Returns what the last step of ``way`` did. Before the first step: what the peers did at their start."""
     now = way[-1]
     model = now.judge.space.model
     if not now.actions:
         starts = [start for start in model.starts(()) if not start.draws]
-        return [one for start in starts for one in _of_event(model, start, way)]
+        return [effect for start in starts for effect in _effects_of(model, start, way)]
     action = now.actions[-1]
     if action.kind == "lose":
         return [Effect("lost", f"{action.peer} never receives this message")]
     if action.kind == "stop":
         return [Effect("lost", f"{action.peer} is down: its timers end, and all messages to it are lost")]
-    found = list(_of_event(model, action, way))
-    same = way[-2].own(action.peer) == now.own(action.peer)
-    return found or [Effect("state", f"{action.peer} {'changes nothing and ' if same else ''}sends nothing")]
+    done = list(_effects_of(model, action, way))
+    unchanged = way[-2].local_state(action.peer) == now.local_state(action.peer)
+    nothing = "changes nothing and sends nothing" if unchanged else "sends nothing"
+    return done or [Effect("state", f"{action.peer} {nothing}")]
 
 
-def _of_event(model: Model, action: Action, way: Sequence[Position]) -> Iterator[Effect]:
+def _effects_of(model: ProtocolModel, action: Action, way: Sequence[Position]) -> Iterator[Effect]:
+    """Yields the effects of an event that a peer handles. ``way`` ends with the position after it."""
     peer = action.peer
-    before = -1 if action.kind == "start" else way[-2].own(peer)
+    before = -1 if action.kind == "start" else way[-2].local_state(peer)
     outcome = model.outcome(before, action)
     if action.kind == "restart":
         yield Effect("state", f"{peer} keeps only what is on its disk")
     if not isinstance(model, RaftModel):
-        yield from _notes(model, peer, outcome)
-        yield from _sent(model, peer, outcome, way[-1].judge.space.down)
-        yield from _timers(model, action, before, outcome)
+        yield from _noted_effects(model, peer, outcome)
+        yield from _message_effects(model, peer, outcome, way[-1].judge.space.down)
+        yield from _timer_effects(model, action, before, outcome)
     elif action.kind != "start":
         yield from raft_effects(model, way, outcome)
-        yield from _sent(model, peer, outcome, way[-1].judge.space.down)
+        yield from _message_effects(model, peer, outcome, way[-1].judge.space.down)
         if ("timer",) in outcome.notes:
             yield Effect("timer", f"{peer} restarts its election timer")
 
 
-def _notes(model: Model, peer: str, outcome: Outcome) -> Iterator[Effect]:
+def _noted_effects(model: ProtocolModel, peer: str, outcome: StepOutcome) -> Iterator[Effect]:
+    """Yields what a user's node printed, sent to itself, replied to clients, or raised."""
     for note in outcome.notes:
         match note:
             case "print", line:
@@ -69,15 +72,19 @@ def _notes(model: Model, peer: str, outcome: Outcome) -> Iterator[Effect]:
 
 
 def _source_lines(frames: Sequence[tuple[str, int, str]]) -> Iterator[str]:
-    """The lines of the user's code. If the protocol is a library itself, that of its handler."""
-    own = [frame for frame in frames if not any(map(Path(frame[0]).is_relative_to, LIBRARIES))]
-    for (file, number, function), _ in list(groupby(own or frames[:1]))[-FRAMES:]:
+    """Yields the lines of a traceback that are the user's code. If the protocol is a library, that of its handler."""
+    user_frames = [(file, number, function) for file, number, function in frames if not _is_library(file)]
+    for (file, number, function), _ in list(groupby(user_frames or frames[:1]))[-FRAMES:]:  # a recursion counts once
         where = f" of {Path(file).name}" if Path(file).stem.isidentifier() else ""  # a cell's file has a number
         yield f"line {number}{where}, in {function}: {linecache.getline(file, number).strip()}".removesuffix(": ")
 
 
-def _sent(model: Model, peer: str, outcome: Outcome, down: Iterable[str]) -> Iterator[Effect]:
-    """One sentence for all receivers of the same message."""
+def _is_library(file: str) -> bool:
+    return any(map(Path(file).is_relative_to, LIBRARIES))
+
+
+def _message_effects(model: ProtocolModel, peer: str, outcome: StepOutcome, down: Iterable[str]) -> Iterator[Effect]:
+    """Yields one sentence for each message that was sent, with all of its receivers."""
     receivers: dict[int, list[str]] = {}
     for to, number in outcome.sent:
         receivers.setdefault(number, []).append(f"{to} (down)" if to in down else to)
@@ -85,7 +92,8 @@ def _sent(model: Model, peer: str, outcome: Outcome, down: Iterable[str]) -> Ite
         yield Effect("message", f"{peer} sends to {', '.join(names)}: {model.describe(Action('deliver', '', number))}")
 
 
-def _timers(model: Model, action: Action, before: int, outcome: Outcome) -> Iterator[Effect]:
+def _timer_effects(model: ProtocolModel, action: Action, before: int, outcome: StepOutcome) -> Iterator[Effect]:
+    """Yields the timers that a user's node has cancelled, lost or set. ``before`` is its earlier local state."""
     if outcome.error:
         return
     peer = action.peer

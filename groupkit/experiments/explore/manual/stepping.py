@@ -1,4 +1,9 @@
-"""``Stepping``: a protocol by hand, one event after another, with undo and hints."""
+"""``Stepping``: a protocol by hand, one event after another, with undo and hints.
+
+It keeps a list of positions and its place in that list, so undo and redo only move the place. A ``Board`` makes the
+next position. A hint is a ``Search`` from the present one. The widget ``Stepper`` is a subclass, which also uses the
+private methods.
+"""
 
 from __future__ import annotations
 
@@ -35,12 +40,15 @@ from groupkit.timeline.sentences import counted
 from groupkit.timeline.timeline import Timeline
 from groupkit.warning_types import ExploreWarning
 
-GLANCE: Final = 1.0  # processor seconds of a search that nobody has asked for
+GLANCE: Final = 1.0  # processor seconds for ``_look_ahead``, which the user has not asked for
 
 
 @dataclass(frozen=True, repr=False)
 class Hint:
-    """``text`` says how far the nearest violation is away. ``steps`` lead there; None if no way is known."""
+    """The result of ``Stepping.hint()``.
+
+    ``text`` says how far the nearest violation is away. ``steps`` lead there; None if no way is known.
+    """
 
     text: str
     steps: list[str] | None = None
@@ -52,10 +60,32 @@ class Hint:
 class Stepping:
     """A protocol by hand: you choose which message arrives, which timer runs out, and who crashes.
 
-    It takes the arguments of ``explore``, or its result: then ``redo()`` follows the steps that were found.
-    ``most_states`` and ``seconds`` limit the search for a hint, which never shows ``progress``.
     ``groupkit_widgets.Stepper`` is the same with a picture.
 
+    Parameters
+    ----------
+    node : type or Exploration, optional
+        A protocol of your own, as for ``explore``; without it, groupkit's own Raft. Or a result of ``explore``, which
+        brings its protocol and its limits: then ``redo()`` follows the steps that were found.
+    peers, rules, ordered, ignore
+        The system, as for ``explore``.
+    invariants, settled
+        What is checked, as for ``explore``.
+    requests, voters
+        What clients may ask for, as for ``explore``.
+    losses, duplicates, crashes, timers, down : int, default 0
+        How often each of these may happen, as for ``explore``.
+    start : Exploration, optional
+        A result of ``explore``, whose steps are already taken. The limits given here count from its last step.
+    most_states : int, default 200_000
+        The search for a hint gives up after so many states.
+    seconds : float, default 10
+        The search for a hint gives up after so many seconds. A step that takes longer raises ``TimeoutError``.
+    progress : bool, default False
+        Has no effect: a hint never shows a progress bar. It is there so that all arguments of ``explore`` fit.
+
+    Examples
+    --------
     >>> play = Stepping(timers=2, rules=Rules().without("one_vote_a_term", "pre_vote"))
     >>> play.take("the election timeout runs out at a")
     >>> play.nodes["a"].role
@@ -96,7 +126,7 @@ class Stepping:
             raise TypeError("a result of explore has its own limits: for others, give start=result")
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
         self._turn = RLock()  # clicks may arrive on another thread
-        self._hints: dict[tuple[Action, ...], Hint] = {}
+        self._hints: dict[tuple[Action, ...], Hint] = {}  # that lead to a violation, by the steps so far
         self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
         with self._in_time():
             self._positions = [self._board.first()]  # those behind ``_place`` are for ``redo``
@@ -107,6 +137,7 @@ class Stepping:
 
     @contextmanager
     def _in_time(self) -> Iterator[None]:
+        """Holds the lock, and raises ``TimeoutError`` if the block takes longer than ``seconds``."""
         try:
             with self._turn, Deadline(self._seconds):
                 yield
@@ -119,24 +150,24 @@ class Stepping:
         return self._positions[self._place]
 
     def _opened(self) -> None:
-        """The first position is there."""
+        """Called once the first position exists. ``Stepper`` overrides it."""
 
     def _moved(self) -> None:
-        """The position is another one now."""
+        """Called after each ``take``, ``undo`` and ``redo``. ``Stepper`` overrides it."""
 
     @property
     def choices(self) -> list[str]:
-        """What can happen next, as sentences."""
+        """The steps that can happen next, as sentences."""
         return list(self._now.choices)
 
     @property
     def steps(self) -> list[str]:
-        """What has happened, as sentences."""
+        """The steps that were taken, as sentences."""
         return [position.sentence for position in self._positions[1 : self._place + 1]]
 
     @property
     def effects(self) -> list[str]:
-        """What the last step did, as sentences: messages, timers, replies to clients, printed lines, an exception."""
+        """The effects of the last step, as sentences: messages, timers, replies, printed lines, an exception."""
         with self._turn:
             return [effect.text for effect in effects(self._positions[: self._place + 1])]
 
@@ -160,7 +191,7 @@ class Stepping:
         return why or ""
 
     def _violation(self) -> str | None:
-        """None if it is not known whether the goal can be reached."""
+        """Returns the text of ``violation``, or None if it is not known whether the goal can be reached."""
         now, board = self._now, self._board
         if now.violation or board.goal is None or board.open_starts(now):
             return now.violation
@@ -193,13 +224,14 @@ class Stepping:
         self._moved()
 
     def hint(self) -> Hint:
-        """How many steps the nearest violation is away. ``hint().steps`` has them."""
+        """Return how many steps the nearest violation is away. ``hint().steps`` has them."""
         with self._turn:
             if why := self._violation():
                 return Hint(f"You have found a violation: {self._board.titled(why)}.", [])
             return self._hints.get(self._now.actions) or self._search(self._now)
 
     def _search(self, now: Position, report: Callable[[int, int], None] = lambda *_: None) -> Hint:
+        """Searches for the nearest violation from ``now``, and keeps what it finds out."""
         board = self._board
         limits = board.limits._replace(down=board.limits.down - len(now.judge.space.down))
         try:
@@ -220,11 +252,11 @@ class Stepping:
         return "".join(f" But {text}." for text in self._board.warnings())
 
     def _dead_end(self) -> int | None:
-        """The first step after which no violation can be reached, as far as is known; 0 for the beginning."""
+        """Returns the first step after which no violation can be reached, as far as is known; 0 is the beginning."""
         return next((place for place in range(self._place + 1) if self._positions[place].actions in self._safe), None)
 
     def _look_ahead(self) -> None:
-        """Search briefly whether this is a dead end, and if so, where it begins."""
+        """Searches briefly whether a violation can still be reached, and if not, since which step."""
         end = time.process_time() + GLANCE
 
         def in_time(states: int, walks: int) -> None:
@@ -240,7 +272,7 @@ class Stepping:
                     break
 
     def _keep_hints(self, now: Position, way: Sequence[Action], shortest: bool) -> Hint:
-        """The hint for ``now``. Those for the rest of the way need no search."""
+        """Keeps a hint for each position on ``way``, so that these need no search. Returns the one for ``now``."""
         positions = [now]
         for action in way:
             if action not in positions[-1].choices.values():  # the way to the goal goes on behind the limits
@@ -248,13 +280,15 @@ class Stepping:
             positions.append(self._board.after(positions[-1], action))
         for place, position in enumerate(positions):
             steps = [later.sentence for later in positions[place + 1 :]]
-            text = f"The nearest violation is {'' if shortest else 'at most '}{counted(len(steps), 'step')} away."
-            text = text if steps else "The goal can no longer be reached."
+            if steps:
+                text = f"The nearest violation is {'' if shortest else 'at most '}{counted(len(steps), 'step')} away."
+            else:
+                text = "The goal can no longer be reached."
             self._hints[position.actions] = Hint(text, steps)
         return self._hints[now.actions]
 
     def as_cell(self) -> str:
-        """A test that repeats the steps, as Python."""
+        """Return a test that repeats the steps, as Python."""
         return as_cell(self._board, self.steps, self._violation() or "")
 
     @property
@@ -276,6 +310,7 @@ class Stepping:
 
 
 def _chosen(position: Position, step: Any) -> Action:
+    """Returns the choice that is ``step``, or begins with it. A delivery comes before its loss or repetition."""
     if not isinstance(step, str):
         raise TypeError(f"take takes sentences from choices, not {short_repr(step)}: for a list, write take(*steps)")
     if step in position.choices:
@@ -285,29 +320,34 @@ def _chosen(position: Position, step: Any) -> Action:
     fitting = [text for text in fitting if position.choices[text].kind not in ("lose", "repeat")] or fitting
     if len(fitting) == 1:
         return position.choices[fitting[0]]
-    what = "fits several choices" if fitting else "cannot happen now"
+    problem = "fits several choices" if fitting else "cannot happen now"
     others = "".join(f"\n  {text}" for text in fitting or position.choices)
     way_out = f"Take one of these:{others}" if others else "Nothing can happen within the limits: undo a step"
-    raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {what}. {way_out}")
+    raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {problem}. {way_out}")
 
 
 def _begins_as(choice: str, step: str) -> bool:
-    return _any_version(choice).startswith(_any_version(step))
+    """Whether ``choice`` begins with ``step``, if both are read without the words that versions differ in."""
+    return _in_common_wording(choice).startswith(_in_common_wording(step))
 
 
-def _any_version(step: str) -> str:
-    """Cells that version 0.3 has written say "1 entries", "1 commands", and "up to date" also without that rule."""
+def _in_common_wording(step: str) -> str:
+    """Returns a step without the words that differ between versions.
+
+    Cells that version 0.3 has written say "1 entries", "1 commands", and "up to date" also without that rule.
+    """
     step = re.sub(r"its log \(.*\) is up to date$|the logs were not compared$", "", step)
     return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
 
 
-Opening = tuple[Board, int, Sequence[Action]]  # so many of these steps are taken at first; the others are for ``redo``
+# How a ``Stepping`` begins: its board, how many steps are already taken, and all steps. The others are for ``redo``.
+Opening = tuple[Board, int, Sequence[Action]]
 
 
 def _from_result(result: Exploration) -> Opening:
     left = result._left or allowed(result._model, result._limits)
     way = result._actions or result._earlier
-    return _widened(result, result._limits, left, result._earlier, way), 0, way
+    return _board_for(result, result._limits, left, result._earlier, way), 0, way
 
 
 def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
@@ -319,22 +359,20 @@ def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
         return Board(model, subject, limits, allowed(model, limits)), 0, ()
     check_same(subject, start._subject, Subject())
     way = start._actions or start._earlier
-    return _widened(start, limits, allowed(model, limits), way, way), len(way), way
+    return _board_for(start, limits, allowed(model, limits), way, way), len(way), way
 
 
-def _widened(
+def _board_for(
     result: Exploration, limits: Limits, left: Left, earlier: Sequence[Action], way: Sequence[Action]
 ) -> Board:
-    """A board on which ``left`` may happen after the ``earlier`` steps, and on which the whole ``way`` is possible."""
+    """Returns a board on which ``left`` may happen after the ``earlier`` steps, and on which ``way`` is possible."""
     model = result._model
     free = {action for state in model.states.values for action, cost in state.due if not cost}
     before, needed = [Counter(action.kind for action in steps if action not in free) for steps in (earlier, way)]
     kinds = {"losses": "lose", "duplicates": "repeat", "crashes": "restart", "timers": "timer", "down": "stop"}
     counts: Any = {name: max(getattr(limits, name) + before[kind], needed[kind]) for name, kind in kinds.items()}
     limits = limits._replace(**counts)
-    requests = (
-        *sorted((one.event for one in earlier if one.kind == "request"), key=lambda one: one.what),
-        *left.requests,
-    )
+    earlier_requests = [action.event for action in earlier if action.kind == "request"]
+    requests = (*sorted(earlier_requests, key=lambda request: request.number), *left.requests)
     left = Left(requests, limits.losses, limits.crashes, limits.timers, limits.duplicates)
     return Board(model, result._subject, limits, left)

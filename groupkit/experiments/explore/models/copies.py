@@ -1,4 +1,9 @@
-"""Copies of a node's attributes, and keys that tell whether two nodes are in the same state."""
+"""Copies of a node's attributes, and keys that are equal if two nodes are in the same state.
+
+``content`` makes the key of a value, and ``Copier`` its copy. They must agree: a copy has the same content as its
+original, and shares nothing with it that can change. Both also look into the variables of functions, which
+``copy.deepcopy`` does not. A ``Copier`` can reverse the order of sets, to show whether a handler depends on it.
+"""
 
 from __future__ import annotations
 
@@ -14,26 +19,26 @@ from groupkit.experiments.explore.randomness.draws import Dice
 from groupkit.nodes.requests import Request
 from groupkit.plain import short_repr, stable_repr
 
-Shared = Mapping[int, Any]  # objects that several nodes can reach, by their ids: they are not copied
-PLAIN: Final = frozenset({int, str, type(None), bytes})
-ATOMS: Final = frozenset(
+SharedObjects = Mapping[int, Any]  # objects that several nodes can reach, by their ids: they are not copied
+PLAIN: Final = frozenset({int, str, type(None), bytes})  # values that are their own content
+ATOMS: Final = frozenset(  # values that need no copy
     {
         int, str, type(None), bytes, bool, float, complex, range, type, object, BuiltinFunctionType, ModuleType,
         CodeType,
     }
 )  # fmt: skip
 SETS: Final = "sets"  # a key in ``seen``: the number of elements of the largest set
-DICTS: Final = "dicts"  # the same for dicts
+DICTS: Final = "dicts"  # a key in ``seen``: there is a dict with several items
 
 
 class AnyOrder(set[Any]):
-    """A set in the opposite order; so are those that are made of it. Handlers must do the same with it."""
+    """A set that iterates in the opposite order. So do the sets that its operators and methods return."""
 
     def __iter__(self) -> Iterator[Any]:
         yield from reversed(list(super().__iter__()))
 
     def pop(self) -> Any:
-        """Remove the first element in this order."""
+        """Removes and returns the first element in this order."""
         if not self:
             raise KeyError("pop from an empty set")
         first = next(iter(self))
@@ -45,7 +50,7 @@ class AnyOrder(set[Any]):
 
 
 class AnyFrozenOrder(frozenset[Any]):
-    """The same for a frozenset."""
+    """A frozenset that iterates in the opposite order, as ``AnyOrder`` does."""
 
     def __iter__(self) -> Iterator[Any]:
         yield from reversed(list(super().__iter__()))
@@ -55,7 +60,7 @@ class AnyFrozenOrder(frozenset[Any]):
 
 
 def _keep_order(kind: Any, base: Any) -> None:
-    """Let the methods that return a new set return one of this ``kind``."""
+    """Makes the methods of ``base`` that return a new set return one of the class ``kind``."""
     for name in ("and", "or", "sub", "xor"):
         for method in (f"__{name}__", f"__r{name}__"):
             setattr(kind, method, _returning(kind, getattr(base, method)))
@@ -65,8 +70,8 @@ def _keep_order(kind: Any, base: Any) -> None:
 
 def _returning(kind: Any, method: Any) -> Any:
     def call(self: Any, *others: Any) -> Any:
-        found = method(self, *others)
-        return found if found is NotImplemented else kind(found)
+        result = method(self, *others)
+        return result if result is NotImplemented else kind(result)
 
     return call
 
@@ -79,11 +84,13 @@ _SETS: Final = frozenset({*_OTHER_ORDER, *_USUAL})
 _CONTAINERS: Final = frozenset({list, dict, *_SETS})
 
 
-def content(value: Any, seen: dict[Any, Any] | None = None, shared: Shared = {}, ordered: bool = True) -> Any:  # noqa: B006
-    """``value`` as something that can be hashed: equal for values that behave in the same way.
+def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObjects = {}, ordered: bool = True) -> Any:  # noqa: B006
+    """Returns a key that can be hashed, and that is equal for values which behave in the same way.
 
     The order in a dict counts (unless ``ordered`` is False), that in a set does not. A list that stands in two places
-    is not the same as two equal lists: ``seen`` holds what can change, by its ``id``."""
+    is not the same as two equal lists. So ``seen`` collects each object that can change, as ``id -> (number, object)``.
+    It also gets the keys ``SETS`` and ``DICTS``. Of an object in ``shared`` only its identity counts.
+    """
     kind = type(value)
     if kind in PLAIN:
         return value
@@ -96,14 +103,15 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: Shared = {},
             return value
         if kind is Dice:  # the search decides what it draws
             return kind
-        if kind is FunctionType and not _holds(value) and id(value) not in shared:
+        if kind is FunctionType and not _has_own_values(value) and id(value) not in shared:
             return value.__code__
     if id(value) in shared:
         return "shared", id(value)
     seen = {} if seen is None else seen
     if kind is not frozenset and (kind in _CONTAINERS or _may_change(value)):
         if id(value) in seen:
-            return "again", seen[id(value)][0]
+            number, _ = seen[id(value)]
+            return "again", number
         seen[id(value)] = len(seen), value  # kept, or another object could get the same id
     if kind is list:
         return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
@@ -119,16 +127,22 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: Shared = {},
     return kind, *[content(part, seen, shared, ordered) for part in _parts(value)]
 
 
+def seen_objects(seen: Mapping[Any, Any]) -> dict[int, Any]:
+    """Returns the objects that ``content`` has collected in ``seen``, by their ids."""
+    entries = [seen[key] for key in seen if key not in (SETS, DICTS)]
+    return {id(value): value for _, value in entries}
+
+
 def _may_change(value: Any) -> bool:
-    """False for an object that is as good as each equal one."""
+    """Whether an object can change, so that it matters whether two places hold the same one or equal ones."""
     return not isinstance(value, Enum | Request) and not _is_frozen(type(value))
 
 
 def _parts(value: Any) -> list[Any]:
-    """What the content of an object consists of."""
+    """Returns the values that the content of an object consists of."""
     kind = type(value)
     if kind is FunctionType:
-        return [value.__code__, *_held(value)]
+        return [value.__code__, *_own_values(value)]
     if kind is CellType:
         return in_cell(value)
     if kind is MethodType:
@@ -145,21 +159,21 @@ def _parts(value: Any) -> list[Any]:
 
 
 def _is_bound(value: Any) -> bool:
-    """Whether it is a method of an object, such as ``waiting.append``."""
+    """Whether ``value`` is a built-in method of an object, such as ``waiting.append``."""
     return type(value) is BuiltinFunctionType and not isinstance(value.__self__, ModuleType | type | None)
 
 
-def _held(function: FunctionType) -> list[Any]:
+def _own_values(function: FunctionType) -> list[Any]:
     return [function.__closure__, function.__defaults__, function.__kwdefaults__, function.__dict__]
 
 
-def _holds(function: FunctionType) -> bool:
+def _has_own_values(function: FunctionType) -> bool:
     """Whether a function has values of its own, which could change."""
-    return any(_held(function))
+    return any(_own_values(function))
 
 
 def in_cell(cell: CellType) -> list[Any]:
-    """What a variable of an outer function contains, if it is set."""
+    """Returns the value of an outer function's variable in a list, which is empty if the variable is not set."""
     try:
         return [cell.cell_contents]
     except ValueError:
@@ -171,18 +185,19 @@ def _is_frozen(kind: type) -> bool:
 
 
 class Copier:
-    """Copies values as ``copy.deepcopy`` does, and also functions with the variables that they use: a function that a
-    node keeps belongs to its state. What is ``shared`` stays as it is.
+    """Copies values as ``copy.deepcopy`` does, and also functions with the variables that they use.
 
-    With ``reorder``, sets get the opposite order, and if ``dicts`` is set, dicts too."""
+    A function that a node keeps belongs to its state. Objects in ``shared`` are not copied. With ``reorder``, sets get
+    the opposite order; if ``dicts`` is set, dicts do, too.
+    """
 
-    def __init__(self, shared: Shared, reorder: bool = False) -> None:
+    def __init__(self, shared: SharedObjects, reorder: bool = False) -> None:
         self._shared = shared
         self._reorder = reorder
         self.dicts = False
 
     def copy(self, value: Any, memo: dict[int, Any]) -> Any:
-        """A copy. ``memo``: what has been copied already, by its id."""
+        """Returns a copy of ``value``. ``memo`` has the copies made so far, by the ids of their originals."""
         kind = type(value)
         if kind in ATOMS:
             return getattr(self.copy(value.__self__, memo), value.__name__) if _is_bound(value) else value
@@ -198,9 +213,9 @@ class Copier:
         if kind is dict:
             return self._copy_dict(value, memo)
         if kind in _SETS:
-            made: Any = (_OTHER_ORDER if self._reorder else _USUAL).get(kind, kind)
-            memo[id(value)] = found = made([part if type(part) in PLAIN else self.copy(part, memo) for part in value])
-            return found
+            new_kind: Any = (_OTHER_ORDER if self._reorder else _USUAL).get(kind, kind)
+            memo[id(value)] = new_kind([part if type(part) in PLAIN else self.copy(part, memo) for part in value])
+            return memo[id(value)]
         if kind is tuple:
             parts = [part if type(part) in PLAIN else self.copy(part, memo) for part in value]
             return value if all(map(operator.is_, parts, value)) else memo.setdefault(id(value), tuple(parts))
@@ -221,19 +236,19 @@ class Copier:
             new = memo[id(value)] = Request(value.client, value.key, inside, value.attempt)
             return new
         if isinstance(value, FunctionType):
-            return self._copy_function(value, memo) if _holds(value) else value
+            return self._copy_function(value, memo) if _has_own_values(value) else value
         if isinstance(value, CellType):
             cell = memo[id(value)] = CellType()
-            for found in in_cell(value):
-                cell.cell_contents = self.copy(found, memo)
+            for contents in in_cell(value):
+                cell.cell_contents = self.copy(contents, memo)
             return cell
         if isinstance(value, MethodType):
             function, owner = value.__func__, value.__self__
             of_class = any(function in vars(base).values() for base in type(owner).__mro__)
             return MethodType(function if of_class else self.copy(function, memo), self.copy(owner, memo))
-        own = getattr(value, "__deepcopy__", None)
-        if own is not None:
-            new = memo[id(value)] = own(memo)
+        deepcopy = getattr(value, "__deepcopy__", None)
+        if deepcopy is not None:
+            new = memo[id(value)] = deepcopy(memo)
             return new
         reduce = copyreg.dispatch_table.get(type(value))
         made = value.__reduce_ex__(4) if reduce is None else reduce(value)
@@ -252,7 +267,7 @@ class Copier:
         return new
 
     def _make(self, value: Any, made: tuple[Any, ...], memo: dict[int, Any]) -> Any:
-        """An object from what ``__reduce_ex__`` returned."""
+        """Builds a copy of ``value`` from ``made``, which its ``__reduce_ex__`` has returned."""
         memo.setdefault(0, []).append(made)  # kept, or another object could get the same id
         function, arguments, *more = made
         state, items, pairs, set_state = [*more, None, None, None, None][:4]
@@ -266,7 +281,8 @@ class Copier:
                 new.__setstate__(state)
             else:
                 attributes, slots = state if type(state) is tuple else (state, None)
-                vars(new).update(attributes) if attributes else None
+                if attributes:
+                    vars(new).update(attributes)
                 for name, part in (slots or {}).items():
                     setattr(new, name, part)
         for part in items or ():

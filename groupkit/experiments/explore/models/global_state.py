@@ -1,6 +1,8 @@
-"""What functions can change besides their arguments: global variables, class attributes, variables of outer functions.
+"""Notices when users' code changes global variables, class attributes, or variables of outer functions.
 
-All branches of a search share these, so nothing in them may change."""
+All branches of a search share these, and so do all runs of a storm. ``Outside`` follows the names in the bytecode of
+the user's functions, and notes the content of each place that it finds. ``changed`` compares that later.
+"""
 
 from __future__ import annotations
 
@@ -11,24 +13,27 @@ from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, Modul
 from typing import Any, Final, NamedTuple
 
 from groupkit.bytecode import global_paths, names_set
-from groupkit.experiments.explore.models.copies import content, in_cell
+from groupkit.experiments.explore.models.copies import content, in_cell, seen_objects
 from groupkit.plain.user_code import UserCode, module_of
 
 FEW: Final = 2_000  # objects that are compared after every event; more are compared only at the end
 
 
 class Place(NamedTuple):
-    """Something with a name. ``read()`` returns what is there now, in a list."""
+    """A variable or an attribute, with its name for an error. ``read()`` returns its present value, in a list."""
 
     name: str
     read: Callable[[], list[Any]]
 
 
 class Outside:
-    """What ``functions`` reach. ``shared``: the objects there, by their ids.
+    """The state outside of their arguments that ``functions`` can reach, as it was when this object was made.
 
-    Without ``variables``, what belongs to the functions themselves is left out: their defaults, and the variables of
-    the functions around them."""
+    ``common`` has further objects to watch, by name. Without ``variables``, what belongs to the functions themselves is
+    left out: their defaults, and the variables of the functions around them.
+
+    ``shared`` has the objects that were found, by their ids. ``many`` says whether a comparison takes long.
+    """
 
     def __init__(self, functions: Iterable[Any], common: Mapping[str, Any] = {}, variables: bool = True) -> None:
         functions = list(functions)
@@ -47,16 +52,17 @@ class Outside:
         self._places = [place for (name, _), place in self._found.items() if self._may_change(name, place)]
         seen: dict[Any, Any] = {}
         self._before = [_content(place, seen) for place in self._places]
-        self.shared.update({key: found[1] for key, found in seen.items() if type(key) is int})
+        self.shared.update(seen_objects(seen))
         self.many = len(seen) > FEW
 
     def _may_change(self, name: str, place: Place) -> bool:
+        """Whether some function assigns to ``name``, or the value at ``place`` is an object that can change."""
         seen: dict[Any, Any] = {}
         _content(place, seen)
         return name in self._set or len(seen) > 1  # one is the list that ``read`` makes
 
     def changed(self) -> str:
-        """The name of something that has changed, or an empty text."""
+        """Returns the name of a variable or an attribute that has changed, or ""."""
         seen: dict[Any, Any] = {}
         for place, before in zip(self._places, self._before):
             if _content(place, seen) != before:
@@ -66,7 +72,7 @@ class Outside:
     # Finding the places.
 
     def _visit(self, value: Any) -> None:
-        """Follow functions and classes."""
+        """Looks for places in a function, in what wraps one, or in the class of an object."""
         if id(value) in self._visited:
             return
         self._visited[id(value)] = value
@@ -116,12 +122,12 @@ class Outside:
             self._follow(function.__globals__, names)
 
     def _follow(self, owner: Any, names: tuple[str, ...]) -> None:
-        """Find a global variable, or an attribute of a module or a class: ``settings.limits``."""
-        for place, name in enumerate(names, 1):
-            if place == 1 and name not in owner:  # a builtin
+        """Adds a global variable, and the attributes of modules and classes behind it, as in ``settings.limits``."""
+        for depth, name in enumerate(names, 1):
+            if depth == 1 and name not in owner:  # a builtin
                 return
             (value,) = _item(owner, name)
-            self._add(".".join(names[:place]), name, value, partial(_item, owner, name))
+            self._add(".".join(names[:depth]), name, value, partial(_item, owner, name))
             if not isinstance(value, ModuleType | type) or module_of(value) not in self._user_code:
                 return
             owner = value
@@ -149,7 +155,7 @@ def _item(owner: Any, name: str) -> list[Any]:
 
 
 def _methods(cls: type) -> list[CodeType]:
-    """The methods that a user wrote for ``cls``."""
+    """Returns the code of the methods that a user wrote for ``cls``."""
     return [
         value.__code__
         for owner in cls.__mro__
@@ -159,18 +165,18 @@ def _methods(cls: type) -> list[CodeType]:
     ]
 
 
-def functions_of(users: Iterable[Any]) -> list[FunctionType]:
-    """The user's functions and methods that these functions, classes and objects reach."""
-    return [value for value in Outside(users).shared.values() if isinstance(value, FunctionType)]
+def functions_of(roots: Iterable[Any]) -> list[FunctionType]:
+    """Returns the user's functions and methods that these functions, classes and objects reach."""
+    return [value for value in Outside(roots).shared.values() if isinstance(value, FunctionType)]
 
 
-def code_of(users: Sequence[Any]) -> Iterator[CodeType]:
-    """The code of these functions and objects, and of the user's functions that they call."""
-    for one in users:
-        yield from [one.__code__] if isinstance(one, FunctionType) else _methods(type(one))
-    yield from (function.__code__ for function in functions_of(users))
+def code_of(roots: Sequence[Any]) -> Iterator[CodeType]:
+    """Yields the code of these functions and objects, and of the user's functions that they call."""
+    for root in roots:
+        yield from [root.__code__] if isinstance(root, FunctionType) else _methods(type(root))
+    yield from (function.__code__ for function in functions_of(roots))
 
 
 def takes_elements(cls: type) -> bool:
-    """Whether a method may take single elements out of a set."""
+    """Whether a method of ``cls`` may take single elements out of a set."""
     return any(not {"pop", "next", "iter", "list", "tuple"}.isdisjoint(code.co_names) for code in _methods(cls))

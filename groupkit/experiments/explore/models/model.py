@@ -1,9 +1,29 @@
-"""``Model``: what a search needs to know of a protocol. Also events, their outcomes, and limits."""
+"""``ProtocolModel``: the interface between a search and a protocol. Also events, their outcomes, and limits.
+
+How it works
+------------
+A model answers one question: what does this peer do in this local state when this event happens? It has no links and no
+order of events; those are in ``space.py``. Local states, messages, timers and requests get numbers (``Numbers``), and
+the search sees only these::
+
+    model.outcomes(1, Action("deliver", peer="b", number=0, sender="a"))    # message 0 reaches b in local state 1
+    {Action(...): StepOutcome(state=2, sent=[("a", 1)])}                    # b is in state 2, and sends message 1 to a
+
+If the peer draws random numbers, the result has one entry for each outcome. The other methods turn numbers back into
+nodes and messages for invariants, into sentences for the result, and into events of a live cluster.
+
+What must always hold
+---------------------
+- An outcome depends only on the local state and the event. It is computed once, and used in all branches of a search.
+- Local states with the same number behave in the same way, and so do messages.
+- What stands behind a number never changes. ``act`` works on a copy.
+- ``repeat`` does in a live cluster what ``act`` has computed.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from groupkit.plain import attributes, short_repr
 
@@ -13,46 +33,50 @@ if TYPE_CHECKING:
     from groupkit.sim import links
 
 Link = tuple[str, str]
-History = tuple[tuple[int, ...], ...]  # in turn the numbers of requests, of replies, of later requests, and so on
+# The numbers of calls, in groups: requests, then replies, then later requests, and so on. The order within a group does
+# not matter to a check, so a group is sorted.
+NumberedHistory = tuple[tuple[int, ...], ...]
+REQUEST: Final = 0  # the turn of a call: the place of its group in a history, modulo 2
+REPLY: Final = 1
 
 
 class Action(NamedTuple):
-    """One event. ``kind``: "deliver", "repeat" (the message will arrive again), "lose", "request", "timer", "restart",
-    "start", or "stop" (the peer stays down); ``what``: the number of the message, of the request or of the timer.
+    """One event at one peer, and so one step of a search.
 
-    Where it matters what the peer draws, ``draws`` has the results for a ``Script``, and ``drawn`` in words."""
+    ``kind`` is "deliver", "repeat" (the message arrives, and will arrive again), "lose", "request", "timer", "start",
+    "restart", or "stop" (the peer stays down).
+    """
 
     kind: str
     peer: str
-    what: int = 0
-    sender: str = ""
-    draws: tuple[int, ...] = ()
-    drawn: str = ""
+    number: int = 0  # of the message, the request or the timer
+    sender: str = ""  # of a message; "" for all other events
+    draws: tuple[int, ...] = ()  # if it matters what the peer draws: the results, for a ``Script``
+    drawn: str = ""  # the same results in words
 
     @property
     def event(self) -> Action:
-        """The same without its draws."""
-        return Action(*self[:4]) if self.draws else self
+        """This action without its draws."""
+        return Action(self.kind, self.peer, self.number, self.sender) if self.draws else self
 
     @property
     def handled(self) -> Action:
-        """The event as its peer sees it."""
+        """This event as its peer sees it: a message that will arrive again is a usual delivery."""
         return self.event._replace(kind="deliver") if self.kind == "repeat" else self.event
 
 
-class Outcome(NamedTuple):
-    """What a peer did: the number of its new state, and (receiver, number of the message) for all that it sent.
+class StepOutcome(NamedTuple):
+    """The effects of one event on its peer: its new local state, and what it has sent."""
 
-    ``calls``: (0, its number) for each request that was made, (1, its number) for each reply that arrived. ``error``:
-    the exception that stopped the peer, in words; then ``state`` is -1. ``timers``: those that it has set, with their
-    least and most seconds. ``notes``: what else it did, each as (kind, *details), for a ``Stepping`` to show."""
+    state: int  # the number of the new local state; -1 after an error
+    sent: Sequence[tuple[str, int]] = ()  # the receiver and the number of each message
+    calls: Sequence[tuple[int, int]] = ()  # (``REQUEST``, number) for a request made, (``REPLY``, number) for a reply
+    error: str = ""  # the exception that stopped the peer, in words
+    timers: Mapping[Action, tuple[float, float]] = {}  # that it has set, with their least and most seconds
+    notes: Sequence[tuple[Any, ...]] = ()  # what else it did, each as (kind, *details), for a ``Stepping`` to show
 
-    state: int
-    sent: Sequence[tuple[str, int]] = ()
-    calls: Sequence[tuple[int, int]] = ()
-    error: str = ""
-    timers: Mapping[Action, tuple[float, float]] = {}
-    notes: Sequence[tuple[Any, ...]] = ()
+
+Outcome = StepOutcome  # the name in pickles of 0.4.0
 
 
 class Wanted(tuple[str, ...]):
@@ -62,7 +86,7 @@ class Wanted(tuple[str, ...]):
 
 
 class Limits(NamedTuple):
-    """What a search checks, and how much may happen in it."""
+    """The arguments of ``explore`` that say what is checked, and how much may happen."""
 
     invariants: Sequence[Callable[..., Any]] = []
     requests: Mapping[str, Any] | Sequence[tuple[str, Any]] = {}
@@ -75,124 +99,136 @@ class Limits(NamedTuple):
     down: int = 0
 
 
-class Model(Protocol):
-    """A protocol, as a search sees it. Also knows how to repeat an event in a live cluster.
+class ProtocolModel(Protocol):
+    """A protocol, as a search sees it: what one peer does in one event.
 
-    Models inherit from it. Methods with a body are defaults."""
+    ``state`` is always the number of a local state. Models inherit from this class. Methods with a body are defaults.
+    """
 
     name: str
     invariants: Sequence[Callable[..., Any]]  # that are checked if none are given
     hint: str  # what to do if nothing can happen
     shared: Mapping[int, Any]  # objects that several nodes can reach, by their ids
     peers: Sequence[str]  # their names, sorted
-    states: Numbers  # of single peers; each has ``node`` for ``view``, and ``due`` for ``timers``
-    known: dict[tuple[int, Action], Mapping[Action, Outcome]]  # the results of ``act``
+    states: Numbers  # the local states of all peers; each has ``node`` for ``view``, and ``due`` for ``timers``
+    known: dict[tuple[int, Action], Mapping[Action, StepOutcome]]  # the results of ``act``
     seconds: Mapping[int, Mapping[Action, tuple[float, float]]] = {}  # of the timers of each state; empty if not known
 
-    def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
-        """What each peer does at its start, for each result of its draws."""
+    # What a peer does.
 
-    def act(self, state: int, action: Action) -> Mapping[Action, Outcome]:
-        """What ``action.peer`` does in ``state``, for each result of its draws."""
+    def begin(self) -> Mapping[str, Mapping[Action, StepOutcome]]:
+        """Returns what each peer does at its start, for each result of its draws."""
 
-    def outcomes(self, state: int, action: Action) -> Mapping[Action, Outcome]:
-        """The same, computed once."""
+    def act(self, state: int, action: Action) -> Mapping[Action, StepOutcome]:
+        """Computes what ``action.peer`` does in ``state``, for each result of its draws."""
+
+    def outcomes(self, state: int, action: Action) -> Mapping[Action, StepOutcome]:
+        """Returns the result of ``act``, which is computed only once."""
         key = state, action.handled
-        found = self.known.get(key)
-        if found is None:
-            found = self.known[key] = self.act(*key)
-        return found
+        outcomes = self.known.get(key)
+        if outcomes is None:
+            outcomes = self.known[key] = self.act(*key)
+        return outcomes
 
-    def outcome(self, state: int, action: Action) -> Outcome:
-        """That of the draws which ``action`` names. A start needs no ``state``."""
-        found = self.begin()[action.peer] if action.kind == "start" else self.outcomes(state, action)
-        return next(outcome for one, outcome in found.items() if one.draws == action.draws)
+    def outcome(self, state: int, action: Action) -> StepOutcome:
+        """Returns the outcome for the draws that ``action`` names. For a start, ``state`` is not used."""
+        outcomes = self.begin()[action.peer] if action.kind == "start" else self.outcomes(state, action)
+        return next(outcome for drawn, outcome in outcomes.items() if drawn.draws == action.draws)
 
     def starts(self, way: Sequence[Action]) -> list[Action]:
-        """The start of each peer on this way."""
+        """Returns the start of each peer: the one in ``way``, or else the first possible one."""
         chosen = {action.peer: action for action in way if action.kind == "start"}
-        return [chosen.get(peer) or next(iter(found)) for peer, found in self.begin().items()]
+        return [chosen.get(peer) or next(iter(possible)) for peer, possible in self.begin().items()]
 
     def timers(self, state: int) -> Sequence[tuple[Action, int]]:
-        """The timers that can run out in ``state``, each with how many it counts as."""
+        """Returns the timers that can run out in ``state``, each with its cost: 1 if it counts towards the limit."""
         return self.states.values[state].due  # type: ignore[no-any-return]
 
     def request(self, peer: str, value: Any) -> Action:
-        """A client's request."""
+        """Gives a client's request to ``peer`` a new number, and returns its event."""
 
     def asked(self, request: Action) -> Any:
-        """What the client asks for."""
+        """Returns the value that the client sends in ``request``."""
+
+    # What invariants see.
 
     def view(self, state: int) -> Any:
-        """The node in ``state``, for invariants."""
+        """Returns the node in ``state``. It must only be read."""
         return self.states.values[state].node
 
     def attributes(self, state: int) -> dict[str, str]:
-        """The attributes of the node in ``state``, as text."""
-        found = attributes(self.view(state)).items()
-        return {name: short_repr(value, 200) for name, value in found if name not in ("id", "_name", "_class")}
+        """Returns the attributes of the node in ``state``, as text."""
+        items = attributes(self.view(state)).items()
+        return {name: short_repr(value, 200) for name, value in items if name not in ("id", "_name", "_class")}
 
     def is_unchanged(self, state: int) -> bool:
-        """Whether no invariant has changed the node."""
+        """Whether the node in ``state`` is still as it was when it got its number. An invariant may have changed it."""
         return True
 
     def under_way(self, link: Link, message: int) -> UnderWay:
-        """The message, for invariants."""
+        """Returns the message with this number, as invariants get it in ``messages``."""
 
-    def operations(self, history: History) -> list[Operation]:
-        """The requests so far, for invariants."""
+    def operations(self, history: NumberedHistory) -> list[Operation]:
+        """Returns the requests and their replies, as invariants get them in ``history``."""
+
+    # Sentences for the result.
 
     def unused(self) -> Iterable[str]:
-        """The handlers that never ran."""
+        """Returns the names of the handlers that never ran."""
         return ()
 
     def running(self) -> str:
-        """The handler that runs, or ran last."""
+        """Returns words for the code that runs now, for the error if it never ends."""
         return "a step"
 
     def notes(self) -> Iterable[str]:
-        """What was not tried, in sentences."""
+        """Returns sentences about what was not tried."""
         return ()
 
     def assumptions(self) -> Iterable[str]:
-        """What the search took for granted about this protocol, in sentences."""
+        """Returns sentences about what the search took for granted in this protocol."""
 
     def samples(self) -> Iterable[str]:
-        """The draws of which not all results were tried, in sentences."""
+        """Returns a sentence for each draw of which not all results were tried."""
         return ()
 
     def warnings(self, checks: Sequence[Callable[..., Any]] = ()) -> Mapping[str, str]:
-        """Those of the notes that may hide a violation of ``checks``, each with the way out."""
+        """Returns the notes that may hide a violation of ``checks``, each with the way out."""
         return {}
 
     def growing(self) -> Iterable[str]:
-        """What made most states new, in sentences."""
+        """Returns sentences about the attributes and fields that made most states new."""
         return ()
 
     def sentence(self, action: Action) -> str:
-        """``action`` in words."""
+        """Returns ``action`` in words, as a result shows its steps."""
         if action.draws:
             return f"{self.sentence(action.event)}; {action.peer} draws {action.drawn}"
-        of_life = {"start": "starts", "restart": "crashes and restarts", "stop": "crashes and stays down"}
-        if action.kind in of_life:
-            return f"{action.peer} {of_life[action.kind]}"
-        what = self.describe(action)
+        verbs = {"start": "starts", "restart": "crashes and restarts", "stop": "crashes and stays down"}
+        if action.kind in verbs:
+            return f"{action.peer} {verbs[action.kind]}"
+        described = self.describe(action)
         if action.sender:
-            more = {"lose": ", which is lost", "repeat": ", which will arrive again"}.get(action.kind, "")
-            return f"{action.sender} -> {action.peer}: {what}{more}"
-        return f"a client asks {action.peer} for {what}" if action.kind == "request" else what
+            fate = {"lose": ", which is lost", "repeat": ", which will arrive again"}.get(action.kind, "")
+            return f"{action.sender} -> {action.peer}: {described}{fate}"
+        return f"a client asks {action.peer} for {described}" if action.kind == "request" else described
 
     def describe(self, action: Action) -> str:
-        """The message or the request of ``action`` in words; for a timer, the whole sentence."""
+        """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
+
+    # The same events in a live cluster.
 
     def live(self, invariants: Sequence[Callable[..., Any]], starts: Sequence[Action]) -> Any:
-        """A new cluster of this protocol, whose peers draw as in ``starts``."""
+        """Returns a new cluster of this protocol, whose peers draw as in ``starts``."""
 
     def find(self, message: links.InFlight) -> int | None:
-        """The number of a message in a live cluster."""
+        """Returns this model's number for a message of a live cluster; None if it has none."""
 
     def repeat(self, cluster: Any, action: Action, message: int) -> None:
-        """Let ``action`` happen in a live cluster. ``message``: its number there."""
+        """Lets ``action`` happen in a live cluster. ``message`` is the number that its message has there."""
+
+
+Model = ProtocolModel  # TEMPORARY
 
 
 class Numbers:
@@ -204,8 +240,8 @@ class Numbers:
         self.values: list[Any] = []
         self._known: dict[Any, int] = {}
 
-    def of(self, key: Any, value: Any) -> int:
-        """The number of ``key``. A new key gets the next number, and ``value``."""
+    def number_of(self, key: Any, value: Any) -> int:
+        """Returns the number of ``key``. A new key gets the next number, and ``value`` is kept for it."""
         number = self._known.get(key)
         if number is None:
             self.values.append(value)  # first, so that an interrupt between the two lines does no harm
@@ -213,9 +249,9 @@ class Numbers:
         return number
 
     def keys(self) -> Iterable[Any]:
-        """All keys, in the order of their numbers."""
+        """Returns all keys, in the order of their numbers."""
         return self._known.keys()
 
     def find(self, key: Any) -> int | None:
-        """The number of ``key``, or None if it has none."""
+        """Returns the number of ``key``, or None if it has none."""
         return self._known.get(key)

@@ -1,4 +1,25 @@
-"""Users' own protocols, as the search sees them."""
+"""``NodeModel``: users' protocols, subclasses of ``Node``, as a search sees them.
+
+How it works
+------------
+Each peer has one ``NodeHost``, the class that also runs nodes in a live cluster. To compute an event (``_happen``):
+
+1. The stored node and its timers are copied into the host.
+2. The handler runs. Its messages go to ``_collect`` instead of a link, and its draws are scripted (``randomness/``).
+3. ``_key`` turns the node's attributes and timers into a value that can be hashed. A known key gives a known number.
+   For a new key, the copy becomes the stored node of a new local state.
+
+What must always hold
+---------------------
+A handler depends only on its node, its event and its draws. Users' code can break this rule in three ways:
+
+- It changes a global variable or a class attribute. ``_check_outside`` raises an error.
+- It depends on the order of a set, which is another one in each process. So an event that has a set runs a second time
+  with the opposite order, and ``_check_other_order`` raises an error if the outcomes differ.
+- It reads ``self.now``, or draws from so many results that only samples are tried. The result gets a warning.
+
+A stored node is never changed, since all states of the search with its number share it.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +36,21 @@ from groupkit.cluster.invariants import UnderWay
 from groupkit.cluster.network import nodes_of, run_of
 from groupkit.cluster.protocols.nodes import classes_of
 from groupkit.experiments.explore.live_run import STEP, pass_message
-from groupkit.experiments.explore.models.copies import DICTS, PLAIN, SETS, Copier, content
+from groupkit.experiments.explore.models.copies import DICTS, PLAIN, SETS, Copier, content, seen_objects
 from groupkit.experiments.explore.models.global_state import Outside, code_of, takes_elements
-from groupkit.experiments.explore.models.model import Action, History, Link, Model, Numbers, Outcome
-from groupkit.experiments.explore.randomness.draws import SMALL, Event
+from groupkit.experiments.explore.models.model import (
+    REPLY,
+    REQUEST,
+    Action,
+    Link,
+    NumberedHistory,
+    Numbers,
+    ProtocolModel,
+    StepOutcome,
+)
+from groupkit.experiments.explore.randomness.draws import SMALL, ScriptedEvent
 from groupkit.experiments.explore.randomness.outcomes import all_outcomes
-from groupkit.experiments.explore.randomness.samples import Run, Samples
+from groupkit.experiments.explore.randomness.samples import EventRun, Samples
 from groupkit.nodes.host import NodeHost, NodeMessage, Shared
 from groupkit.nodes.node import Names, Node, empty_copy
 from groupkit.nodes.requests import Attempt
@@ -32,26 +62,25 @@ from groupkit.sim.world import World
 
 CLIENT: Final = "client"  # code outside of the simulation
 REPLIES: Final = ("answer", "refusal")
-Call = tuple[str, Any, str, Any]  # (client, key, "request", "answer" or "refusal", value)
+_Call = tuple[str, Any, str, Any]  # (client, key, "request", "answer" or "refusal", value)
 
-
-SAMPLE: Final = 5_000  # states and messages in which something that grows is looked for
-STARTS: Final = 4_096  # combinations of what the peers draw at their start
-MANY: Final = 100  # values of one attribute that are noticed
+SAMPLE: Final = 5_000  # the newest states and messages, in which ``growing`` looks
+STARTS: Final = 4_096  # the most combinations of what the peers draw at their start
+MANY: Final = 100  # different values of an attribute or a field, from which on ``growing`` may name it
 
 
 class _NodeState(NamedTuple):
-    """One state of one node. Nothing in it is ever changed. ``keys``: how many keys it gave to requests of its own."""
+    """One local state: a node and its timers. Nothing in it is ever changed."""
 
     node: Node
     timers: dict[Any, Any]
-    keys: int
-    unordered: bool  # it has a set of several elements, whose order is another in each process
-    due: Sequence[tuple[Action, int]]
+    keys: int  # how many keys the node has given to requests of its own
+    unordered: bool  # it has a set whose order may matter
+    due: Sequence[tuple[Action, int]]  # its timers, as ``ProtocolModel.timers`` returns them
 
 
 class _Host(NodeHost):
-    """Keeps what the present event has done besides its messages, such as printed lines."""
+    """A host that keeps in ``notes`` what a live one would record, such as printed lines."""
 
     notes: list[tuple[Any, ...]]
 
@@ -59,8 +88,8 @@ class _Host(NodeHost):
         self.notes.append((kind, *details))
 
 
-class NodeModel(Model):
-    """Nodes as a ``Model``. Each event runs in the ``NodeHost`` that also runs nodes in a live cluster."""
+class NodeModel(ProtocolModel):
+    """The model of a user's protocol. ``peers`` and ``node`` are as for ``Cluster``, ``ignore`` as for ``explore``."""
 
     hint = "give requests={'a': ...}, or allow timers=1"
     invariants: Sequence[Callable[..., Any]] = ()
@@ -71,21 +100,21 @@ class NodeModel(Model):
         self._given = peers, node
         self._ignore = frozenset(ignore)
         self._world = World(0)
-        self._shared = Shared(groups, (STEP, STEP))
+        self._shared = Shared(groups, (STEP, STEP))  # the settings and callbacks that the hosts have in common
         self._shared.echo = False
         self._shared.collect = self._collect
         self._shared.failed = self._failed
         self._hosts: dict[str, _Host] = {}
         self._ran: set[tuple[str, str]] = set()  # (peer, kind of message) of the handlers that have run
-        self._making: dict[str, Event] = {}  # the first start of each peer, which begins with ``__init__``
+        self._making: dict[str, ScriptedEvent] = {}  # the first start of each peer, which begins with ``__init__``
         for peer in self.peers:
             near = next((names for names in groups.values() if peer in names), Names(self.peers))
-            with Event(self.peers, {}) as self._making[peer]:
+            with ScriptedEvent(self.peers, {}) as self._making[peer]:
                 self._hosts[peer] = _Host(self._world, Process(peer), makes[peer], near, self._shared, None)
         self.name = ", ".join(sorted({host.protocol for host in self._hosts.values()}))
-        self._begun: dict[str, Mapping[Action, Outcome]] = {}
+        self._begun: dict[str, Mapping[Action, StepOutcome]] = {}  # the result of ``begin``
         self.known = {}
-        self._clock_readers: set[str] = set()
+        self._clock_readers: set[str] = set()  # names of the classes that have read ``self.now``
         self._samples = {host.protocol: Samples(host.protocol, self._other_numbers) for host in self._hosts.values()}
         self.seconds: dict[int, dict[Action, tuple[float, float]]] = {}
         self._to_itself = False  # a node has sent a message to itself
@@ -94,106 +123,123 @@ class NodeModel(Model):
         self._timers = Numbers()
         self._requests: dict[int, Any] = {}  # what clients ask for
         self._attempts: dict[int, Attempt] = {}  # the same requests, as hosts know them
-        self._calls = Numbers()  # (client, key, "request", "answer" or "refusal", value), for ``operations``
+        self._calls = Numbers()  # each ``_Call``, for ``operations``
         # What the present event has done:
         self._now: Action | None = None
-        self._running = ""
+        self._running = ""  # its peer
         self._sent: list[tuple[str, int]] = []
-        self._replies: list[Call] = []
+        self._replies: list[_Call] = []
         self._error = ""
-        # Sets from so many elements on have an order. Even an empty one counts in ``next(iter(others - self.asked))``.
+        # The order of a set may matter from this size on. Even an empty one counts in ``next(iter(others - asked))``.
         self._least = 0 if any(map(takes_elements, {type(host.node) for host in self._hosts.values()})) else 2
-        self._checking = False  # whether it does the same with sets in another order
-        self._outside = Outside(makes.values(), self._find_common())
-        self.shared: Mapping[int, Any] = self._outside.shared
+        self._checking = False  # the present event is the second run, with sets in the opposite order
+        self._outside = Outside(makes.values(), self._shared_attributes())
+        self.shared: Mapping[int, Any] = self._outside.shared  # the user's objects that several nodes can reach
         self._copier = Copier(self.shared)
         self._other_order = Copier(self.shared, reorder=True)
         self._unordered: set[tuple[str, int]] = set()  # messages and requests with a set of several elements
 
-    def _find_common(self) -> dict[str, Any]:
-        """The objects that are attributes of several nodes, by name."""
+    def _shared_attributes(self) -> dict[str, Any]:
+        """Returns the objects that several nodes have in their attributes, by the name of such an attribute."""
         owners: dict[int, str] = {}
-        found: dict[str, Any] = {}
+        shared: dict[str, Any] = {}
         kept = []  # or another object could get the same id
         for host in self._hosts.values():
             for name, value in attributes_of(host.node).items():
                 parts: dict[Any, Any] = {id(host.node): (-1, host.node)}
                 content(value, parts)
                 kept.append(parts)
-                for key, part in parts.items():
-                    if type(key) is int and owners.setdefault(key, host.id) != host.id:
-                        found[f"{host.id}.{name}"] = part[1]
-        return found
+                for key, part in seen_objects(parts).items():
+                    if owners.setdefault(key, host.id) != host.id:
+                        shared[f"{host.id}.{name}"] = part
+        return shared
 
-    def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
-        """See ``Model``."""
+    # What a peer does.
+
+    def begin(self) -> Mapping[str, Mapping[Action, StepOutcome]]:
+        """Returns the starts of each peer. If all peers together have too many, a peer keeps only its first."""
         for peer in self.peers[len(self._begun) :]:
-            found = self._outcomes(-1, Action("start", peer), self._start)
-            if math.prod(map(len, [found, *self._begun.values()])) > STARTS:
+            starts = self._outcomes(-1, Action("start", peer), self._start)
+            if math.prod(map(len, [starts, *self._begun.values()])) > STARTS:
                 self._samples[self._hosts[peer].protocol].add("the draws at the start")
-                found = dict(list(found.items())[:1])
-            self._begun[peer] = found
+                starts = dict(list(starts.items())[:1])
+            self._begun[peer] = starts
         return self._begun
 
-    def _start(self, action: Action) -> Run:
+    def _start(self, action: Action) -> EventRun:
+        """Runs ``__init__`` and ``on_start`` of a peer with the draws of ``action``."""
         host, made = self._hosts[action.peer], self._making.pop(action.peer, None)
         self._now = action
         if made is None:  # once more, with other draws
             host.keys, host.timers = 0, {}
             host.stand_still(lives=0)
-        with made or Event(self.peers, {host.id: action.draws}) as event:
-            return self._observed(host, event, self._run(host, host.begin if made else lambda: host.restart(True)))
+        with made or ScriptedEvent(self.peers, {host.id: action.draws}) as event:
+            outcome = self._run(host, host.begin if made else lambda: host.restart(True))
+            return self._with_timers_and_draws(host, event, outcome)
 
-    def act(self, state: int, action: Action) -> dict[Action, Outcome]:
-        """See ``Model``."""
-        return self._outcomes(state, action, lambda one: self._try(state, one))
+    def act(self, state: int, action: Action) -> dict[Action, StepOutcome]:
+        """Runs the handler of ``action`` on a copy of the node, once for each result of its draws."""
+        return self._outcomes(state, action, lambda drawn: self._run_with_draws(state, drawn))
 
-    def _outcomes(self, state: int, action: Action, run: Callable[[Action], Run]) -> dict[Action, Outcome]:
-        """Also notes the seconds of the timers. If several events lead to one state, the last one counts."""
-        found = all_outcomes(action, run, self._samples[self._hosts[action.peer].protocol])
-        for outcome in found.values():
+    def _outcomes(self, state: int, action: Action, run: Callable[[Action], EventRun]) -> dict[Action, StepOutcome]:
+        """Returns the outcomes of ``action`` for all draws, and notes the seconds of the timers in each new state.
+
+        The seconds are no part of a state. If several events set the same timer and lead to one state, the last counts.
+        """
+        outcomes = all_outcomes(action, run, self._samples[self._hosts[action.peer].protocol])
+        for outcome in outcomes.values():
             if outcome.state in self.seconds:
                 self.seconds[outcome.state].update(outcome.timers)
             elif not outcome.error:
-                due = self.timers(outcome.state)
                 self.seconds[outcome.state] = {
-                    one: outcome.timers.get(one) or self.seconds[state][one] for one, _ in due
+                    timer: outcome.timers.get(timer) or self.seconds[state][timer]
+                    for timer, _ in self.timers(outcome.state)
                 }
-        return found
+        return outcomes
 
-    def _try(self, state: int, action: Action) -> Run:
-        with Event(self.peers, {action.peer: action.draws}) as event:
-            found = self._observed(self._hosts[action.peer], event, self._happen(state, action, self._copier))
-        if self.states.values[state].unordered or (action.kind, action.what) in self._unordered:
-            self._compare(found[0], state, action)
-        return found
+    def _run_with_draws(self, state: int, action: Action) -> EventRun:
+        """Runs an event with the draws that ``action`` names. If it has a set, checks the opposite order, too."""
+        with ScriptedEvent(self.peers, {action.peer: action.draws}) as event:
+            outcome = self._happen(state, action, self._copier)
+            outcome, script = self._with_timers_and_draws(self._hosts[action.peer], event, outcome)
+        if self.states.values[state].unordered or (action.kind, action.number) in self._unordered:
+            self._check_other_order(outcome, state, action)
+        return outcome, script
 
-    def _observed(self, host: NodeHost, event: Event, outcome: Outcome) -> Run:
-        """Notes how the event that has just run used time and chance."""
+    def _with_timers_and_draws(self, host: NodeHost, event: ScriptedEvent, outcome: StepOutcome) -> EventRun:
+        """Returns ``outcome`` with the timers that ``event`` has set, and its draws. Notes who read the clock."""
         self._clock_readers |= event.clock_readers
         script = event.scripts.get(host.id)
         if script is not None:
             ignored = [attributes_of(host.node).get(name) for name in self._ignore]
             script.harmless = [*event.timeouts, *[value for value in ignored if type(value) in (int, float)]]
         if event.timers and not outcome.error:
-            timers = {self._timer(host, key): seconds for key, seconds in event.timers.items() if key in host.timers}
+            timers = {
+                self._timer_action(host, key): seconds for key, seconds in event.timers.items() if key in host.timers
+            }
             outcome = outcome._replace(timers=timers)
         return outcome, script
 
-    def _timer(self, host: NodeHost, key: Any) -> Action:
-        return Action("timer", host.id, self._timers.of(key, (key, host.timers[key])))
+    def _timer_action(self, host: NodeHost, key: Any) -> Action:
+        return Action("timer", host.id, self._timers.number_of(key, (key, host.timers[key])))
 
-    def _other_numbers(self, one: int, other: int) -> set[str] | None:
-        """The attributes in which two states differ, if these are floats or one int, as a drawn timeout is."""
-        if one == other:
+    def _other_numbers(self, state: int, other_state: int) -> set[str] | None:
+        """Returns the attributes in which two local states differ, if these may be a drawn timeout; else None.
+
+        They may be one if they are floats, or a single int.
+        """
+        if state == other_state:
             return set()
-        first, second = [self.states.values[state] for state in (one, other)]
-        ours, theirs = [self._key(found.node, found.timers, found.keys)[0] for found in (first, second)]
-        names = {name for name, _ in set(ours[1]) ^ set(theirs[1])}
-        kinds = {type(attributes_of(found.node).get(name)) for found in (first, second) for name in names}
-        return names if ours[2:] == theirs[2:] and (kinds <= {float} or (kinds == {int} and len(names) == 1)) else None
+        first, second = self.states.values[state], self.states.values[other_state]
+        _, first_values, *first_rest = self._key_of(first)
+        _, second_values, *second_rest = self._key_of(second)
+        names = {name for name, _ in set(first_values) ^ set(second_values)}
+        kinds = {type(attributes_of(stored.node).get(name)) for stored in (first, second) for name in names}
+        like_timeout = kinds <= {float} or (kinds == {int} and len(names) == 1)
+        return names if like_timeout and first_rest == second_rest else None
 
-    def _happen(self, state: int, action: Action, copier: Copier) -> Outcome:
+    def _happen(self, state: int, action: Action, copier: Copier) -> StepOutcome:
+        """Copies a stored node into its host with ``copier``, and lets the event happen there."""
         before: _NodeState = self.states.values[state]
         self._now = action
         self._world.now += STEP  # a peer refuses to run too many handlers at one instant
@@ -205,20 +251,20 @@ class NodeModel(Model):
             host.timers = {}
             host.node, host.disk = before.node, host.disk_of(before.node)
             return self._run(host, lambda: host.restart(False))
-        host.node, host.timers = _copy(before, copier)
+        host.node, host.timers = _copy_state(before, copier)
         if action.kind == "deliver":
-            message = self._messages.values[action.what]
+            message = self._messages.values[action.number]
             self._ran.add((host.id, message.kind))
             fields, is_reply = message.fields, message.kind in REPLIES
             arrived = [(host.id, fields["key"], message.kind, fields["value"])] if is_reply else []
             return self._run(host, lambda: host.take(action.sender, message), arrived)
         if action.kind == "request":
-            return self._run(host, lambda: self._ask(host, action.what))
-        key, _ = self._timers.values[action.what]
+            return self._run(host, lambda: self._ask(host, action.number))
+        key, _ = self._timers.values[action.number]
         return self._run(host, lambda: host.fire(key, host.timers[key]))
 
     def request(self, peer: str, value: Any) -> Action:
-        """See ``Model``."""
+        """Returns the event of a new request. Raises ``TypeError`` if the peer takes no requests."""
         host = self._hosts[peer]
         if not hasattr(host.node, "on_client_request"):
             raise TypeError(f"{host.protocol} takes no requests: define on_client_request(self, request, value)")
@@ -234,117 +280,132 @@ class NodeModel(Model):
         return Action("request", peer, number)
 
     def asked(self, request: Action) -> Any:
-        """See ``Model``."""
-        return self._requests[request.what]
+        """Returns the value that the client sends in ``request``."""
+        return self._requests[request.number]
+
+    # What invariants see.
 
     def is_unchanged(self, state: int) -> bool:
-        """See ``Model``."""
-        found: _NodeState = self.states.values[state]
-        return self.states.find(self._key(found.node, found.timers, found.keys)[0]) == state
+        """Whether the stored node still has the key under which it got its number."""
+        return self.states.find(self._key_of(self.states.values[state])) == state
 
     def under_way(self, link: Link, message: int) -> UnderWay:
-        """See ``Model``."""
-        found = self._messages.values[message]
-        return UnderWay(*link, found.kind, found.fields)
+        """Returns the message with this number, as invariants get it."""
+        stored = self._messages.values[message]
+        return UnderWay(*link, stored.kind, stored.fields)
 
-    def operations(self, history: History) -> list[Operation]:
-        """See ``Model``."""
-        found: dict[Any, Operation] = {}
+    def operations(self, history: NumberedHistory) -> list[Operation]:
+        """Returns the requests of ``history`` with their answers. The places of the groups serve as times.
+
+        A request that was refused, and neither answered nor sent again, has not happened and is left out.
+        """
+        operations: dict[Any, Operation] = {}
         refused: set[Any] = set()
         for now, group in enumerate(history):
             for number in group:
-                client, key, what, value = self._calls.values[number]
+                client, key, kind, value = self._calls.values[number]
                 name = client, key
-                if what == "request":
-                    found.setdefault(name, Operation(client, float(now), None, value))
+                if kind == "request":
+                    operations.setdefault(name, Operation(client, float(now), None, value))
                     refused.discard(name)
-                elif what == "refusal":
+                elif kind == "refusal":
                     refused.add(name)
-                elif found[name].ret is None:
-                    found[name] = replace(found[name], ret=float(now), output=value)
-        return [one for name, one in found.items() if one.ret is not None or name not in refused]
+                elif operations[name].ret is None:
+                    operations[name] = replace(operations[name], ret=float(now), output=value)
+        return [operation for name, operation in operations.items() if operation.ret is not None or name not in refused]
+
+    # Sentences for the result.
 
     def unused(self) -> list[str]:
-        """See ``Model``."""
-        found: dict[str, bool] = {}
+        """Returns the handlers that ran at no peer, such as "Paxos.on_accept"."""
+        has_run: dict[str, bool] = {}
         for peer, host in self._hosts.items():
             for name in dir(type(host.node)):
                 if name.startswith("on_") and name != "on_start":
                     handler = f"{host.protocol}.{name}"
-                    found[handler] = found.get(handler, False) or (peer, name.removeprefix("on_")) in self._ran
-        return [handler for handler, ran in found.items() if not ran]
+                    has_run[handler] = has_run.get(handler, False) or (peer, name.removeprefix("on_")) in self._ran
+        return [handler for handler, ran in has_run.items() if not ran]
 
     def running(self) -> str:
-        """See ``Model``."""
+        """Returns words for the code that runs now: an event, or else an invariant or the goal."""
         return "an invariant or the goal" if self._now is None else f"the event '{self.sentence(self._now.event)}'"
 
     def notes(self) -> Iterator[str]:
-        """See ``Model``."""
+        """Yields sentences about the clock and about sampled draws. Also checks the global state a last time."""
         self._check_outside()
-        yield from self._clocks()
+        yield from self._clock_notes()
         yield from self.samples()
 
     def warnings(self, checks: Sequence[Callable[..., Any]] = ()) -> dict[str, str]:
-        """See ``Model``."""
-        found = dict.fromkeys(self._clocks(), "Use timers, or try storms")
+        """Returns the notes about the clock, and about draws that may decide more than a timeout, with the way out."""
+        ways_out = dict.fromkeys(self._clock_notes(), "Use timers, or try storms")
         for samples in self._samples.values():
             readers = code_of([*checks, *[host.node for host in self._hosts.values()]])
-            found |= dict.fromkeys(samples.warnings(readers), f"Draw from at most {SMALL} results, or try storms")
-        return found
+            ways_out |= dict.fromkeys(samples.warnings(readers), f"Draw from at most {SMALL} results, or try storms")
+        return ways_out
 
-    def _clocks(self) -> Iterator[str]:
+    def _clock_notes(self) -> Iterator[str]:
         for name in sorted(self._clock_readers):
             yield f"{name} uses self.now, which stands still: what depends on the time was not tried"
 
     def samples(self) -> Iterator[str]:
-        """See ``Model``."""
+        """Yields a sentence for each draw of which not all results were tried."""
         for name in sorted(self._samples):
             yield from self._samples[name].sentences()
 
     def assumptions(self) -> Iterator[str]:
-        """See ``Model``."""
+        """Yields what the search took for granted about messages to oneself, draws and the clock."""
         if self._to_itself:
             yield "a message that a peer sends to itself arrives at once, and is never lost"
         yield from self.samples()
-        yield from self._clocks()
+        yield from self._clock_notes()
 
     def growing(self) -> Iterator[str]:
-        """See ``Model``."""
+        """Yields a sentence for each attribute, and each field of a message, that has very many different values."""
+        yield from self._growing_attributes()
+        yield from self._growing_fields()
+
+    def _growing_attributes(self) -> Iterator[str]:
         states = list(self.states.keys())[-SAMPLE:]
-        for name in dict.fromkeys(name for _, own, *_ in states for name, _ in own):
-            values = {dict(own).get(name) for _, own, *_ in states}
-            others = {(peer, tuple([one for one in own if one[0] != name]), *more) for peer, own, *more in states}
-            if len(values) >= MANY and len(values) + 3 * len(others) < 2 * len(states):
+        for name in dict.fromkeys(name for _, attributes, *_ in states for name, _ in attributes):
+            values = {dict(attributes).get(name) for _, attributes, *_ in states}
+            states_without_it = {
+                (peer, tuple([(other, value) for other, value in attributes if other != name]), *rest)
+                for peer, attributes, *rest in states
+            }
+            if len(values) >= MANY and len(values) + 3 * len(states_without_it) < 2 * len(states):
                 yield (
                     f"self.{name} has {len(values):,} different values, so most states are new: if nothing depends on "
                     f"it, leave it out with ignore={name!r}"
                 )
+
+    def _growing_fields(self) -> Iterator[str]:
         messages = list(self._messages.keys())[-SAMPLE:]
-        found: dict[tuple[str, str], set[Any]] = {}
-        number = Counter(kind for kind, _ in messages)
+        values_of: dict[tuple[str, str], set[Any]] = {}  # by the kind of message and the name of the field
+        counts = Counter(kind for kind, _ in messages)
         for kind, (_, *fields) in messages:
             for name, value in fields:
-                found.setdefault((kind, name), set()).add(value)
-        for (kind, name), values in found.items():
-            if len(values) >= MANY and 2 * len(values) > number[kind]:
+                values_of.setdefault((kind, name), set()).add(value)
+        for (kind, name), values in values_of.items():
+            if len(values) >= MANY and 2 * len(values) > counts[kind]:
                 yield f"the field {name!r} of {kind!r} has {len(values):,} different values: a run may never end"
 
     def describe(self, action: Action) -> str:
-        """See ``Model``."""
+        """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
         if action.kind == "timer":
-            _, timer = self._timers.values[action.what]
+            _, timer = self._timers.values[action.number]
             given = [short_repr(value) for value in timer.arguments]
             given += [f"{name}={short_repr(value)}" for name, value in timer.named.items()]
             call = f"{timer.method}({', '.join(given)})" if given else timer.method
             return f"the timer {call} of {action.peer} runs out"
         if action.kind == "request":
-            return short_repr(self._requests[action.what])
-        return repr(self._messages.values[action.what])
+            return short_repr(self._requests[action.number])
+        return repr(self._messages.values[action.number])
 
     # One event.
 
-    def _run(self, host: _Host, event: Callable[[], None], arrived: Sequence[Call] = ()) -> Outcome:
-        """Run ``event`` to its end. ``arrived``: the reply that it begins with."""
+    def _run(self, host: _Host, event: Callable[[], None], arrived: Sequence[_Call] = ()) -> StepOutcome:
+        """Calls ``event``, which runs a handler, and returns what it did. ``arrived``: the reply that it handles."""
         self._running, self._sent, self._replies, self._error = host.id, [], [], ""
         host.notes = []
         self._shared.operations = {}
@@ -355,20 +416,23 @@ class NodeModel(Model):
             host.discard()
             raise
         if self._error:
-            return Outcome(-1, error=self._error, notes=host.notes)
-        made = [(client, key, "request", one.value) for (_, client, key), one in self._shared.operations.items()]
+            return StepOutcome(-1, error=self._error, notes=host.notes)
+        made = [
+            (client, key, "request", operation.value) for (_, client, key), operation in self._shared.operations.items()
+        ]
         calls = [
-            (turn, self._calls.of(content(call), call))
-            for turn, group in ((1, arrived), (0, made), (1, self._replies))
+            (turn, self._calls.number_of(content(call), call))
+            for turn, group in ((REPLY, arrived), (REQUEST, made), (REPLY, self._replies))
             for call in group
         ]
         if not self._outside.many:
             self._check_outside()
         self._now = None
         notes = (*host.notes, *[(kind, key, value) for _, key, kind, value in self._replies])
-        return Outcome(-1 if self._checking else self._number(host), self._sent, calls, notes=notes)
+        return StepOutcome(-1 if self._checking else self._state_number(host), self._sent, calls, notes=notes)
 
     def _check_outside(self) -> None:
+        """Raises ``TypeError`` if a handler has changed a global variable, a class attribute or a shared object."""
         name = self._outside.changed()
         if name:
             raise TypeError(
@@ -382,13 +446,16 @@ class NodeModel(Model):
         host.ask(plain_copy(self._requests[number]), number, self._attempts[number].done)
 
     def _failed(self, host: NodeHost, where: str, error: BaseException) -> None:
-        frames = [(at.f_code.co_filename, line, at.f_code.co_name) for at, line in walk_tb(error.__traceback__)]
+        """Notes the exception of a handler. The host calls this method."""
+        frames = [
+            (frame.f_code.co_filename, line, frame.f_code.co_name) for frame, line in walk_tb(error.__traceback__)
+        ]
         host.record("raised", "\n".join([f"{type(error).__name__}: {error}", *getattr(error, "__notes__", ())]), frames)
         self._error = f"{host.id} has stopped: {host.protocol}.{where} raised {type(error).__name__}: {error}"
 
     def _collect(self, receiver: str, message: NodeMessage) -> None:
-        """The node that runs has sent ``message``, perhaps to itself."""
-        if receiver == self._running:
+        """Gives a message that the running node has sent its number. The host calls this method."""
+        if receiver == self._running:  # the host delivers it within this event
             self._to_itself = True
             self._hosts[receiver].record("own", message)
             self._ran.add((receiver, message.kind))
@@ -397,55 +464,62 @@ class NodeModel(Model):
         key = (message.kind, content(message.fields, seen))
         number = self._messages.find(key)
         if number is None:
-            if self._checking:
+            if self._checking:  # a stored message has usual sets
                 message = NodeMessage(message.kind, self._copier.copy(message.fields, {}))
-            number = self._messages.of(key, message)
+            number = self._messages.number_of(key, message)
             if seen.get(SETS, -1) >= self._least:
                 self._unordered.add(("deliver", number))
         self._sent.append((receiver, number))
 
-    def _number(self, host: NodeHost) -> int:
-        """The number of the state that the host is in now."""
+    def _state_number(self, host: NodeHost) -> int:
+        """Returns the number of the local state that the host is in now. A new one is stored."""
         key, seen = self._key(host.node, host.timers, host.keys)
         number = self.states.find(key)
         if number is not None:
             return number
-        due = [(self._timer(host, key), 1) for key in sorted(host.timers, key=str)]
+        due = [(self._timer_action(host, key), 1) for key in sorted(host.timers, key=str)]
         unordered = seen.get(SETS, -1) >= self._least or (self._other_order.dicts and DICTS in seen)
-        return self.states.of(key, _NodeState(host.node, host.timers, host.keys, unordered, due))
+        return self.states.number_of(key, _NodeState(host.node, host.timers, host.keys, unordered, due))
 
     def _key(self, node: Node, timers: dict[Any, Any], keys: int, ordered: bool = True) -> tuple[Any, dict[Any, Any]]:
-        """What makes one state of a node differ from another, and the objects that ``content`` has seen."""
+        """Returns a key that is equal for equal local states, and the objects that ``content`` has seen in it.
+
+        The key is ``(peer, attributes, timers, keys)``, where each attribute is ``(name, content)``.
+        """
         attributes, seen = attributes_of(node), {id(node): (-1, node)}
-        own = [
+        values = [
             (name, value if type(value) in PLAIN else content(value, seen, self.shared, ordered))
             for name, value in sorted(attributes.items())
             if name not in self._ignore
         ]
         due = []
         for key in sorted(timers, key=str):
-            timer, more = timers[key], None
+            timer, arguments = timers[key], None
             if timer.arguments or timer.named or id(timer.function) not in self.shared:
-                more = content([timer.function, timer.arguments, timer.named], seen, self.shared, ordered)
-            due.append((key, more))
-        return (node.id, tuple(own), tuple(due), keys), seen
+                arguments = content([timer.function, timer.arguments, timer.named], seen, self.shared, ordered)
+            due.append((key, arguments))
+        return (node.id, tuple(values), tuple(due), keys), seen
 
-    def _compare(self, outcome: Outcome, state: int, action: Action) -> None:
-        """Refuse a handler that does something else if sets have another order."""
+    def _key_of(self, state: _NodeState, ordered: bool = True) -> Any:
+        key, _ = self._key(state.node, state.timers, state.keys, ordered)
+        return key
+
+    def _check_other_order(self, outcome: StepOutcome, state: int, action: Action) -> None:
+        """Runs the event again with all sets in the opposite order. Raises ``TypeError`` unless it has ``outcome``."""
         self._checking = True
         try:
-            with Event(self.peers, {action.peer: action.draws}):
+            with ScriptedEvent(self.peers, {action.peer: action.draws}):
                 other = self._happen(state, action, self._other_order)
         finally:
             self._checking = False
-        if bool(other.error) == bool(outcome.error):
-            if outcome.error:
-                return
-            host, found = self._hosts[action.peer], self.states.values[outcome.state]
-            for ordered in (True, False):
-                one = self._key(found.node, found.timers, found.keys, ordered)[0], self._shown(outcome, ordered)
-                two = self._key(host.node, host.timers, host.keys, ordered)[0], self._shown(other, ordered)
-                if one == two:
+        if outcome.error and other.error:
+            return
+        if not outcome.error and not other.error:
+            host, stored = self._hosts[action.peer], self.states.values[outcome.state]
+            for ordered in (True, False):  # whether the order in dicts counts
+                first = self._key_of(stored, ordered), self._visible_effects(outcome, ordered)
+                other_key, _ = self._key(host.node, host.timers, host.keys, ordered)
+                if first == (other_key, self._visible_effects(other, ordered)):
                     return
                 self._other_order.dicts = True  # a dict got its order from a set: nothing may depend on it either
         raise TypeError(
@@ -453,39 +527,40 @@ class NodeModel(Model):
             f"(when {self.sentence(action.event)}): sort it first, such as min(...) or sorted(...)"
         )
 
-    def _shown(self, outcome: Outcome, ordered: bool) -> Any:
-        """What others notice of an event."""
+    def _visible_effects(self, outcome: StepOutcome, ordered: bool) -> Any:
+        """Returns the messages and calls of ``outcome`` for a comparison. ``ordered``: the order in dicts counts."""
         if ordered:
             return list(outcome.sent), sorted(outcome.calls)
         sent = [(receiver, self._messages.values[number]) for receiver, number in outcome.sent]
         calls = [(turn, content(self._calls.values[number], ordered=False)) for turn, number in outcome.calls]
-        return [(receiver, one.kind, content(one.fields, ordered=False)) for receiver, one in sent], set(calls)
+        messages = [(receiver, message.kind, content(message.fields, ordered=False)) for receiver, message in sent]
+        return messages, set(calls)
 
-    # The same in a live cluster.
+    # The same events in a live cluster.
 
     def live(self, invariants: Sequence[Callable[..., Any]], starts: Sequence[Action]) -> Any:
-        """See ``Model``."""
+        """Returns a new cluster of these nodes, whose peers draw as in ``starts``."""
         peers, node = self._given
-        with Event(self.peers, {start.peer: start.draws for start in starts}):
+        with ScriptedEvent(self.peers, {start.peer: start.draws for start in starts}):
             return Cluster(peers, node=node, seed=0, pace=math.inf, latency=STEP, invariants=invariants)
 
     def find(self, message: links.InFlight) -> int | None:
-        """See ``Model``."""
+        """Returns this model's number for a message of a live cluster; None if it has none."""
         return self._messages.find((message.kind, content(message.payload)))
 
     def repeat(self, cluster: Any, action: Action, message: int) -> None:
-        """See ``Model``."""
+        """Lets ``action`` happen in a live cluster, with its draws. The timers of all peers are put off by one step."""
         for host in nodes_of(cluster).hosts.values():
             host.postpone(STEP)
         host, world = nodes_of(cluster).host(action.peer), run_of(cluster).world
         host.stand_still()
-        with Event(self.peers, {host.id: action.draws}):
+        with ScriptedEvent(self.peers, {host.id: action.draws}):
             if action.sender:
                 pass_message(world, action, message)
             elif action.kind == "request":
-                host.ask(plain_copy(self._requests[action.what]), action.what, lambda *reply: None)
+                host.ask(plain_copy(self._requests[action.number]), action.number, lambda *reply: None)
             elif action.kind == "timer":
-                key, _ = self._timers.values[action.what]
+                key, _ = self._timers.values[action.number]
                 host.fire(key, host.timers[key])
             elif action.kind != "start":
                 faults.kill(world, action.peer)
@@ -494,13 +569,14 @@ class NodeModel(Model):
         host.random.setstate(world.seeds.of_peer(host.id, 0).getstate())  # for events after the last step
 
 
-def _copy(state: _NodeState, copier: Copier) -> tuple[Node, dict[Any, Any]]:
-    """The node and its timers, which may hold the same objects."""
+def _copy_state(state: _NodeState, copier: Copier) -> tuple[Node, dict[Any, Any]]:
+    """Returns copies of the node and its timers. An object that both hold is copied once."""
     node = state.node
     copy = empty_copy(node)
     memo: dict[int, Any] = {id(node): copy}
-    own = attributes_of(node)
-    set_state(copy, {name: value if type(value) in PLAIN else copier.copy(value, memo) for name, value in own.items()})
+    values = attributes_of(node)
+    copies = {name: value if type(value) in PLAIN else copier.copy(value, memo) for name, value in values.items()}
+    set_state(copy, copies)
     timers = dict(state.timers)
     for key, timer in timers.items():
         if timer.arguments or timer.named:

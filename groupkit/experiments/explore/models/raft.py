@@ -1,4 +1,8 @@
-"""groupkit's own Raft, as the search sees it."""
+"""``RaftModel``: groupkit's own Raft as a search sees it, and three of its safety properties as invariants.
+
+An event runs on a copy of the protocol's state, the class ``Raft``, without a host. ``_settle`` then does the host's
+part. A change in ``raft/host.py`` may therefore need one here.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,15 @@ from groupkit.cluster.invariants import ReadOnly, UnderWay
 from groupkit.cluster.network import raft_of, run_of
 from groupkit.experiments.explore.live_run import STEP, pass_message
 from groupkit.experiments.explore.models.copies import content
-from groupkit.experiments.explore.models.model import Action, History, Link, Model, Numbers, Outcome, Wanted
+from groupkit.experiments.explore.models.model import (
+    Action,
+    Link,
+    NumberedHistory,
+    Numbers,
+    ProtocolModel,
+    StepOutcome,
+    Wanted,
+)
 from groupkit.nodes.node import Nodes
 from groupkit.plain import checked, opened, short_repr
 from groupkit.raft.config import ConsensusConfig, Rules
@@ -33,10 +45,10 @@ def one_leader_a_term(nodes: Nodes) -> None:
 
 def committed_entries_equal(nodes: Nodes) -> None:
     """What two peers have committed at the same index is equal (Raft 5.4.3)."""
-    for one, other in combinations(nodes, 2):
-        both = min(one.committed, other.committed)
-        if one.log[:both] != other.log[:both]:
-            raise AssertionError(f"{one.id} and {other.id} have committed different entries")
+    for node, other in combinations(nodes, 2):
+        both = min(node.committed, other.committed)
+        if node.log[:both] != other.log[:both]:
+            raise AssertionError(f"{node.id} and {other.id} have committed different entries")
 
 
 def leader_has_committed_entries(nodes: Nodes) -> None:
@@ -50,19 +62,19 @@ def leader_has_committed_entries(nodes: Nodes) -> None:
 
 
 class _RaftState(NamedTuple):
-    """One state of one peer. Nothing in it is ever changed."""
+    """One local state of one peer. Nothing in it is ever changed."""
 
     peer: Raft
-    node: ReadOnly
-    due: Sequence[tuple[Action, int]]
+    node: ReadOnly  # what invariants see of it
+    due: Sequence[tuple[Action, int]]  # its timers, as ``ProtocolModel.timers`` returns them
 
 
 ELECTION: Final = 0  # the number of a timer: the election timeout
-LEASE: Final = 1  # a whole election timeout without the leader: others can get this peer's vote
+LEASE: Final = 1  # the other timer: after a whole election timeout without the leader, others can get a vote
 
 
-class RaftModel(Model):
-    """groupkit's Raft as a ``Model``.
+class RaftModel(ProtocolModel):
+    """The model of groupkit's Raft. It is simpler than a live cluster in three ways:
 
     - A leader sends heartbeats only when it is elected. What is lost is not sent again.
     - A command is lost if its peer does not know a leader.
@@ -87,19 +99,20 @@ class RaftModel(Model):
         self.known = {}
         self._begun = {name: {Action("start", name): self._settle(self._make(name))} for name in peers}
 
-    def begin(self) -> Mapping[str, Mapping[Action, Outcome]]:
-        """See ``Model``."""
+    def begin(self) -> Mapping[str, Mapping[Action, StepOutcome]]:
+        """Returns the one start of each peer: Raft draws nothing in a search."""
         return self._begun
 
     def _make(self, name: str) -> Raft:
+        """Returns a new peer that is connected to all others."""
         peer = Raft(name, self._config, self._rules)
         for other in self.peers:
             if other != name:
                 peer.connected(other)
         return peer
 
-    def act(self, state: int, action: Action) -> dict[Action, Outcome]:
-        """See ``Model``."""
+    def act(self, state: int, action: Action) -> dict[Action, StepOutcome]:
+        """Lets ``action`` happen to a copy of the peer, and returns its one outcome."""
         before: Raft = self.states.values[state].peer
         if action.kind == "restart":  # with what is on its disk
             peer = self._make(before.id)
@@ -110,30 +123,30 @@ class RaftModel(Model):
             return {action: self._settle(peer)}
         peer = deepcopy(before, {id(same): same for same in (self._config, self._rules)})
         if action.kind == "deliver":
-            peer.receive(action.sender, self._messages.values[action.what])
+            peer.receive(action.sender, self._messages.values[action.number])
         else:
             self._happen(peer, action)
         return {action: self._settle(peer)}
 
     def _happen(self, peer: Raft, action: Action) -> None:
-        """A timer runs out, or a client submits a command."""
+        """Lets a timer of ``peer`` run out, or a client's request arrive there."""
         if action.kind == "request":
-            command = self._commands[action.what]
+            command = self._commands[action.number]
             if isinstance(command, Wanted):
-                self._change(peer, command, action.what)
+                self._change(peer, command, action.number)
             elif peer.role == LEADER:
                 peer.propose(((peer.entry_term, command, None),))
             elif peer.leader is not None:
-                peer.out.append((peer.leader, Forward(peer.term, [(0, command, (peer.id, action.what))])))
+                peer.out.append((peer.leader, Forward(peer.term, [(0, command, (peer.id, action.number))])))
         elif peer.role == LEADER:
             peer.quorum_timeout()
         else:
             peer.leader_timeout()
-            if action.what == ELECTION:
+            if action.number == ELECTION:
                 peer.election_timeout()
 
     def _change(self, peer: Raft, wanted: Wanted, number: int) -> None:
-        """A client wants other voters than those that this peer believes in."""
+        """Asks for the change from the voters that ``peer`` has now to the ``wanted`` ones."""
         voters = peer.voters or ()
         add, remove = set(wanted).difference(voters), set(voters).difference(wanted)
         message = ChangeVoters(peer.term, (peer.id, number + 1), tuple(sorted(add)), tuple(sorted(remove)))
@@ -142,8 +155,8 @@ class RaftModel(Model):
         elif peer.leader is not None:
             peer.out.append((peer.leader, message))
 
-    def _settle(self, peer: Raft) -> Outcome:
-        """What the host of a peer does after an event, as far as others notice it."""
+    def _settle(self, peer: Raft) -> StepOutcome:
+        """Does what a host does after an event: collects the messages, and clears the news. Returns the outcome."""
         sent: list[tuple[str, int]] = []
         timer = [("timer",)] if peer.news & HEARD else []
         while peer.out or peer.news & SPREAD:
@@ -155,7 +168,8 @@ class RaftModel(Model):
         notes, peer.notes = (*(peer.notes or ()), *timer), []
         peer.news, peer.lowest, peer.cut_log = 0, -1, False
         peer.changes, peer.steps, peer.placed, peer.reads = [], [], [], []
-        attributes: dict[str, Any] = peer.__getstate__()[1]  # type: ignore[index]
+        pickled: Any = peer.__getstate__()
+        _, attributes = pickled  # a class with slots has them in second place
         for name in ("config", "rules", "last_append"):  # the same for all, and a cache
             del attributes[name]
         attributes["log"] = peer.log.entries  # without its caches
@@ -167,65 +181,65 @@ class RaftModel(Model):
         log = [(int(term), opened(command)) for term, command, _ in peer.log.entries]
         shown = {"id": peer.id, "role": peer.role, "term": peer.term, "leader": peer.leader, "log": log}
         view = ReadOnly(peer.id, {**shown, "committed": peer.commit})
-        return Outcome(self.states.of(content(attributes), _RaftState(peer, view, due)), sent, notes=notes)
+        return StepOutcome(self.states.number_of(content(attributes), _RaftState(peer, view, due)), sent, notes=notes)
 
     def _number(self, message: Any) -> int:
-        return self._messages.of((message.kind, int(message.term), content(message.payload)), message)
+        return self._messages.number_of((message.kind, int(message.term), content(message.payload)), message)
 
     def request(self, peer: str, value: Any) -> Action:
-        """See ``Model``."""
+        """Returns the event of a new request: a command, or the ``Wanted`` voters."""
         self._commands.append(value if isinstance(value, Wanted) else checked(value))
         return Action("request", peer, len(self._commands) - 1)
 
     def asked(self, request: Action) -> Any:
-        """See ``Model``."""
-        return opened(self._commands[request.what])
+        """Returns the command or the voters of ``request``."""
+        return opened(self._commands[request.number])
 
     def attributes(self, state: int) -> dict[str, str]:
-        """See ``Model``. Also the vote, which invariants do not see."""
+        """Returns the attributes of the peer as text, with its vote, which invariants do not see."""
         return {**super().attributes(state), "vote": short_repr(self.states.values[state].peer.vote)}
 
     def under_way(self, link: Link, message: int) -> UnderWay:
-        """See ``Model``."""
-        found = self._messages.values[message]
-        return UnderWay(*link, found.kind, found.payload)
+        """Returns the message with this number, as invariants get it."""
+        stored = self._messages.values[message]
+        return UnderWay(*link, stored.kind, stored.payload)
 
-    def operations(self, history: History) -> list[Operation]:
-        """See ``Model``."""
+    def operations(self, history: NumberedHistory) -> list[Operation]:
+        """Raises ``TypeError``: this model keeps no history of requests."""
         raise TypeError("an invariant asks for history, which is not known in a search of groupkit's own Raft")
 
     def assumptions(self) -> list[str]:
-        """See ``Model``."""
+        """Returns what the search takes for granted about heartbeats."""
         return ["a leader sends heartbeats only when it is elected, and sends nothing again"]
 
     def describe(self, action: Action) -> str:
-        """See ``Model``."""
+        """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
         if action.kind == "timer":
-            what = "the election timeout" if action.what == ELECTION else "the lease of the leader"
-            return f"{what} runs out at {action.peer}"
+            timer = "the election timeout" if action.number == ELECTION else "the lease of the leader"
+            return f"{timer} runs out at {action.peer}"
         if action.kind == "request":
-            command = self._commands[action.what]
+            command = self._commands[action.number]
             if isinstance(command, Wanted):
                 return f"the voters {', '.join(command)}"
             return short_repr(opened(command))
-        message = self._messages.values[action.what]
+        message = self._messages.values[action.number]
         if message.kind == "vote_reply" and message.granted and not self._rules.log_up_to_date:
             return f"{message.brief().partition(':')[0]}: the logs were not compared"
         return str(message.brief())
 
-    # The same in a live cluster.
+    # The same events in a live cluster.
 
     def live(self, invariants: Sequence[Callable[..., Any]], starts: Sequence[Action]) -> Any:
-        """See ``Model``."""
+        """Returns a new cluster with these peers and rules."""
         return Cluster(self.peers, rules=self._rules, seed=0, pace=math.inf, latency=STEP, invariants=invariants)
 
     def find(self, message: links.InFlight) -> int | None:
-        """See ``Model``."""
+        """Returns this model's number for a message of a live cluster; None if it has none."""
         kind = "append" if message.kind == "heartbeat" else message.kind
         return self._messages.find((kind, message.term, content(message.payload)))
 
     def repeat(self, cluster: Any, action: Action, message: int) -> None:
-        """See ``Model``."""
+        """Lets ``action`` happen in a live cluster. ``message`` is the number that its message has there."""
         host, world = raft_of(cluster).host(action.peer), run_of(cluster).world
         if action.sender:
             pass_message(world, action, message)
@@ -235,7 +249,7 @@ class RaftModel(Model):
             bonds = dict(host.bonds)
             faults.kill(world, action.peer)
             faults.restart(world, action.peer)
-            for name, bond in bonds.items():  # nobody noticed
+            for name, bond in bonds.items():  # the other peers have not noticed the crash
                 host.bonds[name] = bond
                 host.node.connected(name)
                 host.record("bond", name, True, ("cluster",))

@@ -1,4 +1,9 @@
-"""``self.random`` in a search: the search decides the result of each draw."""
+"""``self.random`` in a search: the search decides the result of each draw.
+
+A handler runs inside a ``ScriptedEvent``, and its ``self.random`` is then a ``Dice``. Each method of that comes down to
+one question, "a whole number below n", which the peer's ``Script`` answers. ``outcomes.py`` runs the handler again with
+other scripts. All results of a small draw are tried; of a large one, such as a float, only a low and a high sample.
+"""
 
 from __future__ import annotations
 
@@ -13,43 +18,44 @@ from groupkit.plain import short_repr
 from groupkit.sim.world import PeerRandom
 
 SMALL: Final = 12  # results of a draw that are all tried
-HUGE: Final = 1_000_000  # from so many results on, two peers do not draw the same
-MOST: Final = 256  # combinations of results in one event
+HUGE: Final = 1_000_000  # from so many results on, each peer gets other samples, so that drawn ids differ
+MOST: Final = 256  # combinations of results in one event; further draws get only one result
 PROBES: Final = 16  # equal parts into which ``Samples`` divides a large draw
-CALLS: Final = (
+CALLS: Final = (  # the methods of ``random.Random`` that draw
     "random", "getrandbits", "randbytes", "randrange", "randint", "choice", "choices", "sample", "shuffle", "uniform",
     "triangular", *(name for name in vars(Random) if name.endswith("variate")), "gauss",
 )  # fmt: skip
 
 
 class Draw(NamedTuple):
-    """How many results of a draw are ``tried``. If these are not all, ``sampled`` names the method that drew, and
-    ``line`` where it was called."""
+    """One draw of a handler."""
 
-    tried: int
-    sampled: str
-    line: Any
+    tried: int  # how many of its results the search tries
+    sampled: str  # if these are not all: the method that drew, such as "uniform()"; else ""
+    line: Any  # the place in the user's code that drew
 
 
 class Script:
-    """The draws of one peer in one event. ``chosen`` has the place of each result among those that are tried; later
-    draws get the first one; -1, -2 and so on are probes. ``draws`` and ``shown`` say afterwards what was drawn.
-    ``harmless``: the timeouts of the event, and the numbers in attributes that the search ignores."""
+    """The results of the draws of one peer in one event.
+
+    ``chosen`` has for each draw the place of its result among those that are tried. Further draws get the first result.
+    A negative place is a probe: -3 stands for 3/16 of the way through all results. ``place`` is that of the peer.
+    """
 
     def __init__(self, chosen: Sequence[int], place: int) -> None:
         self._chosen = chosen
         self._place = place  # of the peer
         self._combinations = 1
-        self._rest = Random(place)
-        self.draws: list[Draw] = []
-        self.shown: list[str] = []
+        self._rest = Random(place)  # for the draws after ``MOST`` combinations
+        self.draws: list[Draw] = []  # so far
+        self.shown: list[str] = []  # what the node's calls have returned, in words
         self.method = ""  # of ``Dice``, while a node calls it
         self.line: Any = None  # of that call
-        self.harmless: list[Any] = []
+        self.harmless: list[Any] = []  # the timeouts of the event, and the numbers in ignored attributes
         self.seeded: PeerRandom | None = None  # after ``seed(...)``, nothing is left to chance
 
     def below(self, count: int) -> int:
-        """The result of the next draw, from 0 to ``count - 1``."""
+        """Returns the result of the next draw, from 0 to ``count - 1``."""
         margin = 0 if count < HUGE else count // HUGE * (self._place + 1)
         results: Sequence[int] = range(count) if count <= SMALL else (margin, count - 1 - margin)
         if self._combinations * len(results) > MOST:  # it also ends a loop that draws until the result fits
@@ -61,18 +67,21 @@ class Script:
         return results[chosen % len(results)] if chosen >= 0 else count * -chosen // PROBES
 
 
-class Event:
-    """``with Event(...):`` is the ``Searcher`` of the handlers that run inside. ``chosen``: by peer, see ``Script``."""
+class ScriptedEvent:
+    """A context manager that scripts the draws of the handlers inside it, and notes how they use timers and the clock.
+
+    It is the ``Searcher`` of ``nodes/node.py``. ``chosen`` has the results for the ``Script`` of each peer.
+    """
 
     def __init__(self, peers: Sequence[str], chosen: Mapping[str, Sequence[int]]) -> None:
         self._peers = peers
         self._chosen = chosen
         self.scripts: dict[str, Script] = {}  # of the peers that have drawn
         self.clock_readers: set[str] = set()  # names of classes
-        self.timers: dict[Any, tuple[float, float]] = {}  # the least and the most seconds
-        self.timeouts: list[Any] = []  # also those that were replaced
+        self.timers: dict[Any, tuple[float, float]] = {}  # that were set, by key: the least and the most seconds
+        self.timeouts: list[Any] = []  # the seconds as they were given, also of timers that were set again
 
-    def __enter__(self) -> Event:
+    def __enter__(self) -> ScriptedEvent:
         self._token = searching.set(self)
         return self
 
@@ -80,21 +89,21 @@ class Event:
         searching.reset(self._token)
 
     def script_of(self, peer: str) -> Script:
-        """The draws of this peer."""
+        """Returns the script of this peer."""
         if peer not in self.scripts:
             self.scripts[peer] = Script(self._chosen.get(peer, ()), self._peers.index(peer))
         return self.scripts[peer]
 
     def random_of(self, peer: str) -> PeerRandom:
-        """See ``Searcher``."""
+        """Returns what a node of this peer gets as ``self.random``."""
         return Dice(peer)
 
     def clock_read(self, node: Node) -> None:
-        """See ``Searcher``."""
+        """Notes that ``node`` has read ``self.now``."""
         self.clock_readers.add(type(node).__name__)
 
     def timer_set(self, key: Any, seconds: Any) -> None:
-        """See ``Searcher``."""
+        """Notes that a timer was set, to a number of seconds or to a range."""
         low, high = seconds if isinstance(seconds, tuple | list) else (seconds, seconds)
         self.timers[key] = float(low), float(high)
         self.timeouts.append(seconds)
@@ -117,7 +126,7 @@ class _Scripted(PeerRandom):
         return self._script.below(1 << k)
 
     def choices(self, population: Any, weights: Any = None, *, cum_weights: Any = None, k: int = 1) -> list[Any]:
-        """``Random`` would draw a float for each, of which only two are tried."""
+        """Draws each element as a small choice. ``Random`` would draw a float, of which only two are tried."""
         weights = None if weights is None else list(weights)
         PeerRandom(0).choices(population, weights, cum_weights=cum_weights, k=k)  # refuses wrong arguments
         if cum_weights is not None:
@@ -129,7 +138,10 @@ class _Scripted(PeerRandom):
 
 
 class Dice(PeerRandom):
-    """``self.random`` in an ``Event``. A node may keep it: it follows each later event, and without one it is usual."""
+    """The stand-in for ``self.random`` in a search.
+
+    A node may keep it: it follows the script of each later event, and outside an event it draws as usual.
+    """
 
     def __init__(self, peer: str = "") -> None:
         self._peer = peer
@@ -138,7 +150,7 @@ class Dice(PeerRandom):
 
     def _script(self) -> Script | None:
         event = searching.get()
-        return event.script_of(self._peer) if isinstance(event, Event) else None
+        return event.script_of(self._peer) if isinstance(event, ScriptedEvent) else None
 
     def seed(self, a: Any = None, version: int = 2) -> None:
         """Peers that give the same seed draw the same in the rest of the event."""
@@ -150,6 +162,8 @@ class Dice(PeerRandom):
 
 
 def _following_the_script(name: str) -> Callable[..., Any]:
+    """Returns the method ``name`` of ``Dice``."""
+
     def draw(self: Dice, *arguments: Any, **named: Any) -> Any:
         script = self._script()
         if script is None or script.seeded is not None:
