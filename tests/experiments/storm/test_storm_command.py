@@ -43,21 +43,22 @@ def file(tmp_path: Path) -> str:
 
 
 @pytest.mark.slow
-def test_many_storms_have_a_table_an_exit_status_and_files(
-    file: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_many_storms_have_a_table_an_exit_status_and_files(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    # A name that no other test has loaded: the script could not import a second module of the same name.
+    file = str(tmp_path / "setter_in_a_table.py")
+    Path(file).write_text(SOURCE, encoding="utf-8")
     where = ["--json", str(tmp_path / "r.json"), "--junit", str(tmp_path / "r.xml")]
     assert main(["storm", file, "--seeds", "20-39", "--faults", "crash", "--invariants", "Low", *where]) == 1
     printed = capsys.readouterr().out
     rows = re.findall(r"^ +(\d+)  Low violated at \S+ s: Low does not hold: too high", printed, re.MULTILINE)
-    assert 0 < len(rows) < 20 and f"{len(rows)} of 20 storms over Setter (setter_to_storm.py) failed" in printed
-    assert "from setter_to_storm import Setter, Low" in printed and ".request(70)" in printed
+    assert 0 < len(rows) < 20 and f"{len(rows)} of 20 storms over Setter (setter_in_a_table.py) failed" in printed
+    assert "from setter_in_a_table import Setter, Low" in printed and ".request(70)" in printed
     data = json.loads((tmp_path / "r.json").read_text(encoding="utf-8"))
     assert [str(one["seed"]) for one in data["storms"] if not one["held"]] == rows and len(data["storms"]) == 20
     suite = ElementTree.parse(tmp_path / "r.xml").getroot()
     assert (suite.get("tests"), suite.get("failures")) == ("20", str(len(rows)))
     assert main(["storm", f"{file}:Setter", "--seeds", "3", "--requests", "small", "--invariants", "Low"]) == 0
-    assert capsys.readouterr().out.startswith("All 3 storms over Setter (setter_to_storm.py) held")
+    assert capsys.readouterr().out.startswith("All 3 storms over Setter (setter_in_a_table.py) held")
 
 
 @pytest.mark.parametrize(
