@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import pickle
 import re
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from groupkit import Group, KeyValue, OutcomeUnknown, Rules, schedules, storm
-from groupkit.experiments.storm.faults import possible
+from groupkit.experiments.storm.members import possible_actions
 from groupkit.experiments.storm.plan import draw_plan
 from groupkit.experiments.storm.script import raft_code
 from groupkit.raft.safety import Watchdog
@@ -194,8 +196,8 @@ def test_peers_join_before_they_do_anything_else() -> None:
     """Also in a plan that was shrunk: a cell must not fail because it names a peer that is not there."""
     join, leave, kill, ask = ("add_peer", "new1"), ("leave", "a"), ("kill", "new1"), ("kill", "a")
     actions = [(3, *leave), (1, *kill), (2, *join), (2, *kill), (2, *ask), (4, *ask)]
-    assert possible(actions) == ((2, *join), (2, *kill), (2, *ask), (3, *leave))
-    assert possible(actions[:2]) == ((3, *leave),)
+    assert possible_actions(actions) == ((2, *join), (2, *kill), (2, *ask), (3, *leave))
+    assert possible_actions(actions[:2]) == ((3, *leave),)
 
 
 def test_the_members_of_a_bonded_group_change_in_storms() -> None:
@@ -203,3 +205,16 @@ def test_the_members_of_a_bonded_group_change_in_storms() -> None:
     verbs = {verb for plan in plans for _, verb, *_ in plan.actions}
     assert {"add_peer", "leave"} <= verbs
     assert "administer" not in verbs  # a request for other voters
+
+
+def test_actions_have_names_and_stay_plain_tuples() -> None:
+    plan = draw_plan(3, peers=3, seconds=10.0, quorum="members", rules=None)
+    plain = ((1, "kill", "a"), (2.5, "submit", "b", "execute", ("x",)))
+    changed = replace(plan, actions=plain)
+    for actions in changed.actions, pickle.loads(pickle.dumps(changed)).actions:
+        assert actions == plain and repr(actions) == repr(plain)
+        assert [(action.time, action.verb, action.peer, action.sent_values) for action in actions] == [
+            (1, "kill", "a", ()),
+            (2.5, "submit", "b", ("x",)),
+        ]
+    assert b"StormAction" not in pickle.dumps(changed)
