@@ -21,7 +21,7 @@ from rich.table import Table
 from rich.text import Text
 
 from groupkit import Cluster, CommandLost, Counter, Group, IndexRange, PeerId, Timeline, run
-from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.pictures.colours import term_colour
 from groupkit.whole_files import replacing
 
@@ -172,7 +172,7 @@ class Demo:
         timeline = self.cluster.timeline
         held = [
             election
-            for election in history_of(timeline.recorder).elections(timeline.end)
+            for election in periods_of(timeline.recorder).elections(timeline.end)
             if election.start >= since and not election.pre
         ]
         terms = sorted(

@@ -222,9 +222,9 @@ def _is_expected(value: Any, old: Any) -> bool:
     A copy counts as equal too, even of an object without ``==``: a peer that has restored a snapshot must decide as the
     others do.
     """
-    from groupkit.check import models  # the checker would be a tenth of the time to import Cluster
+    from groupkit.check import values  # the checker would be a tenth of the time to import Cluster
 
-    return models.same(value, old) or same_value(value, old)
+    return values.same(value, old) or same_value(value, old)
 
 
 def _unknown(machine: StateMachine, what: str, value: Any, accepted: str) -> TypeError:

@@ -1,4 +1,12 @@
-"""Opens what earlier versions pickled: a pickle names modules and classes as they were called then."""
+"""Keeps the module paths of earlier versions importable, for old programs and for old pickles.
+
+A pickle names each class with the module in which it stood then. ``groupkit/__init__.py`` puts ``MovedModules`` at the
+end of ``sys.meta_path``, so Python asks it for each module that it cannot find. It then makes a module with today's
+classes. When you move something:
+
+- A module that goes gets a line in ``RENAMED``, or in ``SPLIT`` if its contents go to several modules.
+- A module that stays goes on exporting each class that has left it, or has a new name, if a pickle can hold that class.
+"""
 
 from __future__ import annotations
 
@@ -10,20 +18,105 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import ModuleType
 
+
+class MovedModules:
+    """A finder and loader for the modules of earlier versions that are gone."""
+
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
+        """Returns the specification of a module that is gone, or None for any other name."""
+        if name in RENAMED or name in SPLIT or name in MODULES or ".".join(name.split(".")[:2]) in PACKAGES:
+            return ModuleSpec(name, MovedModules, is_package=name in PACKAGES)  # type: ignore[arg-type]
+        return None
+
+    @staticmethod
+    def create_module(spec: ModuleSpec) -> None:
+        """Returns None, so that Python makes an ordinary empty module."""
+
+    @staticmethod
+    def exec_module(module: ModuleType) -> None:
+        """Gives ``module`` the names of its successors, or else a function that searches for each name."""
+        path = module.__name__
+        if path in RENAMED or path in SPLIT:
+            for successor in reversed(SPLIT.get(path) or [RENAMED[path]]):  # the first one wins
+                contents = vars(import_module(successor))
+                vars(module).update({name: value for name, value in contents.items() if not name.startswith("__")})
+        else:
+            vars(module)["__getattr__"] = lambda name: _search(path, name)
+
+
+def _search(module: str, name: str) -> Any:
+    """Returns today's class for a name in one of ``PACKAGES`` or ``MODULES``.
+
+    Two classes had other attributes in 0.1.0. For these it returns a class that translates the old pickle.
+    """
+    if name.startswith("__"):
+        raise AttributeError(name)
+    if module == "groupkit.record.recorder" and name == "Recorder":
+        from groupkit.timeline.old_versions import OldRecorder
+
+        return OldRecorder
+    if module == "groupkit.trials.weather" and name == "Plan":
+        from groupkit.experiments.storm.plan import OldPlan
+
+        return OldPlan
+    for home in HOMES:
+        value = getattr(import_module(home), name, None)
+        if value is not None:
+            return value
+    raise AttributeError(f"{module} had {name!r}, which groupkit has no longer")
+
+
+# -- the earliest versions, whose modules have no single successor
+
 PACKAGES: Final = ("groupkit.group", "groupkit.record", "groupkit.trials")  # of version 0.1.0
-MODULES: Final = frozenset(  # of earlier versions, with classes that pickles may name; some are still there
+MODULES: Final = frozenset(  # with classes that pickles may name; some are still there
     {
         "groupkit.check.models", "groupkit.check.narrow", "groupkit.check.operation", "groupkit.check.result",
         "groupkit.cluster.commands", "groupkit.cluster.errors", "groupkit.cluster.joining", "groupkit.cluster.network",
-        "groupkit.cluster.when", "groupkit.experiments.storm", "groupkit.machines", "groupkit.raft.bonds",
-        "groupkit.raft.config", "groupkit.raft.ids", "groupkit.raft.machine", "groupkit.raft.messages",
-        "groupkit.raft.replica", "groupkit.raft.rules", "groupkit.raft.storage", "groupkit.raft.types",
-        "groupkit.sim.disks", "groupkit.sim.greetings", "groupkit.sim.mail", "groupkit.sim.node",
-        "groupkit.sim.node_host", "groupkit.sim.recorder", "groupkit.sim.sqlite", "groupkit.textbook",
-        "groupkit.timeline.state", "groupkit.timeline.timeline", "groupkit.timeline.violation", "groupkit.values",
+        "groupkit.experiments.storm", "groupkit.machines", "groupkit.raft.bonds", "groupkit.raft.config",
+        "groupkit.raft.ids", "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.raft.replica",
+        "groupkit.raft.rules", "groupkit.raft.storage", "groupkit.raft.types", "groupkit.sim.disks",
+        "groupkit.sim.greetings", "groupkit.sim.mail", "groupkit.sim.node", "groupkit.sim.node_host",
+        "groupkit.sim.recorder", "groupkit.sim.sqlite", "groupkit.textbook", "groupkit.timeline.timeline",
+        "groupkit.timeline.violation", "groupkit.values",
     }
 )  # fmt: skip
-RENAMED: Final = {  # old path -> new path. A module that stays goes on exporting the classes that have left it.
+HOMES: Final = (  # where the classes and functions of these packages and modules are now
+    "groupkit", "groupkit.plain", "groupkit.check.models", "groupkit.check.result", "groupkit.raft.bonds",
+    "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.sim.links", "groupkit.sim.recorder",
+    "groupkit.nodes.host", "groupkit.timeline.analysis.state", "groupkit.timeline.timeline",
+    "groupkit.experiments.storm.plan", "groupkit.schedules", "groupkit.papers", "groupkit.arguments",
+)  # fmt: skip
+
+# -- later versions: old path -> new path
+
+SPLIT: Final[dict[str, tuple[str, ...]]] = {
+    "groupkit.cluster.group": ("groupkit.cluster.groups.group", "groupkit.cluster.groups.bonds"),
+    "groupkit.cluster.summary": ("groupkit.cluster.views", "groupkit.cluster.html_tables"),
+    "groupkit.exercises.two_phase_commit_runs": (
+        "groupkit.exercises.builtin.two_phase_commit.generated_runs",
+        "groupkit.exercises.builtin.two_phase_commit.steps",
+    ),
+    "groupkit.plot.charts": ("groupkit.plot.log_chart", "groupkit.plot.election_chart", "groupkit.plot.over_time"),
+    "groupkit.runtime.hints": (
+        "groupkit.runtime.diagnostics.stuck_waits",
+        "groupkit.runtime.event_loop.planned_callbacks",
+    ),
+    "groupkit.runtime.loop": (
+        "groupkit.runtime.event_loop.runner",
+        "groupkit.runtime.event_loop.defaults",
+        "groupkit.runtime.event_loop.sync_waits",
+    ),
+    "groupkit.runtime.unnoticed": (
+        "groupkit.runtime.diagnostics.pending_errors",
+        "groupkit.runtime.diagnostics.overlooked_by_tests",
+    ),
+    "groupkit_widgets.follower": ("groupkit_widgets.bindings.updater", "groupkit_widgets.bindings.arguments"),
+    "groupkit_widgets.live": ("groupkit_widgets.dashboard.widgets", "groupkit_widgets.dashboard.live_widget"),
+}
+RENAMED: Final = {
+    "groupkit.check.formats.log": "groupkit.check.formats.jepsen_log",
     "groupkit.check.histories": "groupkit.check.formats",
     "groupkit.check.work": "groupkit.check.monitor",
     "groupkit.checks": "groupkit.arguments",
@@ -32,7 +125,6 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit.cluster.changes": "groupkit.cluster.waits.changes",
     "groupkit.cluster.conditions": "groupkit.cluster.waits.futures",
     "groupkit.cluster.fork": "groupkit.cluster.replays.fork",
-    "groupkit.cluster.group": "groupkit.cluster.groups.group",
     "groupkit.cluster.group_builder": "groupkit.cluster.groups.builder",
     "groupkit.cluster.history": "groupkit.cluster.client_history",
     "groupkit.cluster.member": "groupkit.cluster.groups.member",
@@ -48,7 +140,6 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit.cluster.raft_cluster": "groupkit.cluster.protocols.raft_cluster",
     "groupkit.cluster.replay": "groupkit.cluster.replays.replay",
     "groupkit.cluster.source_writer": "groupkit.codegen.source_writer",
-    "groupkit.cluster.summary": "groupkit.cluster.views",
     "groupkit.cluster.voters": "groupkit.cluster.groups.voters",
     "groupkit.cluster.when": "groupkit.cluster.waits.when",
     "groupkit.exercises.archives": "groupkit.exercises.classroom.archives",
@@ -78,7 +169,6 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit.exercises.tables": "groupkit.exercises.classroom.tables",
     "groupkit.exercises.turns": "groupkit.exercises.builtin.turns",
     "groupkit.exercises.two_phase_commit_exercise": "groupkit.exercises.builtin.two_phase_commit.exercise",
-    "groupkit.exercises.two_phase_commit_runs": "groupkit.exercises.builtin.two_phase_commit.generated_runs",
     "groupkit.experiments.explore.cell": "groupkit.experiments.explore.manual.cell",
     "groupkit.experiments.explore.copies": "groupkit.experiments.explore.models.copies",
     "groupkit.experiments.explore.draws": "groupkit.experiments.explore.randomness.draws",
@@ -111,18 +201,15 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit.runtime.app_callbacks": "groupkit.runtime.apps.callbacks",
     "groupkit.runtime.browser": "groupkit.runtime.event_loop.pyodide",
     "groupkit.runtime.cells": "groupkit.runtime.notebook.cells",
-    "groupkit.runtime.hints": "groupkit.runtime.diagnostics.stuck_waits",
     "groupkit.runtime.internals": "groupkit.runtime.asyncio_internals",
     "groupkit.runtime.interrupts": "groupkit.runtime.notebook.interrupts",
     "groupkit.runtime.kernels": "groupkit.runtime.notebook.kernels",
-    "groupkit.runtime.loop": "groupkit.runtime.event_loop.runner",
     "groupkit.runtime.nesting": "groupkit.runtime.event_loop.nesting",
     "groupkit.runtime.oversights": "groupkit.runtime.diagnostics.overlooked_by_tests",
     "groupkit.runtime.tasks": "groupkit.runtime.apps.tasks",
     "groupkit.runtime.testing": "groupkit.runtime.diagnostics.seed_run",
     "groupkit.runtime.time_and_random": "groupkit.runtime.apps.time_and_random",
     "groupkit.runtime.timers": "groupkit.runtime.apps.timers",
-    "groupkit.runtime.unnoticed": "groupkit.runtime.diagnostics.pending_errors",
     "groupkit.runtime.unread": "groupkit.runtime.apps.task_errors",
     "groupkit.timeline.ballots": "groupkit.timeline.analysis.ballots",
     "groupkit.timeline.colours": "groupkit.timeline.pictures.colours",
@@ -145,11 +232,9 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit_widgets.actions": "groupkit_widgets.dashboard.actions",
     "groupkit_widgets.answers": "groupkit_widgets.dashboard.answers",
     "groupkit_widgets.binding": "groupkit_widgets.bindings.bind",
-    "groupkit_widgets.follower": "groupkit_widgets.bindings.updater",
     "groupkit_widgets.following": "groupkit_widgets.dashboard.saved_moment",
     "groupkit_widgets.forks": "groupkit_widgets.dashboard.forks",
     "groupkit_widgets.holds": "groupkit_widgets.dashboard.menu_pauses",
-    "groupkit_widgets.live": "groupkit_widgets.dashboard.widgets",
     "groupkit_widgets.live_plot": "groupkit_widgets.bindings.live_plot",
     "groupkit_widgets.outputs": "groupkit_widgets.bindings.cleared_outputs",
     "groupkit_widgets.past": "groupkit_widgets.dashboard.past",
@@ -160,54 +245,3 @@ RENAMED: Final = {  # old path -> new path. A module that stays goes on exportin
     "groupkit_widgets.still": "groupkit_widgets.dashboard.still",
     "groupkit_widgets.updates": "groupkit_widgets.dashboard.updates",
 }
-HOMES: Final = (  # where the classes and functions of ``PACKAGES`` and ``MODULES`` are now
-    "groupkit", "groupkit.plain", "groupkit.check.models", "groupkit.check.result", "groupkit.raft.bonds",
-    "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.sim.links", "groupkit.sim.recorder",
-    "groupkit.nodes.host", "groupkit.timeline.analysis.state", "groupkit.timeline.timeline",
-    "groupkit.experiments.storm.plan", "groupkit.schedules", "groupkit.papers", "groupkit.arguments",
-)  # fmt: skip
-
-
-class MovedModules:
-    """Finds modules of earlier versions that are gone. Each has the classes of today by their old names."""
-
-    @staticmethod
-    def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
-        """Called by the import system where no module of this name was found."""
-        if name in MODULES or name in RENAMED or ".".join(name.split(".")[:2]) in PACKAGES:
-            return ModuleSpec(name, MovedModules, is_package=name in PACKAGES)  # type: ignore[arg-type]
-        return None
-
-    @staticmethod
-    def create_module(spec: ModuleSpec) -> None:
-        """An ordinary module."""
-
-    @staticmethod
-    def exec_module(module: ModuleType) -> None:
-        """Its classes are found when they are asked for."""
-
-        def find(name: str) -> Any:
-            if name.startswith("__"):
-                raise AttributeError(name)
-            return moved(module.__name__, name)
-
-        module.__getattr__ = find  # type: ignore[method-assign]
-
-
-def moved(module: str, name: str) -> Any:
-    """The class that an earlier version had under this name. Where its attributes have changed, it translates them."""
-    if module in RENAMED:
-        return getattr(import_module(RENAMED[module]), name)
-    if module == "groupkit.record.recorder" and name == "Recorder":
-        from groupkit.timeline.old_versions import OldRecorder
-
-        return OldRecorder
-    if module == "groupkit.trials.weather" and name == "Plan":
-        from groupkit.experiments.storm.plan import OldPlan
-
-        return OldPlan
-    for home in HOMES:
-        found = getattr(import_module(home), name, None)
-        if found is not None:
-            return found
-    raise AttributeError(f"{module} had {name!r}, which groupkit has no longer")

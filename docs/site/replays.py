@@ -7,7 +7,7 @@ from tqdm.notebook import TqdmHBox
 
 from groupkit_widgets import Replay
 from groupkit_widgets.dashboard import still
-from groupkit_widgets.dashboard.widgets import Live
+from groupkit_widgets.dashboard.live_widget import LiveWidget
 
 
 class NoComm(BaseComm):
@@ -44,5 +44,5 @@ def show():
 
 
 TqdmHBox._ipython_display_ = lambda bar: None  # a progress bar would stay at 0 %
-Live._ipython_display_ = show_live
+LiveWidget._ipython_display_ = show_live
 Replay._ipython_display_ = lambda replay: display(page(replay))

@@ -9,8 +9,7 @@ from numbers import Integral, Real
 from typing import Any, Protocol
 
 from groupkit.check.short_text import short_repr, short_text, time_text
-from groupkit.check.values import Token, token
-from groupkit.check.values import same as same  # TEMPORARY
+from groupkit.check.values import Token, same, token
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from groupkit.cluster.actions import EVERYBODY, LEADER, Someone, peer_call
-from groupkit.codegen.source_writer import written as written  # TEMPORARY
+from groupkit.codegen.source_writer import written
 
 
 def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:

@@ -28,7 +28,7 @@ from groupkit.plain import opened
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.nodes.requests import Operation as NodeRequest
+    from groupkit.nodes.requests import RequestOperation as NodeRequest
     from groupkit.nodes.requests import Requests
     from groupkit.sim.recorder import Recorder, Row
 
@@ -48,9 +48,6 @@ class OrderedHistory(list["Operation"]):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)
-
-
-History = OrderedHistory  # TEMPORARY
 
 
 def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *, weak: bool = True) -> list[Operation]:

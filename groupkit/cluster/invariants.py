@@ -228,8 +228,6 @@ def why_violated(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) 
         return f"{name} does not hold: {text}" if text else f"{name} does not hold"
 
 
-fallen = why_violated  # TEMPORARY
-
 # -- the results of invariants and conditions
 
 COLLECTIONS: Final = (list, tuple, set, frozenset)

@@ -10,8 +10,7 @@ from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
 from groupkit.sim import faults
 
 if TYPE_CHECKING:
-    from groupkit.sim.links import DropRule
-    from groupkit.sim.links import Link as SimLink
+    from groupkit.sim.links import DropRule, SimLink
 
 
 def _fraction_property(name: str, doc: str) -> Any:

@@ -16,8 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Never, Self
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.cluster import posted_calls, views
 from groupkit.cluster.groups.group import Group
-from groupkit.cluster.links import Dropping
-from groupkit.cluster.links import Link as Link  # TEMPORARY
+from groupkit.cluster.links import Dropping, Link
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
 from groupkit.cluster.protocols.nodes import NodeProtocol
 from groupkit.cluster.protocols.raft import RaftProtocol
@@ -25,8 +24,8 @@ from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
 from groupkit.plain import PeerId
 from groupkit.runtime.clock import Clock, checked_pace
-from groupkit.runtime.diagnostics.pending_errors import unread_violations
-from groupkit.runtime.event_loop.runner import default_pace, default_seed, reopening
+from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations
+from groupkit.runtime.event_loop.defaults import default_pace, default_seed, rerun_networks
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle, HelpfulHandle, Misplaced
 from groupkit.runtime.notebook.cells import close_former
@@ -117,7 +116,7 @@ class Network(HelpfulHandle):
         """Create the simulation. The constructors of ``Network`` and ``Cluster`` share this part."""
         check_switch(record, "record")
         check_switch(strict, "strict")
-        reopened = reopening.get()
+        reopened = rerun_networks.get()
         self._world = World(default_seed() if seed is None else seed)
         self._world.built = self._world.latency = latencies
         pace = checked_pace(default_pace() if pace is None else pace)

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.errors import GroupTerminated
-from groupkit.runtime.event_loop.runner import in_script
+from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.futures import Wait
 
 if TYPE_CHECKING:

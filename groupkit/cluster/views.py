@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.plain import attributes
 from groupkit.raft.protocol import CANDIDATE, LEADER, OBSERVER
-from groupkit.timeline.sentences import value_text
+from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run

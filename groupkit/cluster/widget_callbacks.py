@@ -23,7 +23,7 @@ from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.event_loop import nesting
-from groupkit.runtime.event_loop.runner import in_script
+from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.futures import Wait, on_new_wait
 from groupkit.runtime.notebook import cells, kernels
 from groupkit.runtime.notebook.interrupts import jupyter_shell

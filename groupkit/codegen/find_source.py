@@ -100,9 +100,6 @@ class MainModule:
                     yield from self._changed(part)
 
 
-Main = MainModule  # TEMPORARY
-
-
 def compiled(text: str, lazy: bool) -> CodeType:
     """Returns the code of the statements in ``text``. With ``lazy``, their annotations are not evaluated."""
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT | (LAZY_ANNOTATIONS if lazy else 0)

@@ -13,7 +13,8 @@ from groupkit.arguments import whole
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.invariants import copied_invariants
-from groupkit.cluster.network import Link, nodes_of, run_of
+from groupkit.cluster.links import Link
+from groupkit.cluster.network import nodes_of, run_of
 from groupkit.exercises.limit import Limit
 from groupkit.experiments.explore import explore
 from groupkit.experiments.storm import storm

@@ -455,7 +455,3 @@ class ClientRequests:
 
 def _give_up(submission: ClientSubmission, why: Reason) -> None:
     submission.report(submission, "unknown" if submission.sent else "offline", why)
-
-
-Submission = ClientSubmission  # TEMPORARY
-Reading = ReadRequest  # TEMPORARY

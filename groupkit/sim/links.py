@@ -49,9 +49,6 @@ class SimLink:
         self.closed = False  # a message that arrives now is not received, see ``World.miss``
 
 
-Link = SimLink  # TEMPORARY
-
-
 class DropRule:
     """A user's own rule: messages for which ``predicate`` is true are dropped."""
 

@@ -12,9 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.timeline.schema import KIND, PEER
-from groupkit.timeline.short_texts import command_text as command_text  # TEMPORARY
-from groupkit.timeline.short_texts import entry_of as entry_of  # TEMPORARY
-from groupkit.timeline.short_texts import value_text as value_text  # TEMPORARY
+from groupkit.timeline.short_texts import command_text, value_text
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -156,9 +154,6 @@ def first_few(commands: Any, most: int = 3, text: Callable[[Any], str] = short_r
     """Returns the first ``most`` commands as text, and how many more there are."""
     shown = ", ".join(map(text, commands[:most]))
     return f"{shown}, … {len(commands) - most} more" if len(commands) > most else shown
-
-
-some = first_few  # TEMPORARY
 
 
 def with_majority(text: str, lost: bool, connected: int, voters: int) -> str:

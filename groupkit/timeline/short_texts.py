@@ -53,9 +53,6 @@ def term_and_text(entry: Sequence[Any]) -> tuple[int, str]:
     return int(term), command_text(command)
 
 
-entry_of = term_and_text  # TEMPORARY
-
-
 def value_text(value: Any, levels: int = 3) -> str:
     """Returns an attribute of a user's node in short: as in Python, but text without quotes, and – for None."""
     kind = type(value)

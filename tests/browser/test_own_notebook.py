@@ -9,7 +9,7 @@ import asyncio, base64
 from ipywidgets import Button, Label, VBox
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, LivePlot, bind
-from groupkit_widgets.bindings.follower import Follower
+from groupkit_widgets.bindings.updater import WidgetUpdater
 cluster = Cluster(5, machine=Counter, seed=7, pace=10)
 group = cluster["b"].group
 await cluster.when().converged()
@@ -35,7 +35,7 @@ async def job(group):
 
 
 def test_widgets_follow_while_a_cell_awaits_do_not_pile_up_and_are_saved(notebook):
-    nb = notebook([SETUP, WIDGETS, f"{WRITE} await cluster.clock.sleep(1e6)", "len(Follower.active)", WRITE])
+    nb = notebook([SETUP, WIDGETS, f"{WRITE} await cluster.clock.sleep(1e6)", "len(WidgetUpdater.active)", WRITE])
     for cell in (0, 1, 1, 3):
         nb.run_cell(cell)
     nb.wait_output(3, "^3")

@@ -17,7 +17,7 @@ import ipykernel, matplotlib.pyplot as plt
 from ipywidgets import Button, FloatSlider, IntSlider, Label, VBox, interact, interactive_output
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, LivePlot, bind
-from groupkit_widgets.bindings.follower import Follower
+from groupkit_widgets.bindings.updater import WidgetUpdater
 cluster = Cluster(5, machine=Counter, seed=7, pace=5)
 leader = await cluster.when().leader_elected()
 group, subshells = cluster[leader].group, set()
@@ -45,7 +45,7 @@ fig, ax = plt.subplots(figsize=(1, 1))
 print("waiting")
 ax.set_title(await cluster.when().leader_changed());
 """
-LOOK = "print(ipykernel.version_info[0], any(subshells), len(Follower.active))"
+LOOK = "print(ipykernel.version_info[0], any(subshells), len(WidgetUpdater.active))"
 
 
 def use_ipykernel(nb, version, folder):

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from groupkit import ApplyFailed, CommandError, NoOp, QueryError, StateMachine, Timeline
-from groupkit.timeline.sentences import entry_of, sentence
+from groupkit.timeline.sentences import sentence
+from groupkit.timeline.short_texts import term_and_text
 from tests.helpers import led, others, virtual
 
 
@@ -73,7 +74,7 @@ async def test_such_a_command_is_lost_recorded_saved_and_reported(name: str, tmp
     for row in cluster.recorder.rows:
         assert len(sentence(row)) < 1000
         if row[1] == "log":
-            assert all(len(entry_of(entry)[1]) <= 60 for entry in row[4])
+            assert all(len(term_and_text(entry)[1]) <= 60 for entry in row[4])
     timeline = cluster.timeline
     assert len(timeline.commands()) == 2 and len(timeline.events()) and timeline.log() is not None
     timeline.save(tmp_path / "run.gz")

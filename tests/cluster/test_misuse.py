@@ -14,8 +14,8 @@ import pytest
 
 import groupkit
 from groupkit import Cluster, Counter, Rules, Timeline, run_sync
-from groupkit.runtime.event_loop import runner
-from groupkit.runtime.event_loop.runner import BackgroundThread
+from groupkit.runtime.event_loop import background_thread
+from groupkit.runtime.event_loop.background_thread import BackgroundThread
 from groupkit.runtime.notebook import interrupts
 from tests.fake_time import WallLoop, in_wall_time
 from tests.helpers import INC, led, pass_turns, virtual
@@ -266,7 +266,7 @@ def test_an_interrupt_ends_what_run_does_beside_a_loop(monkeypatch: pytest.Monke
         return real(self, within)
 
     monkeypatch.setattr(BackgroundThread, "over", over)
-    monkeypatch.setattr(runner, "STOP_WITHIN", 60.0 if awaits else 0.05)
+    monkeypatch.setattr(background_thread, "STOP_WITHIN", 60.0 if awaits else 0.05)
 
     async def cell() -> None:
         with pytest.raises(KeyboardInterrupt):

@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from groupkit import Cluster, Node, PeerId, Register, check, run
-from groupkit.cluster.as_python import written
+from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.script import Code
 from groupkit.plain import stable_repr
 from tests.plain import values

@@ -50,7 +50,7 @@ def test_a_dashboard_finds_it_while_the_run_goes(quorum: str) -> None:
             for _ in range(60):
                 await cluster.clock.advance(0.5)
                 if (frame := writer.delta(cluster)) is not None:
-                    writer.sent(frame)
+                    writer.mark_sent(frame)
                     page.take(frame)
             assert read_by_a_page(page, cluster.clock.now) == read_by_plots(cluster.timeline)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import traitlets
 
 from groupkit import Timeline
-from groupkit.timeline.analysis.periods import history_of
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.pictures import html_page, still
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget
@@ -48,7 +48,7 @@ class Replay(SavedWidget):
 
 def _text(timeline: Timeline) -> str:
     """Returns the run and its leaders in a few lines, for front ends that show neither widgets nor pictures."""
-    leaderships = history_of(timeline.recorder).leaderships(timeline.end)
+    leaderships = periods_of(timeline.recorder).leaderships(timeline.end)
     lines = [still.headline(timeline)]
     for period in leaderships[:MOST_LEADERSHIPS]:
         term = f" term {period.term}" if period.term else ""

@@ -21,9 +21,10 @@ from groupkit.cluster.run import timeline_of
 from groupkit.plain import Names, PeerId, Reason, checked, copied, short_repr
 from groupkit.raft.machine import check_command
 from groupkit.raft.protocol import LEADER, LOG
-from groupkit.raft.requests import Submission
+from groupkit.raft.requests import ClientSubmission
 from groupkit.raft.types import Consistency, Cursor, GroupId, Index, IndexRange, Term
-from groupkit.runtime.futures import Wait, app_has_ended, set_timeout
+from groupkit.runtime.apps.context import app_has_ended
+from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.handles import Handle
 from groupkit.timeline.sentences import reason_text
 
@@ -412,7 +413,7 @@ class Group(Handle):
             wait.fail(command_error("offline", f"{host.id} is down", given, host))
             return wait
         number = run.next_number()
-        submission = Submission(number, commands, partial(self._report, wait, given, feed, many))
+        submission = ClientSubmission(number, commands, partial(self._report, wait, given, feed, many))
         host.record("command", number, "submitted", (len(commands), commands))
         if after is not None:
             self._set_timeout(wait, submission, given, after)
@@ -426,7 +427,7 @@ class Group(Handle):
         given: Sequence[Any],
         feed: bool,
         many: bool,
-        submission: Submission,
+        submission: ClientSubmission,
         event: str,
         why: Reason,
     ) -> None:
@@ -459,14 +460,14 @@ class Group(Handle):
             else:
                 wait.resolve(result)
 
-    def _error(self, submission: Submission, given: Sequence[Any], outcome: str, why: str) -> CommandError:
+    def _error(self, submission: ClientSubmission, given: Sequence[Any], outcome: str, why: str) -> CommandError:
         """Returns the error for those commands of a submission that are not known to be committed."""
         kept = submission.kept
         if kept:
             why = f"{why}; the first {kept} of {len(given)} are committed, and not among these"
         return command_error(outcome, why, given[kept:], self._host)
 
-    def _set_timeout(self, wait: Wait[Any], submission: Submission, given: Sequence[Any], after: float) -> None:
+    def _set_timeout(self, wait: Wait[Any], submission: ClientSubmission, given: Sequence[Any], after: float) -> None:
         """Withdraw the submission and fail ``wait`` unless it is done within ``after`` virtual seconds."""
         member = self._member
 

@@ -12,7 +12,7 @@ from groupkit.arguments import choice, seconds
 from groupkit.cluster.errors import QueryError, QueryTimeout
 from groupkit.cluster.waits.obstacles import NO_ANSWER, lost_majority
 from groupkit.plain import Reason, checked, copied, opened, short_repr
-from groupkit.raft.requests import Reading
+from groupkit.raft.requests import ReadRequest
 from groupkit.raft.types import Consistency, Cursor
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.timeline.sentences import reason_text
@@ -98,6 +98,6 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
     if after is not None:
         timeout_text = f"the strong query {text} on {host.id} was not answered within {after:g} virtual seconds"
         set_timeout(run.pump, wait, after, lambda: QueryTimeout(f"{timeout_text}; {member.describe()}"))
-    host.read(Reading(number, answer, fail))
+    host.read(ReadRequest(number, answer, fail))
     run.touched()
     return wait

@@ -25,7 +25,8 @@ from groupkit.plain import attributes, checked, plain_copy, short_repr
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.notebook.interrupts import stop_button_for
 from groupkit.sim import faults
-from groupkit.timeline.sentences import reason_text, value_text
+from groupkit.timeline.sentences import reason_text
+from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
     from groupkit.check import Operation

@@ -167,8 +167,6 @@ class RaftCluster(RaftProtocol):
         """Returns the hosts whose nodes have a role, a term and a leader. In Raft, these are all members."""
         return [host for host in self._hosts.values() if not host.left]
 
-    led = election_hosts  # TEMPORARY
-
     def require_attributes(self, what: str, *names: str) -> None:
         """Does nothing: a Raft node has every attribute that a call can require."""
 

@@ -223,7 +223,7 @@ class Playback:
         if cluster is None:
             return
         # No code awaits the futures of these calls, so they must not receive an error that is meant for the user.
-        news, pump.news = pump.news, None
+        undelivered, pump.undelivered_error = pump.undelivered_error, None
         token = on_new_wait.set(None)
         try:
             if verb == "offline":
@@ -236,7 +236,7 @@ class Playback:
                 self._do_action(cluster, verb, *arguments)
         finally:
             on_new_wait.reset(token)
-            pump.news = news or pump.news
+            pump.undelivered_error = undelivered or pump.undelivered_error
         self._input_count = len(self._recorder.inputs)
 
     def _do_action(self, cluster: Cluster, verb: str, *recorded: Any, was_down: bool = False) -> None:

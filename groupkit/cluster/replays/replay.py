@@ -17,8 +17,8 @@ from groupkit.cluster.network import run_of
 from groupkit.cluster.protocols import nodes, raft_cluster
 from groupkit.cluster.replays.playback import Playback, add_origin, calls_of, check_repeatable
 from groupkit.runtime.clock import checked_pace
-from groupkit.runtime.diagnostics.pending_errors import unread_violations
-from groupkit.runtime.event_loop.runner import default_pace
+from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations
+from groupkit.runtime.event_loop.defaults import default_pace
 from groupkit.sim.places import Latencies
 from groupkit.sim.world import SAME
 from groupkit.timeline.compare import Difference, difference

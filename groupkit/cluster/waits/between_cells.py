@@ -20,8 +20,9 @@ from groupkit.cluster.waits.changes import changes_of
 from groupkit.cluster.waits.missed_changes import ChangeWait, MissedChangeSearch
 from groupkit.plain import PeerId
 from groupkit.raft.host import RaftHost
-from groupkit.runtime.futures import NOT_YET, PassiveWait
+from groupkit.runtime.futures import PassiveWait
 from groupkit.runtime.notebook import cells
+from groupkit.runtime.subscriptions import NOT_YET
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator

@@ -18,7 +18,8 @@ from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.protocol import LEADER
 from groupkit.raft.types import Cursor, Index
-from groupkit.runtime.futures import NOT_YET, Check, PositionTopic, Topic, Wait
+from groupkit.runtime.futures import Wait
+from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Topic
 
 if TYPE_CHECKING:
     from groupkit.cluster.protocols.nodes import NodeProtocol

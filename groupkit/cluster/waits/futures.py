@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any
 from groupkit.arguments import seconds
 from groupkit.cluster.waits.between_cells import LeaderWait
 from groupkit.cluster.waits.missed_changes import LEADER_OF_CLUSTER, LEADER_OF_PEER, ChangeWait, MissedChangeSearch
-from groupkit.runtime.futures import Wait, current_app, set_timeout
+from groupkit.runtime.apps.context import current_app
+from groupkit.runtime.futures import Wait, set_timeout
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run

@@ -22,8 +22,9 @@ from groupkit.cluster.waits.obstacles import NO_COMMIT, NO_LEADER
 from groupkit.plain import Names, PeerId
 from groupkit.raft.protocol import FOLLOWER, LEADER
 from groupkit.raft.types import Cursor, Index, IndexRange
-from groupkit.runtime.futures import NOT_YET, Check, PositionTopic, Stream, Wait
+from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Conditions
+from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Stream
 from groupkit.runtime.watchers import Latest, Source
 
 if TYPE_CHECKING:
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
 
 ValueT = TypeVar("ValueT", Index, Cursor)
 ELECTION_ATTRIBUTES: Final = ("role", "term", "leader")  # what nodes need so that a cluster can find their leader
-LED: Final = ELECTION_ATTRIBUTES  # TEMPORARY
 
 
 class When(Conditions):

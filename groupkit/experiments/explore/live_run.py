@@ -16,8 +16,9 @@ from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.liveness.goal import Goal
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.printing import silence
-from groupkit.runtime.diagnostics.pending_errors import pending_errors, unread_violations
-from groupkit.runtime.event_loop.runner import default_pace
+from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations
+from groupkit.runtime.diagnostics.pending_errors import pending_errors
+from groupkit.runtime.event_loop.defaults import default_pace
 from groupkit.sim import links
 from groupkit.sim.world import World
 

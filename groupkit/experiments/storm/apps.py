@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.arguments import check_function
 from groupkit.bytecode import global_paths, may_return_none
-from groupkit.cluster.apps import App, AppFailed, first_of, unread_of
+from groupkit.cluster.apps import App, AppFailed, first_error, unread_errors
 from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.can_fail import can_fail
@@ -106,17 +106,17 @@ class Apps:
 
     async def _check_unread(self) -> None:
         """Raises ``CheckFailed`` for an exception of a task that its app does not read, even with more time."""
-        earlier = {raised for app in self._cluster.apps.values() for raised in unread_of(app)}
+        earlier = {raised for app in self._cluster.apps.values() for raised in unread_errors(app)}
         if not earlier:
             return
         await self._cluster.clock.advance(CALM)
         for name, app in self._cluster.apps.items():
-            if any(raised in earlier or not is_excusable(raised.error) for raised in unread_of(app)):
+            if any(raised in earlier or not is_excusable(raised.error) for raised in unread_errors(app)):
                 try:
                     app.stop(strict=True)
                 except AppFailed as failure:
                     lines = f"await c.clock.advance({CALM})\nc.apps[{name!r}].stop(strict=True)"
-                    culprit = culprit_of("app", first_of(failure.__cause__ or failure), lines)
+                    culprit = culprit_of("app", first_error(failure.__cause__ or failure), lines)
                     raise CheckFailed(str(failure), culprit) from failure
 
     async def _check_end(self, check: Callable[[], Any]) -> None:
@@ -130,7 +130,7 @@ class Apps:
         except (WrongSetup, AppFailed, asyncio.CancelledError, KeyboardInterrupt):
             raise
         except BaseException as raised:  # pytest.fail raises no Exception
-            error = first_of(raised)
+            error = first_error(raised)
             asserted = isinstance(error, AssertionError)
             why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
             raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised

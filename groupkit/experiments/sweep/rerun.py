@@ -11,7 +11,7 @@ from groupkit.arguments import is_number, is_whole
 from groupkit.experiments.sweep import SweepWarning, plans
 from groupkit.experiments.sweep.arguments import checked_scenario, python_number
 from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, run_plan, short_text
-from groupkit.runtime.event_loop.runner import reopening
+from groupkit.runtime.event_loop.defaults import rerun_networks
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -59,12 +59,12 @@ def rerun(
     values, attrs = _one_row(row)
     plan = _plan_of(values, plans.get(attrs.get("sweep", "")), scenario)
     networks: list[Any] = []
-    token = reopening.set(networks)  # each network that the run makes is recorded, and adds itself to this list
+    token = rerun_networks.set(networks)  # each network that the run makes is recorded, and adds itself to this list
     try:
         outcomes: list[RunOutcome] = []
         run_plan(plan, outcomes.append)
     finally:
-        reopening.reset(token)
+        rerun_networks.reset(token)
     if not outcomes:
         raise KeyboardInterrupt
     if not networks:

@@ -17,9 +17,11 @@ from typing import Any, NamedTuple
 
 from groupkit.plain import MOST, cut, full_repr
 from groupkit.runtime.diagnostics.pending_errors import pending_errors, raise_first
-from groupkit.runtime.diagnostics.stuck_waits import nothing_left
 from groupkit.runtime.event_loop import pyodide
-from groupkit.runtime.event_loop.runner import BackgroundThread, inside_run, needs_thread, run_here
+from groupkit.runtime.event_loop.background_thread import BackgroundThread
+from groupkit.runtime.event_loop.defaults import run_seed
+from groupkit.runtime.event_loop.planned_callbacks import nothing_left
+from groupkit.runtime.event_loop.runner import needs_thread, run_here
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
 Scenario = Callable[..., Coroutine[Any, Any, dict[Any, Any]]]
@@ -96,7 +98,7 @@ def _run_in_thread(work: Callable[..., bool], report: Callable[[RunOutcome], Non
         except KeyboardInterrupt:
             if thread.stopped:
                 break
-            thread.interrupted()
+            thread.pass_on_interrupt()
         except BaseException:
             thread.stop()
             raise
@@ -168,13 +170,13 @@ def _run_one(
 
     async def main() -> Any:
         if thread is not None:
-            thread.begun()
+            thread.register_task()
         return await scenario(seed, **{name: _copied_parameter(value) for name, value in params.items()})
 
     try:
         with pending_errors() as errors:
             context = copy_context()
-            context.run(inside_run.set, seed)
+            context.run(run_seed.set, seed)
             result = loop.run(main, context)
         raise_first(errors)
     except KeyboardInterrupt:

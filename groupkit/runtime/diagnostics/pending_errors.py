@@ -38,7 +38,6 @@ from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.diagnostics import seed_run
-from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations as unread_violations  # TEMPORARY
 
 # The list of the innermost ``pending_errors()`` block.
 _collected: ContextVar[list[PendingError] | None] = ContextVar("groupkit_pending_errors", default=None)

@@ -24,7 +24,6 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.event_loop.planned_callbacks import may_have_work
-from groupkit.runtime.event_loop.planned_callbacks import nothing_left as nothing_left  # TEMPORARY
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.notebook.cells import waits_of_cell
 

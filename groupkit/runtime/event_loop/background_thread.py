@@ -64,8 +64,6 @@ class BackgroundThread:
                 self._raise_interrupt()
                 self.over(STOP_WITHIN)
 
-    begun, interrupted = register_task, pass_on_interrupt  # TEMPORARY
-
     def _raise_interrupt(self) -> None:
         if not self._over.is_set() and self._thread.ident is not None:
             asyncio_internals.raise_in_thread(self._thread.ident, KeyboardInterrupt)

@@ -18,17 +18,11 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from groupkit.runtime.diagnostics.pending_errors import main_tasks, pending_errors, raise_first
 from groupkit.runtime.event_loop import nesting, pyodide
-from groupkit.runtime.event_loop.background_thread import STOP_WITHIN as STOP_WITHIN  # TEMPORARY
-from groupkit.runtime.event_loop.background_thread import BackgroundThread as BackgroundThread
-from groupkit.runtime.event_loop.defaults import default_pace as default_pace  # TEMPORARY
-from groupkit.runtime.event_loop.defaults import default_seed as default_seed
-from groupkit.runtime.event_loop.defaults import in_script as in_script  # TEMPORARY
-from groupkit.runtime.event_loop.defaults import rerun_networks, run_seed
-from groupkit.runtime.event_loop.sync_waits import run_sync as run_sync  # TEMPORARY
+from groupkit.runtime.event_loop.background_thread import BackgroundThread
+from groupkit.runtime.event_loop.defaults import default_seed, run_seed
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, catch_interrupts
 
 T = TypeVar("T")
-inside_run, reopening = run_seed, rerun_networks  # TEMPORARY
 
 
 def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int | None = None) -> T:

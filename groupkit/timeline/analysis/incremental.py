@@ -48,9 +48,6 @@ class ReaderCache(Generic[ReaderT]):
         return reader
 
 
-Reading = ReaderCache  # TEMPORARY
-
-
 class Seen:
     """A reader for the ``peers`` (and None) and ``roles`` in the rows, and for the highest ``committed`` index."""
 

@@ -162,8 +162,6 @@ class Periods:
         first_sign = STILL_NO_LEADER if start else self._signs.now[GAP]
         self._begin(BAR, GAP, start, *first_sign)
 
-    found = property(lambda self: self.by_number)  # TEMPORARY
-
     def take(self, row: Row) -> None:
         """Applies the next row."""
         kind = row[KIND]
@@ -413,5 +411,3 @@ _HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind o
     "fault": Periods._take_fault,
     "committed": Periods._take_committed,
 }
-History = Periods  # TEMPORARY
-history_of = periods_of  # TEMPORARY

@@ -14,7 +14,7 @@ from time import monotonic as ticks
 import pytest
 
 from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMachine, check, replay, storm
-from groupkit.cluster.client_history import History
+from groupkit.cluster.client_history import OrderedHistory
 from tests.helpers import led, others, virtual
 
 
@@ -141,7 +141,7 @@ def test_a_storm_does_not_hold_if_the_budget_runs_out():
 def test_no_likely_order_changes_a_verdict():
     verdicts = []
     for draw in map(Random, range(1_500)):
-        history = History()
+        history = OrderedHistory()
         for call in draw.sample(range(6), 3):
             command, ret = queueing(draw), draw.choice([None, call, call + 2])
             history.append(

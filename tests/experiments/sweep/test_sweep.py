@@ -15,8 +15,8 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, SweepWarning, sweep
-from groupkit.runtime.event_loop import runner
-from groupkit.runtime.event_loop.runner import BackgroundThread
+from groupkit.runtime.event_loop import background_thread
+from groupkit.runtime.event_loop.background_thread import BackgroundThread
 from tests.experiments.sweep.scenarios import downtime, drawn, sometimes
 
 quiet = functools.partial(sweep, progress=False)
@@ -181,7 +181,7 @@ def test_an_interrupt_ends_a_run_that_never_awaits(monkeypatch):
             ended.set()
 
     interrupt_once(monkeypatch, begun)
-    monkeypatch.setattr(runner, "STOP_WITHIN", 0.05)
+    monkeypatch.setattr(background_thread, "STOP_WITHIN", 0.05)
 
     async def cell():
         with pytest.warns(SweepWarning, match="0 of 3"):

@@ -44,7 +44,7 @@ async def test_the_recording_agrees_with_the_running_cluster(seed: int) -> None:
         getattr(cluster, verb)(*arguments)
         await cluster.clock.advance(0.3)
         lost = [False, *(change.lost for change in majority_changes(cluster.timeline))][-1]
-        assert lost == bool(no_majority(raft_of(cluster).led(), NO_LEADER))
+        assert lost == bool(no_majority(raft_of(cluster).election_hosts(), NO_LEADER))
 
 
 @virtual

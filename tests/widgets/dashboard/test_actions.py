@@ -3,7 +3,7 @@
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, NoOp, Register, StateMachine, run
-from groupkit.cluster.as_python import written
+from groupkit.codegen.source_writer import written
 from groupkit_widgets.dashboard.actions import MACHINES, VERBS, Actions, example_command
 
 

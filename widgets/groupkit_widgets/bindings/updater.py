@@ -18,7 +18,7 @@ import logging
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from groupkit.runtime.futures import outside_apps
+from groupkit.runtime.apps.context import outside_apps
 from groupkit.runtime.notebook.cells import cell_of, current_cell
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.watchers import Source

@@ -12,7 +12,7 @@ from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.protocols import kind_of, recorded
-from groupkit.timeline.sentences import entry_of
+from groupkit.timeline.short_texts import term_and_text
 from groupkit_widgets.dashboard.actions import MACHINES, name_of
 
 ENTRIES_SHOWN = 5  # of the entries or commands in one message
@@ -47,7 +47,7 @@ def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[st
         return []
     content = getattr(payload, field)
     if payload.kind == "forward":
-        return [f"carries {text}" for _, text in map(entry_of, content)]
+        return [f"carries {text}" for _, text in map(term_and_text, content)]
     # A recorded message has only the indexes of its entries. The rest is in the sender's log as it was at that time.
     lines = dict.fromkeys(list(content)[: ENTRIES_SHOWN + 1], "")  # by index
     for row in reversed(recorder.rows):
@@ -57,7 +57,7 @@ def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[st
             case (time, "log", peer, first_index, entries, _, _) if peer == src and time <= sent:
                 for index, entry in enumerate(entries, start=first_index):
                     if lines.get(index) == "":
-                        term, text = entry_of(entry)
+                        term, text = term_and_text(entry)
                         lines[index] = f"index {index}: {text}, of term {term}"
     return [lines.get(index) or f"index {index}" for index in content]
 

@@ -8,7 +8,8 @@ from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.pictures import still
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.recording import rules_note
-from groupkit.timeline.sentences import counted, value_text
+from groupkit.timeline.sentences import counted
+from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
     from groupkit import Network

@@ -25,8 +25,8 @@ from groupkit.cluster.network import run_of
 from groupkit.cluster.waits.obstacles import NO_LEADER, not_yet_followed, why_no_progress
 from groupkit.sim.faults import repairs
 from groupkit.sim.places import Latencies
-from groupkit.timeline.analysis.incremental import Reading
-from groupkit.timeline.analysis.periods import History, history_of
+from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.periods import Periods, periods_of
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.analysis.timers import newest_timers_from, with_timers
 from groupkit.timeline.pictures.feed import FeedWriter
@@ -56,7 +56,9 @@ FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle")  
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
-_BASES = Reading(lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)))
+_BASES = ReaderCache(
+    lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta))
+)
 
 _row_time, _row_kind = itemgetter(0), itemgetter(1)  # of (time, kind, peer, ...)
 _sent_number, _sent_time = itemgetter(0), itemgetter(1)  # of (number, sent, arrival, source, destination, message)
@@ -77,7 +79,7 @@ class FrameWriter:
         self._with_messages = messages
         self._broken = False  # whether ``recover`` has anything to do
         self._row_mark = self._message_mark = self._input_mark = self._finding_mark = 0
-        self._history = History()  # what was found in the run when the last frame was made
+        self._history = Periods()  # what was found in the run when the last frame was made
         self._peers: set[str] = set()  # of the last full frame
         self._row_writer = RowWriter(RunState(()))
         self._in_flight: dict[int, float] = {}  # number -> arrival, of messages whose fate may still have to be sent
@@ -96,7 +98,7 @@ class FrameWriter:
         self._row_mark = recorder.count
         self._broken = _is_broken(network)
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
-        self._finding_mark = len(history_of(recorder).changes)
+        self._finding_mark = len(periods_of(recorder).changes)
         self._live_values, self._in_flight, self._duplicates = {}, {}, set()
         self._feed = FeedWriter({name: dict(peer.values) for name, peer in base.peers.items() if peer.values})
         since = _row_time(kept[0]) if kept else view["now"]
@@ -128,7 +130,7 @@ class FrameWriter:
         """
         view, recorder = network.view(wires=False), network.recorder
         self._row_mark, rows = recorder.since(self._row_mark)
-        must_start_again = view["peers"].keys() != self._peers or history_of(recorder) is not self._history
+        must_start_again = view["peers"].keys() != self._peers or periods_of(recorder) is not self._history
         if len(rows) > ROWS_AT_ONCE or must_start_again:
             return self.full(network)
         if self._row_mark % ROWS_AT_START < len(rows):  # now and then, so that the next full frame has little to read
@@ -148,8 +150,6 @@ class FrameWriter:
         """Notes that ``frame`` was sent. The next ``delta`` compares its time and flags with those of this frame."""
         self._last_time, self._last_flags = frame["t"], _flags_of(frame)
 
-    sent = mark_sent  # TEMPORARY
-
     def _newest_messages(self, network: Network) -> list[Sent]:
         """Returns the last messages, and earlier ones that are still on their way: a delay may be long."""
         sent = network.recorder.sent if self._with_messages else []
@@ -166,7 +166,7 @@ class FrameWriter:
         recorder, pace, obstacle = network.recorder, view["pace"], why_no_progress(network)
         inputs = recorder.inputs[self._input_mark :]
         self._input_mark = len(recorder.inputs)
-        history = self._history = history_of(recorder)
+        history = self._history = periods_of(recorder)
         changed_findings = dict.fromkeys(history.changes[self._finding_mark :])
         self._finding_mark = len(history.changes)
         says = self._feed.sentences(rows, inputs, sentences) if self._with_feed else []
@@ -184,7 +184,7 @@ class FrameWriter:
             "obstacle": obstacle,
             "elected": bool(not_yet_followed(network)),
             "rows": [*self._row_writer.as_json(rows), *self._live_rows(view)],
-            "found": [history.found[number].as_json(number) for number in changed_findings],
+            "found": [history.by_number[number].as_json(number) for number in changed_findings],
             "msgs": self._new_messages(recorder, sent, view["now"], pace) if self._with_messages else [],
             "late": self._delays(rows) if self._with_messages else [],
             "fates": self._fates(recorder, view["now"]),

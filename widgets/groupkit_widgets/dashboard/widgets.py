@@ -8,8 +8,6 @@ from typing import ClassVar
 from groupkit import Network
 from groupkit_widgets.dashboard.live_widget import LiveWidget
 
-Live = LiveWidget  # TEMPORARY
-
 
 class Topology(LiveWidget):
     """The ring of peers with their links and messages.

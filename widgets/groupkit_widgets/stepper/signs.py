@@ -7,7 +7,7 @@ from typing import Any, NamedTuple, TypeGuard
 
 from groupkit.experiments.explore.manual.position import Position
 from groupkit.experiments.explore.models.raft import RaftModel
-from groupkit.timeline.sentences import entry_of
+from groupkit.timeline.short_texts import term_and_text
 
 
 class PeerSigns(NamedTuple):
@@ -24,7 +24,7 @@ def signs(position: Position, peer: str) -> PeerSigns:
     """Returns what is drawn of a peer. An attribute becomes a sign if it has the name and shape that it has in Raft."""
     if peer in position.judge.space.down:
         return PeerSigns("down")
-    model, state = position.judge.space.model, position.own(peer)
+    model, state = position.judge.space.model, position.local_state(peer)
     node, values = model.view(state), model.attributes(state)
     role, term, log, committed = (getattr(node, name, None) for name in ("role", "term", "log", "committed"))
     with_sign: dict[str, Any] = {}
@@ -33,7 +33,7 @@ def signs(position: Position, peer: str) -> PeerSigns:
     if _is_count(term):
         with_sign["term"] = term
     if type(log) is list and all(map(_is_entry, log)) and (log or "term" in with_sign):
-        with_sign["log"] = [entry_of(entry) for entry in log]
+        with_sign["log"] = [term_and_text(entry) for entry in log]
         if _is_count(committed) and committed <= len(log):
             with_sign["committed"] = committed
     if isinstance(model, RaftModel):  # its other attributes are names of peers

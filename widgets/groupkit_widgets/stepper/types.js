@@ -1,4 +1,4 @@
-// What `stepper_view.py` sends. A `step` is the sentence that `take` accepts.
+// What `view.py` sends. A `step` is the sentence that `take` accepts.
 
 /**
  * @typedef {{label: string, step: string}} Fault

@@ -8,7 +8,7 @@ from typing import Any, Final
 from groupkit.cluster.invariants import name_of
 from groupkit.experiments.explore.manual.effects import effects
 from groupkit.experiments.explore.manual.position import Board, Position
-from groupkit.experiments.explore.models.model import Action, Model
+from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.notes import overtaken
 from groupkit_widgets.stepper.diagram import Diagram, term_class, token
 from groupkit_widgets.stepper.signs import PeerSigns, signs
@@ -106,7 +106,7 @@ def _button(step: str, action: Action) -> Data:
     return {"label": FAULT_LABELS[action.kind] + (f", draws {action.drawn}" if action.draws else ""), "step": step}
 
 
-def _events(model: Model, now: Position) -> list[Data]:
+def _events(model: ProtocolModel, now: Position) -> list[Data]:
     """Returns the events that can happen next, and then the messages and timers that have to wait, with the reason."""
     faults: dict[Action, list[Data]] = {}  # the delivery of a message -> its buttons "lose" and "twice"
     for text, action in now.choices.items():

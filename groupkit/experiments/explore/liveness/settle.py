@@ -37,9 +37,7 @@ from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.liveness.goal import Goal
-from groupkit.experiments.explore.liveness.timed import AHEAD, TimedRun, Trap, way_back
-from groupkit.experiments.explore.liveness.timed import FailedLater as FailedLater
-from groupkit.experiments.explore.liveness.timed import TooManyStates as TooManyStates
+from groupkit.experiments.explore.liveness.timed import AHEAD, FailedLater, TimedRun, TooManyStates, Trap, way_back
 from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
 

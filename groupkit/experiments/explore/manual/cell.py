@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from groupkit.cluster.as_python import written
 from groupkit.codegen.preamble import Preamble
+from groupkit.codegen.source_writer import written
 from groupkit.experiments.explore.manual.position import Board
 from groupkit.experiments.explore.models.model import Limits, Wanted
 from groupkit.experiments.explore.search import Subject

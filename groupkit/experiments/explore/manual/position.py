@@ -6,11 +6,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count, product
 from typing import Final, NamedTuple
 
-from groupkit.cluster.invariants import fallen, name_of
+from groupkit.cluster.invariants import name_of, why_violated
 from groupkit.experiments.explore.invariants import Invariants
 from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.liveness.goal import Goal
-from groupkit.experiments.explore.liveness.settle import Calm, Ending, FailedLater, TooManyStates
+from groupkit.experiments.explore.liveness.settle import Calm, Ending
+from groupkit.experiments.explore.liveness.timed import FailedLater, TooManyStates
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.space import HandlerFailed, Left, State
@@ -44,9 +45,6 @@ class Position(NamedTuple):
     def local_state(self, peer: str) -> int:
         """Returns the number of the local state of a peer that is alive."""
         return self.judge.space.locals(self.state)[peer]
-
-    def own(self, peer: str) -> int:  # TEMPORARY
-        return self.local_state(peer)  # TEMPORARY
 
 
 class Board:
@@ -120,7 +118,7 @@ class Board:
         verdicts = []
         for invariant, (_, memory) in zip(self._each, position.verdicts):
             if invariant.of_history:
-                verdicts.append((fallen(invariant.of_history[0], nodes, {"history": extra["history"]}), 0))
+                verdicts.append((why_violated(invariant.of_history[0], nodes, {"history": extra["history"]}), 0))
             else:
                 verdicts.append(invariant.broken(nodes, extra, memory))
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]

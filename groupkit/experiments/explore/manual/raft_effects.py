@@ -8,7 +8,8 @@ from groupkit.experiments.explore.manual.position import Effect, Position
 from groupkit.experiments.explore.models.model import Action, ProtocolModel, StepOutcome, Wanted
 from groupkit.plain import opened
 from groupkit.raft.protocol import LEADER, Raft
-from groupkit.timeline.sentences import command_text, reason_text, sentence, some
+from groupkit.timeline.sentences import first_few, reason_text, sentence
+from groupkit.timeline.short_texts import command_text
 
 
 def raft_effects(model: ProtocolModel, way: Sequence[Position], outcome: StepOutcome) -> Iterator[Effect]:
@@ -49,7 +50,7 @@ def _state_changes(old: Raft, new: Raft) -> Iterator[str]:
     ):
         if entries:
             commands = [opened(command) for _, command, _ in entries]
-            yield f"{peer} " + text.format(some(commands, text=command_text))
+            yield f"{peer} " + text.format(first_few(commands, text=command_text))
 
 
 def _lost_requests(model: ProtocolModel, action: Action, old: Raft, outcome: StepOutcome) -> Iterator[Effect]:

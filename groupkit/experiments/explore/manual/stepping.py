@@ -19,7 +19,7 @@ from typing import Any, Final
 
 from groupkit.arguments import check_switch, whole
 from groupkit.arguments import seconds as checked_seconds
-from groupkit.cluster.invariants import ReadOnly
+from groupkit.cluster.protocols.node_views import ReadOnly
 from groupkit.experiments.explore.arguments import check_down, checked_limits, checked_subject, model_of
 from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.live_run import STEP, run_live

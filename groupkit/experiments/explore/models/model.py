@@ -228,9 +228,6 @@ class ProtocolModel(Protocol):
         """Lets ``action`` happen in a live cluster. ``message`` is the number that its message has there."""
 
 
-Model = ProtocolModel  # TEMPORARY
-
-
 class Numbers:
     """Gives equal keys the same number. ``values`` holds what belongs to each number."""
 

@@ -14,8 +14,9 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.check import Operation
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.invariants import ReadOnly, UnderWay
+from groupkit.cluster.invariants import UnderWay
 from groupkit.cluster.network import raft_of, run_of
+from groupkit.cluster.protocols.node_views import ReadOnly
 from groupkit.experiments.explore.live_run import STEP, pass_message
 from groupkit.experiments.explore.models.copies import content
 from groupkit.experiments.explore.models.model import (
@@ -256,6 +257,6 @@ class RaftModel(ProtocolModel):
         else:
             self._happen(host.node, action)
             host.settle()
-        for other in raft_of(cluster).led():
+        for other in raft_of(cluster).election_hosts():
             if other.ending:
                 other.end_moment()

@@ -1,0 +1,36 @@
+"""Each module of 0.4.0 can still be imported, and has the public names that it defined then."""
+
+import json
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from groupkit import old_pickles
+
+# module -> {name that it defined: the public package that offers this name}
+MODULES = json.loads((Path(__file__).parents[1] / "data" / "0.4.0" / "modules.json").read_text(encoding="utf-8"))
+
+
+def test_each_old_module_has_its_public_names():
+    assert len(MODULES) > 250
+    for path, names in MODULES.items():
+        module = import_module(path)
+        for name, package in names.items():
+            assert getattr(module, name) is getattr(import_module(package), name), f"{path}.{name}"
+
+
+def test_each_moved_module_is_gone_and_has_successors():
+    for path in [*old_pickles.RENAMED, *old_pickles.SPLIT]:
+        assert import_module(path).__loader__ is old_pickles.MovedModules, path
+
+
+def test_a_star_import_from_an_old_path():
+    names = {}
+    exec("from groupkit.runtime.loop import *", names)
+    assert {"run", "run_sync"} <= set(names)
+
+
+def test_a_module_that_never_existed_is_not_found():
+    with pytest.raises(ModuleNotFoundError):
+        import_module("groupkit.cluster.wen")
