@@ -1,4 +1,4 @@
-"""``groupkit.textbook.Raft`` is short, and works. ``tests/trust`` and ``tests/experiments`` search it for mistakes."""
+"""``groupkit.textbook.Raft`` is short, and works. ``tests/experiments`` searches it for mistakes."""
 
 import pytest
 
