@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import logging
 import multiprocessing
 import os
 import signal
 import sys
 import threading
+import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, ProcessPoolExecutor
 from contextlib import contextmanager
@@ -95,8 +97,16 @@ def _interrupt(function: Callable[..., Any] | None, signal_number: int, frame: F
     """Handles Ctrl-C in a worker: ends ``function`` if it runs. A worker that waits for a task ignores the signal."""
     while function is not None and frame is not None:
         if frame.f_code is function.__code__:
+            _silence_asyncio()
             raise KeyboardInterrupt
         frame = frame.f_back
+
+
+def _silence_asyncio() -> None:
+    """Hides the complaints about an event loop, a task or a coroutine that an interrupt has left half made."""
+    logging.getLogger("asyncio").disabled = True
+    sys.unraisablehook = lambda unraisable: None
+    warnings.filterwarnings("ignore", "coroutine .* was never awaited")
 
 
 def _end_with_parent() -> None:

@@ -98,7 +98,10 @@ def check_repeatable(calls: Iterable[Call]) -> None:
                 f"the recording has an input {call.verb!r} that this groupkit does not know: use the one that wrote it"
             )
         if call.verb in ("drop", "at") and call.action.verb == "drop":
-            raise ValueError("this run had a drop rule: its predicate is code, which a recording does not hold")
+            raise ValueError(
+                "this run had a drop rule: its predicate is code, which a recording does not hold. Run its cells "
+                "again, or leave the rule out with fork(timeline, without=...)"
+            )
 
 
 def add_origin(recorder: Recorder, sentence: str) -> None:

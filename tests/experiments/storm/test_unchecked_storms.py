@@ -62,6 +62,7 @@ def verified(nodes: Any) -> None:
         ({"requests": None}, "no request was answered: give requests"),
         ({"invariants": [no_return]}, "no_return cannot fail"),
         ({"invariants": ()}, "no invariant was checked"),
+        ({"faults": ["full disk", "isolated leader"]}, "this storm had no faults: 'isolated leader', 'full disk'"),
     ],
 )
 def test_a_storm_that_checks_too_little_warns(given: dict[str, Any], text: str) -> None:

@@ -70,6 +70,15 @@ def test_a_page_gets_everything_once_and_then_what_is_new():
     asyncio.run(main())
 
 
+def test_a_click_that_cannot_reach_the_event_loop_gets_an_error_on_its_page():
+    async def main():
+        return wired()
+
+    _cluster, _, wire = asyncio.run(main())  # its loop is closed now
+    wire.ask(do="pause", id=7)
+    assert [(sent["k"], sent["id"], sent["page"]) for sent in wire.sent] == [("error", 7, "p")]
+
+
 def test_a_click_is_done_on_the_groups_loop_whatever_thread_it_comes_on():
     async def main():
         cluster, _, wire = wired()

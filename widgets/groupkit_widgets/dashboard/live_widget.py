@@ -371,7 +371,7 @@ def _post_to_loop(widget: LiveWidget, content: dict[str, Any], buffers: Any) -> 
     try:
         network.post(widget._receive, content)
     except RuntimeError as error:
-        widget.send({"k": "error", "id": content.get("id"), "text": str(error)})
+        widget.send({"k": "error", "text": str(error), "id": content.get("id"), "page": _page_id(content)})
 
 
 def _title_of(cluster: Network) -> str:
