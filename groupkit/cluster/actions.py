@@ -9,7 +9,8 @@ Replays, storms and the dashboard use them. An action is a verb with its argumen
 - ``("link", a, b, "loss", 0.3)``, and all fault verbs, such as ``("kill", peer)``.
 
 A submission, a request and a change of the voters may end with their timeout.
-In a fault, ``LEADER`` stands for the leader of that moment, if there is one, and ``EVERYBODY`` for each peer.
+As the first argument of a fault, ``LEADER`` stands for the leader of that moment, if there is one, and ``EVERYBODY``
+for each peer.
 """
 
 from __future__ import annotations

@@ -673,7 +673,7 @@ class Network(HelpfulHandle):
 
     async def __aexit__(self, *error: object) -> None:
         if any(error):  # a pending error must not replace the one that ends the block
-            self._pump.forget_interrupts()
+            self._pump.forget_errors()
         await self.close()
 
     def _where(self, name: str) -> str:

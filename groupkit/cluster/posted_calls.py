@@ -51,4 +51,4 @@ def _report(pump: Pump, name: str, error: BaseException) -> None:
     """Log the error below the cell that made the network, since a click belongs to no cell. A script fails."""
     pump.context.copy().run(_log.error, "post(%s) has failed", name, exc_info=error)
     if in_script() and not pump.closed:
-        pump.interrupt(error)
+        pump.raise_in_waiters(error)

@@ -54,7 +54,7 @@ class Preamble:
             self._add_value(value)
         if self.names.difference(*self._imports.values()):  # these may come from a ``from module import *``
             self._add_global("__main__", "*")
-        modules = sorted({path.partition(".")[0] for path in self._writer.paths})
+        modules = sorted({path.partition(".")[0] for path in self._writer.dotted_names})
         self._aliases = {module: self._free_name(module) for module in modules}
         self._texts |= {key: self.adapted(self._texts[key]) for key in self._variables}
 
@@ -77,7 +77,7 @@ class Preamble:
 
         def renamed(match: re.Match[str]) -> str:
             module, _, rest = match[0].partition(".")
-            return f"{self._aliases[module]}.{rest}" if match[0] in self._writer.paths else match[0]
+            return f"{self._aliases[module]}.{rest}" if match[0] in self._writer.dotted_names else match[0]
 
         return re.sub(rf"{STRING}|(?<![\w.])\w+\.\w+", renamed, line)
 

@@ -45,7 +45,7 @@ class SourceWriter:
         self._placeholder = placeholder
         self._inside: set[int] = set()  # ids of the values that are being written
         self.definitions: list[Any] = []  # the classes and functions that the source names
-        self.paths: set[str] = set()  # its names that begin with a module, such as "datetime.date"
+        self.dotted_names: set[str] = set()  # its names that begin with a module, such as "datetime.date"
         self.unwritten: list[Any] = []  # the values for which it has the placeholder
 
     def write(self, value: Any) -> str:
@@ -93,12 +93,12 @@ class SourceWriter:
         elif _is_standard(definition) and definition.__module__ != "builtins" and definition is not partial:
             module = package_of(definition)  # pathlib, and not pathlib._local
             if getattr(sys.modules[module], name, None) is definition:
-                return self._path(f"{module}.{name}")
+                return self._dotted_name(f"{module}.{name}")
         self.definitions.append(definition)
         return name
 
-    def _path(self, path: str) -> str:
-        self.paths.add(path)
+    def _dotted_name(self, path: str) -> str:
+        self.dotted_names.add(path)
         return path
 
     def _call(self, kind: type, arguments: Arguments) -> str:
@@ -126,16 +126,16 @@ class SourceWriter:
         if dtype is None or dtype.kind not in "biufcUS" or dtype.char in "gG":  # Python has no such values
             return self._give_up(value)
         if type(value).__name__ == "ndarray":
-            return f"{self._path('numpy.array')}({self.write(value.tolist())}, dtype='{dtype}')"
+            return f"{self._dotted_name('numpy.array')}({self.write(value.tolist())}, dtype='{dtype}')"
         if value.shape:
             return self._give_up(value)
-        return f"{self._path(f'numpy.{type(value).__name__}')}({self.write(value.item())})"
+        return f"{self._dotted_name(f'numpy.{type(value).__name__}')}({self.write(value.item())})"
 
     def _standard_object(self, value: Any) -> str:
         """Returns the source of an object whose class belongs to the standard library."""
         kind = type(value)
         if value is datetime.UTC:
-            return self._path("datetime.timezone") + ".utc"
+            return self._dotted_name("datetime.timezone") + ".utc"
         if kind is datetime.timezone:
             return self._call(kind, _positional(*value.__getinitargs__()))
         if kind in (datetime.datetime, datetime.time) and value.tzinfo is not None:

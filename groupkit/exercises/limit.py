@@ -68,7 +68,7 @@ class Limit:
             return
         if awaited := self._awaited():
             self.why = f"the run waited for {awaited}, but no message is on its way, and no timer is set"
-            pump.interrupt(AssertionError(self.why))
+            pump.raise_in_waiters(AssertionError(self.why))
         # Not at once: ``clock.step()`` would run these alarms without end, in search of an event.
         asyncio.get_running_loop().call_soon(lambda: self.watch(self._pump))
 

@@ -250,7 +250,7 @@ class Trial:
                 setattr(link, name, probability)
 
     def stop_clocks(self, *peers: Any) -> None:
-        """Stops the clocks of these peers, so that none of their timers runs out. They still answer messages."""
+        """Makes the clocks of these peers 1000 times slower, so that their timers wait. They still answer messages."""
         for peer in peers:
             self.cluster.drift(peer, STOPPED_RATE)
 

@@ -17,7 +17,7 @@ from typing import Any, Final
 from groupkit.nodes.node import Node
 from groupkit.plain import PLAIN, plain_copy
 from groupkit.plain.copies import is_immutable
-from groupkit.plain.sameness import is_copy, same_value
+from groupkit.plain.sameness import certainly_same, same_value
 from groupkit.plain.states import States
 
 PICKLE: Final = "(pickle)"
@@ -56,9 +56,9 @@ class Durable:
             if flat is not None:
                 self._flat[name] = flat
                 return flat
-        if type(old) is list and type(value) is list and is_copy(old, value[: len(old)]):
+        if type(old) is list and type(value) is list and certainly_same(old, value[: len(old)]):
             copy = old + plain_copy(value[len(old) :])
-        elif is_copy(old, value):
+        elif certainly_same(old, value):
             return old
         else:
             copy = plain_copy(value)

@@ -2,7 +2,8 @@
 
 Neither ``==`` nor ``repr`` is strict enough. ``==`` ignores a ``field(compare=False)`` and the order of a dict, and
 takes 1 for True; ``repr`` ignores a ``field(repr=False)``. So two values are the same if they have the same
-``exact_text``, which leaves nothing out. Replicas, ``explore`` and the checker have looser equalities of their own.
+``exact_text``, which leaves out no part of a value. Only the class of a ``PeerId`` or of a number of numpy does not
+count. Replicas, ``explore`` and the checker have looser equalities of their own.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ def same_value(first: Any, second: Any, owner: Any = None) -> bool:
     return exact_text(first, owner) == exact_text(second, owner)
 
 
-def is_copy(first: Any, second: Any) -> bool:
+def certainly_same(first: Any, second: Any) -> bool:
     """Whether two values are certainly the same, with the same types throughout. It is quick for long plain data.
 
     The answer may be False for the same values, such as two sets that were filled in different orders.

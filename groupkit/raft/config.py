@@ -12,7 +12,7 @@ from groupkit.plain import PeerId
 from groupkit.raft.types import Quorum
 from groupkit.warning_types import ConfigWarning
 
-MILLISECONDS: Final = 100  # an election timeout from this many seconds on was probably meant in milliseconds
+SUSPICIOUS_TIMEOUT: Final = 100  # seconds; from here on, an election timeout was probably meant in milliseconds
 
 
 @dataclass(frozen=True)
@@ -35,13 +35,15 @@ class ConsensusConfig:
     election_timeout_jitter : float, default 0.5
         Each wait for a leader is up to this much longer, at random.
     bootstrap_delay : float, default 3.0
-        How long a new peer waits before it can start an election.
+        How long a new peer waits before it can start an election. A ``Cluster`` turns the default, 3.0, into 0.
     forward_timeout : float, default 2.0
         How long a peer waits for an answer before it forwards a command again.
     query_timeout : float, default 2.0
         How long a peer waits for an answer before it sends a strong query again.
     quorum : Quorum or str, optional
         Whose majority counts. By default ``Quorum.MEMBERS`` if ``voters`` are given, and otherwise ``Quorum.BONDED``.
+        A ``Cluster`` replaces that default by its own ``quorum``. ``dataclasses.replace`` passes the default on as if
+        you had named it, so write ``replace(config, quorum=None, ...)``.
     voters : sequence of str, optional
         The names of the voters. A peer that is not among them is an observer.
     snapshot_every : int, optional
@@ -82,7 +84,8 @@ class ConsensusConfig:
                 f"({self.heartbeat_interval} s), or followers give up on a healthy leader: "
                 "raise the one or lower the other"
             )
-        if self.quorum is None and self.election_timeout >= MILLISECONDS:
+        # The copies that groupkit makes always have a quorum, so only the user's own call warns.
+        if self.quorum is None and self.election_timeout >= SUSPICIOUS_TIMEOUT:
             warnings.warn(
                 f"election_timeout={self.election_timeout:g} is in seconds; for milliseconds write "
                 f"{self.election_timeout / 1000:g}",

@@ -15,7 +15,7 @@ Changes = Sequence[tuple[int, Sequence[Entry]]]  # of the log: entries, and the 
 Known = tuple[int, int, int]  # (serial number, index, term) of a client's last command
 Runs = tuple[tuple[int, int], ...]  # the terms of a log: (index of the last entry with that term, term), ascending
 NO_VOTERS: Final = Voters(Names(), Names())  # under bonded quorum
-SLICE: Final = 1024  # entries in one message at most: a peer that is far behind catches up in visible steps
+MOST_ENTRIES: Final = 1024  # in one message: a peer that is far behind catches up in visible steps
 
 
 class Log:
@@ -49,7 +49,7 @@ class Log:
     def slice(self, first: int) -> tuple[Entry, ...]:
         """Returns the entries from index ``first`` on, as many as fit into one message."""
         start = first - self.base - 1
-        return tuple(self.entries[start : start + SLICE])
+        return tuple(self.entries[start : start + MOST_ENTRIES])
 
     def extend(self, entries: Sequence[Entry]) -> None:
         """Put ``entries`` behind the last one."""

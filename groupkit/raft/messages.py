@@ -99,7 +99,7 @@ class Append(Frequent):
     """AppendEntries (Raft 5.3): ``entries`` follow the one at ``prev_index``. Without entries it is a heartbeat.
 
     ``round`` counts the leader's rounds of heartbeats. The reply repeats it, which confirms reads (diss. 6.4).
-    ``new_voters``: a set of voters is among the entries, so that receivers need not search them all.
+    ``new_voters``: a set of voters may be among the entries. If it is false, receivers need not search them.
     """
 
     kind = "append"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from groupkit.plain import BLANK
 from groupkit.raft.config import ALL_RULES
-from groupkit.raft.log import SLICE
+from groupkit.raft.log import MOST_ENTRIES
 from groupkit.raft.messages import Append, AppendReply, Commit, Message
 from groupkit.raft.protocol import CONTACT, FOLLOWER, LEADER, LOG
 from tests.raft.nodes import Nodes, fill, terms
@@ -196,11 +196,11 @@ def test_5_3_fast_walk_back_over_a_short_log_is_one_question() -> None:
 def test_5_3_a_long_log_travels_in_slices() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
-    nodes.propose("a", *range(2 * SLICE + 10))
+    nodes.propose("a", *range(2 * MOST_ENTRIES + 10))
     nodes.settle()
     sizes = [len(m.entries) for s, d, m in nodes.sent if m.kind == "append" and d == "b" and m.entries]  # type: ignore[attr-defined]
-    assert sizes == [SLICE, SLICE, 10]
-    assert [n.commit for n in nodes.values()] == [2 * SLICE + 10] * 3
+    assert sizes == [MOST_ENTRIES, MOST_ENTRIES, 10]
+    assert [n.commit for n in nodes.values()] == [2 * MOST_ENTRIES + 10] * 3
 
 
 def test_5_3_one_append_is_in_flight_and_the_next_takes_all_that_came_meanwhile() -> None:

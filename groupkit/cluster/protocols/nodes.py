@@ -172,7 +172,7 @@ class NodeProtocol:
         for number in self._shared.held_by(host.id):
             self._shared.finish(number, "failed", failure)
         faults.kill(self._run.world, host.id, ("handler_failed", handler, raised))
-        self._run.pump.interrupt(failure)
+        self._run.pump.raise_in_waiters(failure)
 
     # -- for conditions, futures and tables
 

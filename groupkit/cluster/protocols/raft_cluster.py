@@ -239,7 +239,7 @@ def _checked_config(config: Any, quorum: Quorum, names: list[str], voters: list[
 def _with_defaults(
     config: ConsensusConfig, quorum_named: bool, quorum: Quorum, names: tuple[str, ...], voters: tuple[str, ...]
 ) -> ConsensusConfig:
-    """Returns ``config`` with its quorum, its voters, and no bootstrap delay unless one was set."""
+    """Returns ``config`` with its quorum, its voters, and with 0 in place of the default bootstrap delay."""
     if quorum_named and config.bonded:
         quorum = Quorum.BONDED
     delay = 0.0 if config.bootstrap_delay == ConsensusConfig.bootstrap_delay else config.bootstrap_delay

@@ -137,7 +137,7 @@ def fork(
         start = min(0.0 if settings else timeline.end, left_out.first)
     calls = [call for place, call in enumerate(recorded) if place not in left_out.places]
     check_repeatable(calls)
-    # A fault that ``at`` has planned is left out together with its planning, which moves the numbers of later messages.
+    # A fault from ``network.at`` is left out together with that call, which moves the numbers of later messages.
     same_past = not settings and all(recorded[place].time >= start - SAME for place in left_out.places)
 
     cluster = rebuild_cluster(timeline, machine, node, invariants, pace, **settings)

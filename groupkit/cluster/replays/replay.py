@@ -161,7 +161,7 @@ def rebuild_cluster(
 def forget_known_errors(cluster: Cluster) -> None:
     """Discard the violations and failed handlers so far. The recorded run has reported them already."""
     run = run_of(cluster)
-    run.pump.forget_interrupts()
+    run.pump.forget_errors()
     unread_violations.read(run.violations)
 
 

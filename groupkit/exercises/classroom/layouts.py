@@ -29,6 +29,10 @@ LAYOUTS: Final = {
     "folders": "a folder for each student",
     "files": "a file for each student",
 }
+# The name that each platform gives to a student's file or folder. The first platform that matches is taken. A pattern
+# needs the groups ``student`` and ``id``; only Blackboard has its own function. Examples, in this order:
+#   Ann Lee_4711_assignsubmission_file_     Lab 1_alee_attempt_2026-01-31-12-00-00_vote.py
+#   Lee_Ann_alee_4711                       leeann_4711_815_vote.py
 PATTERNS: Final = {
     "moodle": r"(?P<student>.+?)(_(?P<id>\d+))?_assignsubmission_[a-z]+_?(?P<file>.*)",
     "blackboard": r"(?P<id>.+?_.+?)_[^\W\d_]+_(?P<time>\d{4}(-\d\d){5})(_(?P<file>.+)|\.txt)",

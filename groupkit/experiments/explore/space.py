@@ -27,6 +27,8 @@ and two additions in every state that has these components, and no handler runs.
 The lowest 30 bits are *noise*, which the example leaves out. Each component of a peer adds a hash of its number there,
 since a ``set`` is slow if its numbers end alike.
 
+A handler may call ``self.random``; that is a *draw*. Its event then has one reaction for each result of its draws.
+
 What must always hold
 ---------------------
 - Equal states are equal numbers. So a peer's component is added and removed only with ``_encode``, which has its noise.
@@ -137,7 +139,8 @@ class Side:
         self.shift = NOISE + 2 * WIDTH * place  # of the outbox; the local state follows
         self.outboxes = Numbers()
         self.deliveries: dict[int, tuple[Delivery, ...]] = {}  # by the number of the outbox
-        # By the number of the local state. Their ``change`` is 0 or 1, and is multiplied by ``EventPlan.timer``.
+        # By the number of the local state. Their ``change`` is a *cost*: 1 if the timer counts towards the limit,
+        # else 0. It is multiplied by ``EventPlan.timer``.
         self.timers: dict[int, list[Option]] = {}
         self.bits = Numbers()  # the sleep bit of each delivery to this peer
         all_bits, own_bits = (1 << SLEEP_BITS * peers) - 1, ((1 << SLEEP_BITS) - 1) << SLEEP_BITS * place
@@ -315,7 +318,8 @@ class Space:
     def expand(self, states: Iterable[State], first: int, tree: Tree, any_order: bool) -> None:
         """Adds the new states that follow ``states`` to ``tree``. Raises ``HandlerFailed``.
 
-        ``first`` is the place of the first of ``states`` in the tree. A negative state is skipped.
+        ``first`` is the place of the first of ``states`` in the tree. A state of -1 is skipped: the search
+        puts that in place of a state that it has seen before with the same memory of the invariants.
 
         ``any_order`` says that two events at different peers lead to the same state in either order. Take a delivery to
         ``a``, and an event at ``b`` that is tried after it. In the state after that event, the delivery *sleeps*: it is

@@ -136,7 +136,8 @@ class AppTimers:
 
     def _add_timer(self, when: float, callback: Any, arguments: tuple[Any, ...], context: Context | None) -> Timer:
         timer = Timer(self, when, partial(callback, *arguments), copy_context() if context is None else context)
-        if when < math.inf:  # also after the end: a limiter that peers share sets its next timer then
+        # Also after the app has ended: a rate limiter that several peers share may set its next timer from here.
+        if when < math.inf:
             self.pending[id(timer)] = timer
             self._set_alarm(timer)
         return timer

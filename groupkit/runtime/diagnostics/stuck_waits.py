@@ -30,8 +30,8 @@ from groupkit.runtime.notebook.cells import waits_of_cell
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
-CHECK_EVERY: Final = 0.25  # seconds of wall time
-CHECKS_BEFORE_HINT: Final = 8  # about two seconds, longer than a menu of the dashboard holds the time
+CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``pump.LONGEST_SLEEP``
+CHECKS_BEFORE_HINT: Final = 8  # of any hint: about two seconds, longer than a menu of the dashboard holds the time
 SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
 SETTLED_WITH_APPS: Final = 3600.0  # an app may still repair a fault, so a script waits much longer for that
 _log = logging.getLogger("groupkit")

@@ -65,7 +65,7 @@ class Band(NamedTuple):
 
 
 class Election(NamedTuple):
-    """One candidacy, or with ``pre`` one pre-vote. ``why`` it began.
+    """One candidacy, or with ``pre`` one pre-vote. ``reason`` says why it began.
 
     ``votes_for`` and ``votes_against`` count the voters that granted or refused it, the candidate's own vote included,
     whether or not the answer reached the candidate.
@@ -81,7 +81,7 @@ class Election(NamedTuple):
     votes_for: int
     votes_against: int
     outcome: str
-    why: Reason | str
+    reason: Reason | str
 
 
 class Finding:
@@ -108,10 +108,10 @@ class Finding:
 class Candidacy:
     """One election or pre-vote of one candidate, while its votes are counted. ``Election`` is the final form."""
 
-    __slots__ = ("end", "granted", "outcome", "peer", "pre", "refused", "start", "stood", "term", "why")
+    __slots__ = ("end", "granted", "outcome", "peer", "pre", "refused", "start", "stood", "term", "reason")
 
     def __init__(self, peer: str, start: float, term: int, pre: bool, why: Reason | str, stood: float) -> None:
-        self.peer, self.start, self.term, self.pre, self.why = peer, start, term, pre, why
+        self.peer, self.start, self.term, self.pre, self.reason = peer, start, term, pre, why
         self.stood = stood  # when its pre-vote began, if it had won one; otherwise ``start``
         self.granted: tuple[str, ...] = (peer,)  # a long run has many candidacies, and sets are large
         self.refused: tuple[str, ...] = ()
@@ -129,7 +129,7 @@ class Candidacy:
         votes_against = len(set(self.refused).difference(self.granted))
         end = now if self.end is None else self.end
         return Election(
-            self.peer, self.term, self.pre, self.start, end, votes_for, votes_against, self.outcome, self.why
+            self.peer, self.term, self.pre, self.start, end, votes_for, votes_against, self.outcome, self.reason
         )
 
 

@@ -47,10 +47,12 @@ ROWS = 60_000  # of a longer run the newest
 MESSAGES = 40_000  # of more than that, heartbeats and their answers are left out, then the oldest
 TIMERS = 30_000  # of more election timers the newest
 SENTENCES = 6_000
-ENTRIES_SENT = 60  # of one row, the newest ones
+ENTRIES_SHOWN = 60  # of one row, the newest ones
 # The kinds of recorded rows that change a picture.
-SENT = frozenset({"state", "applied", "log", "committed", "bond", "fault", "stall", "violation", "values", "voters"})
-_WRITTEN = SENT | {"timer", "ballot"}
+PICTURED_KINDS = frozenset(
+    {"state", "applied", "log", "committed", "bond", "fault", "stall", "violation", "values", "voters"}
+)
+_WRITTEN = PICTURED_KINDS | {"timer", "ballot"}
 
 
 def whole_run(timeline: Recording) -> Frame:
@@ -168,7 +170,7 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
     if "committed" in has:
         data["committed"] = 0 if peer.role == "down" else peer.committed
     if "log" in has:
-        entries = peer.log.newest(ENTRIES_SENT)
+        entries = peer.log.newest(ENTRIES_SHOWN)
         data |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries), "last": peer.log.last}
     return data
 
@@ -223,7 +225,7 @@ def row_as_json(row: Row) -> list[Any]:
         case (time, "timer", peer, (due, longest)):
             return [round(time, 6), "timer", peer, [None, round(due, 4), round(longest, 4)]]
         case (time, "log", peer, first_index, entries, last_term, last_index):
-            skipped = max(0, len(entries) - ENTRIES_SENT)
+            skipped = max(0, len(entries) - ENTRIES_SHOWN)
             newest = entries_as_json(entries[skipped:])
             return [round(time, 6), "log", peer, first_index, skipped, newest, int(last_term), last_index]
         case (time, "committed", peer, index):

@@ -24,7 +24,7 @@ def test_a_pre_vote_and_the_election_it_led_to_are_won(story: Make) -> None:
     assert elections(s, 2.0) == [("a", 1, True, 1.0, 1.1, "won"), ("a", 1, False, 1.1, 1.2, "won")]
     history = periods_of(s.recorder)
     _, real = history.elections(2.0)
-    assert (real.votes_for, real.votes_against, real.why) == (2, 1, "a majority")
+    assert (real.votes_for, real.votes_against, real.reason) == (2, 1, "a majority")
     assert history.candidacies[1].answers == {"a": True, "b": True, "c": False}
 
 

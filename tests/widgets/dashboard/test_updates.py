@@ -6,7 +6,7 @@ import math
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
-from groupkit.timeline.pictures.json_data import ENTRIES_SENT
+from groupkit.timeline.pictures.json_data import ENTRIES_SHOWN
 from groupkit_widgets.dashboard import updates
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
@@ -160,7 +160,7 @@ def test_a_long_batch_is_sent_as_its_last_entries():
         writer.mark_sent(writer.full(cluster))
         await group.execute_many([Counter.Increment(n) for n in range(200)])
         log = next(row for row in next_frame(writer, cluster)["rows"] if row[1] == "log")
-        assert log[3:5] == [1, 200 - ENTRIES_SENT] and log[5][-1] == [1, "+199"]
+        assert log[3:5] == [1, 200 - ENTRIES_SHOWN] and log[5][-1] == [1, "+199"]
         base = FrameWriter(cluster, says=False, messages=False).full(cluster)
         assert base["rows"]
 

@@ -30,7 +30,8 @@ def bind(widget: WidgetT, source: Any, function: Callable[[Any], Any] | None = N
     source : watcher
         ``group.when()``, ``cluster.when()``, ``group.when().committed()`` or ``group.when().log()``.
     function : callable, optional
-        The widget shows ``function(value)``. By default it shows the value itself.
+        The widget shows ``function(value)``. By default it shows the value itself. An ``HTML`` widget escapes that
+        value, but takes the result of ``function`` as HTML.
     trait : str, default "value"
         The trait of the widget that is set.
 
@@ -65,5 +66,5 @@ def bind(widget: WidgetT, source: Any, function: Callable[[Any], Any] | None = N
             value = int(value)
         setattr(widget, trait, value)
 
-    WidgetUpdater(widget, trait, watched, show, SHARE)
+    WidgetUpdater(widget, trait, watched, show, SHARE)  # it keeps itself alive in ``WidgetUpdater.active``
     return widget

@@ -35,7 +35,7 @@ class Actions:
     def __init__(self) -> None:
         self.lines: list[str] = []
         self._name = "cluster"  # the variable of the cluster in these lines
-        self._writes: WeakSet[Any] = WeakSet()  # futures; the cluster keeps those that are pending
+        self._submitted: WeakSet[Any] = WeakSet()  # futures; the cluster keeps those that are pending
         self._command_numbers = count(1)
         self._last_line_at = 0.0  # in virtual seconds
         self._paused = False  # whether the clock is paused after the lines so far
@@ -55,12 +55,12 @@ class Actions:
 
     def writing(self) -> bool:
         """Whether a write that was clicked has no outcome yet."""
-        return not all(write.done() for write in self._writes)
+        return not all(write.done() for write in self._submitted)
 
     def _carry_out(self, network: Network, request: dict[str, Any]) -> str:
         return str(getattr(self, f"_{request['do']}")(network, request))
 
-    def _do_and_write(self, network: Network, *action: Any) -> str:
+    def _do_as_python(self, network: Network, *action: Any) -> str:
         """Does an action of ``groupkit.cluster.actions``, and returns it as Python."""
         do(network, *action)
         return as_python(*action, cluster=self._name)
@@ -75,7 +75,7 @@ class Actions:
         collection = set if verb == "partition" else tuple  # JSON has neither
         args = [collection(arg) if isinstance(arg, list) else arg for arg in args]
         comment = _message_comment(network, args[0]) if DESCRIPTIONS[verb].acts_on == "message" else ""
-        return self._do_and_write(network, verb, *args) + comment
+        return self._do_as_python(network, verb, *args) + comment
 
     def _tune(self, network: Network, request: dict[str, Any]) -> str:
         """Changes a setting of a link in both directions. The name "plain" resets latency and loss."""
@@ -86,11 +86,11 @@ class Actions:
         for src, dst in ((a, b), (b, a)):
             for setting, new in settings.items():
                 new = tuple(new) if isinstance(new, list) else new
-                lines.append(self._do_and_write(network, "link", src, dst, setting, new))
+                lines.append(self._do_as_python(network, "link", src, dst, setting, new))
         return "\n".join(lines)
 
     def _recover(self, network: Network, request: dict[str, Any]) -> str:
-        return self._do_and_write(network, "recover")
+        return self._do_as_python(network, "recover")
 
     def _pause(self, network: Network, request: dict[str, Any]) -> str:
         network.clock.pause()
@@ -120,7 +120,7 @@ class Actions:
         peer = request["peer"] or _leader_or_live_peer(network)
         command = example_command(network.recorder.meta["machine"], next(self._command_numbers))
         action: tuple[Any, ...] = ("submit", peer, "execute", (command,))
-        self._writes.add(do(network, *action))
+        self._submitted.add(do(network, *action))
         return as_python(*action, cluster=self._name)
 
     def _members(self, network: Network, request: dict[str, Any]) -> str:
@@ -133,7 +133,7 @@ class Actions:
         }
         if method not in changes:
             raise ValueError(f"a widget cannot call {method!r}")
-        return self._do_and_write(network, "administer", _leader_or_live_peer(network), *changes[method])
+        return self._do_as_python(network, "administer", _leader_or_live_peer(network), *changes[method])
 
     def _add_peer(self, network: Network, request: dict[str, Any]) -> str:
         if not isinstance(network, Cluster):

@@ -31,7 +31,7 @@ from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.analysis.timers import newest_timers_from, with_timers
 from groupkit.timeline.pictures.feed import FeedWriter
 from groupkit.timeline.pictures.json_data import (
-    SENT,
+    PICTURED_KINDS,
     Frame,
     RowWriter,
     beginning,
@@ -272,6 +272,6 @@ def _first_shown(recorder: Recorder, count: int) -> int:
     while position and count:
         position -= 1
         kind = rows[position][1]  # not unpacked: this loop may read many rows
-        if kind in SENT:
+        if kind in PICTURED_KINDS:
             count -= 1
     return position

@@ -31,7 +31,7 @@ def picture(board: Board, way: Sequence[Position]) -> str:
     canvas.write(title, 'font-weight="600"')
     if board.subject.rules and board.subject.rules.off():
         canvas.write(f"rules off: {', '.join(board.subject.rules.off())}", QUIET)
-    if violation := now.violation or board.stuck(now, QUICK_SEARCH):
+    if violation := now.violation or board.why_goal_unreachable(now, QUICK_SEARCH):
         canvas.write(f"Violation: {board.titled(violation)}", f'{RED} font-weight="600"')
     canvas.draw(Diagram(way), board.model.peers)
     for step, position in enumerate(way[1:], 1):

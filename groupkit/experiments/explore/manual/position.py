@@ -35,7 +35,8 @@ class Position(NamedTuple):
 
     judge: Judge  # has the space to which ``state`` belongs; there is a new one when a peer stays down
     state: State
-    verdicts: Sequence[tuple[str, int]]  # for each invariant, why it does not hold or "", and the number of its memory
+    # For each invariant: why it does not hold, or ""; and the id of what it has remembered so far (``invariants.py``).
+    verdicts: Sequence[tuple[str, int]]
     actions: tuple[Action, ...] = ()
     sentence: str = ""  # the last action in words
     choices: Mapping[str, Action] = {}  # what can happen next, by its sentence
@@ -48,7 +49,11 @@ class Position(NamedTuple):
 
 
 class Board:
-    """Makes the positions of a run by hand, in which ``left`` may happen and ``limits.down`` peers may stay down."""
+    """Makes the positions of a run by hand.
+
+    ``left`` says how many losses, crashes and timers the run may have, and which requests. Up to ``limits.down`` peers
+    may stay down.
+    """
 
     def __init__(self, model: ProtocolModel, subject: Subject, limits: Limits, left: Left) -> None:
         self.model = model
@@ -140,8 +145,11 @@ class Board:
             named[text] = action
         return named
 
-    def stuck(self, position: Position, most: int) -> str | None:
-        """Returns why the goal cannot be reached any more; "" if it can; None if ``most`` states do not show it."""
+    def why_goal_unreachable(self, position: Position, most: int) -> str | None:
+        """Returns why the goal cannot be reached any more; "" if it can; None if ``most`` states do not show it.
+
+        It asks a ``Calm``, the system after all faults have ended. ``liveness/settle.py`` explains that, and traps.
+        """
         if self.goal is None or position.error or self.open_starts(position):
             return None
         if position.judge not in self._calms:
@@ -150,11 +158,11 @@ class Board:
         state = calm.adopt(position.state)
         try:
             trap = None
-            if not calm.is_stuck(state, most, lambda: None):
-                trap = calm.certain_trap(state, most, lambda: None)
+            if not calm.is_stuck(state, most, poll=lambda: None):
+                trap = calm.certain_trap(state, most, poll=lambda: None)
                 if trap is None:
                     return ""
-            return "; but ".join([calm.explain(state, Ending(0, []), trap).why, *self.model.samples()])
+            return "; but ".join([calm.explain(state, Ending(place=0, way=[]), trap).why, *self.model.samples()])
         except FailedLater as error:
             return f"on the way to {self.goal.name}, {error}"
         except TooManyStates:

@@ -196,7 +196,7 @@ class Stepping:
         if now.violation or board.goal is None or board.open_starts(now):
             return now.violation
         with self._in_time():
-            return board.stuck(now, FEW)
+            return board.why_goal_unreachable(now, FEW)
 
     def take(self, *steps: str) -> None:
         """Let these steps happen. Each is one of the ``choices``, or a beginning that only one of them has."""
