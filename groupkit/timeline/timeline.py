@@ -318,6 +318,8 @@ class Timeline(Recording):
         Returns
         -------
         pandas.DataFrame
+            Its columns are:
+
             - ``ident``, ``origin``, ``command`` (its text; of many the first three) and ``count``. In a cluster with
               places, ``place`` is where the origin is.
             - ``submitted``, ``indexed`` and ``committed`` (s; NaN: not so far). ``committed`` is when the origin had

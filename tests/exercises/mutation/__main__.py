@@ -79,8 +79,8 @@ class Survey:
 
     def __init__(self, exercise: str, results: Results, effort: int) -> None:
         self.exercise, self.results, self.effort = exercise, results, effort
-        folder = Path(exercises.__file__).parent
-        files = [*sorted(folder.glob(f"{exercise}_*.py")), folder / "turns.py", folder / "directed.py"]
+        folder = Path(exercises.__file__).with_name("builtin")
+        files = [*sorted(folder.glob(f"{exercise}/*.py")), folder / "turns.py", folder / "directed.py"]
         self.grader = digest(*[file.read_text(encoding="utf-8") for file in files])
         self.judge = digest(Path(judges.__file__).read_text(encoding="utf-8"), self.grader, str(effort))
         self.found_by: Counter[str] = Counter()
