@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 WIDEST = 92  # columns; a narrower terminal is filled, a wider one is not
 PNG = Path("groupkit-demo.png")
 Moment = tuple[str, float, set[str]]  # the end of a step: name, virtual time (s), peers that were down
+history_of = periods_of  # earlier releases have this name here
 
 
 class Demo:
