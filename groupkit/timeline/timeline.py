@@ -318,11 +318,9 @@ class Timeline(Recording):
         Its columns are:
 
         - ``ident``, ``origin``, ``command`` (its text; of many the first three) and ``count``. In a cluster with
-        places,
-          ``place`` is where the origin is.
+          places, ``place`` is where the origin is.
         - ``submitted``, ``indexed`` and ``committed`` (s; NaN: not so far). ``committed`` is when the origin had
-        applied
-          it.
+          applied it.
         - ``term`` and ``index`` of the first command (0: none so far).
         - ``latency`` (s, from submitted to committed).
         - ``outcome`` (pending, committed, lost, unknown, offline, reverted), ``why``, and the ``reason`` as a code.
