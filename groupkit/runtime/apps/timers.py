@@ -117,7 +117,10 @@ class AppTimers:
         if concurrent.futures.wait([work], THREAD_WAIT).not_done:
             self._app.pump.wall_clock_warnings.app_uses(f"a thread that takes more than {THREAD_WAIT:g} s")
         future = asyncio.wrap_future(work)
-        future.add_done_callback(self._app.thread_finished)
+        if future.done():  # on newer Pythons. A callback would come too late, after the app has read the exception
+            self._app.thread_finished(future)
+        else:
+            future.add_done_callback(self._app.thread_finished)
         return future
 
     def run_until_complete(self, future: Any) -> Any:
