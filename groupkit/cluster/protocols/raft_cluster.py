@@ -221,7 +221,7 @@ def _checked_machine(machine: Any) -> MachineFactory:
     if not isinstance(machine, type) or not issubclass(machine, StateMachine):
         usage = "machine takes a StateMachine class, or a function without arguments that makes a machine"
         if isinstance(machine, type):
-            raise TypeError(f"{usage}, not {machine!r}")
+            raise TypeError(f"{usage}, not {machine!r}: write class {machine.__name__}(StateMachine)")
         check_function(machine, usage)
     return machine  # type: ignore[no-any-return]
 

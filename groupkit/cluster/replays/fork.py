@@ -118,7 +118,7 @@ def fork(
     --------
     >>> cluster = Cluster(3, seed=7)
     >>> cluster.kill(await cluster.when().leader_elected())
-    >>> other = fork(cluster.timeline, without=cluster.timeline.faults().iloc[0])
+    >>> other = fork(cluster.timeline, without=cluster.timeline.faults().query("verb == 'kill'"))
     >>> await other.clock.advance(10)
     >>> other.leader()
     PeerId('a')

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal"})  # of random faults
 COLUMNS: Final = ("time", "verb", "peer", "args")  # those that identify a row of ``timeline.faults()``
 MOST_LISTED: Final = 3  # the most faults that a sentence names
+EXAMPLE: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
 
 
 @dataclass(slots=True)
@@ -52,7 +53,13 @@ def all_faults(calls: Sequence[Call], since: float) -> Omissions:
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
     """Returns the omissions for ``rows`` of ``timeline.faults()``: one row, a frame, or a list of rows."""
     recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end)
-    given = [fault for fault in _faults_in(timeline, recorded, rows) if fault.verb != "stall"]
+    selected = _faults_in(timeline, recorded, rows)
+    given = [fault for fault in selected if fault.verb != "stall"]
+    if selected and not given:
+        raise ValueError(
+            f"{_listed(selected)} cannot be left out: a stall is no fault, it only says that the notebook was busy. "
+            f"Choose the row by its verb, as in {EXAMPLE}"
+        )
     by_verb = defaultdict(list)
     for place, call in enumerate(calls):
         by_verb[call.action.verb].append(place)
@@ -89,8 +96,7 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
     for row in rows:
         if not all(hasattr(row, column) for column in COLUMNS):
             raise TypeError(
-                'without takes rows of timeline.faults(), such as run.faults().iloc[0], or "all"; '
-                f"not {short_repr(row)}"
+                f'without takes rows of timeline.faults(), such as {EXAMPLE}, or "all"; not {short_repr(row)}'
             )
         equal = places.get(_key(row))
         if not equal:

@@ -41,8 +41,8 @@ def check_arguments(given: Mapping[str, Any], with_nodes: bool) -> None:
     machine_missing = machine is None and commands is not None
     if commands_missing or machine_missing:
         raise TypeError(
-            f"machine={short_repr(machine)} and commands={short_repr(commands)} are given together: commands(random) "
-            "makes the next command of the machine"
+            f"machine={short_repr(machine)} and commands={short_repr(commands)}: give both, or neither. "
+            "commands(random) makes the next command of the machine"
         )
 
 

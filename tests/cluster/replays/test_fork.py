@@ -27,6 +27,7 @@ from groupkit import (
     sweep,
     textbook,
 )
+from groupkit.cluster.network import run_of
 from tests.helpers import INC, led, others, virtual
 
 PEERS = "abcde"
@@ -336,6 +337,20 @@ async def test_wrong_arguments_are_refused():
     ]:
         with pytest.raises(error, match=text):
             call()
+
+
+@virtual
+async def test_a_stall_is_no_fault_to_leave_out():
+    cluster = Cluster(3, seed=7)
+    leader = await cluster.when().leader_elected()
+    run_of(cluster).world.note("stall", None, 0.5)  # as the pump does; a real one would block the test
+    cluster.kill(leader)
+    faults = cluster.timeline.faults()
+    with pytest.raises(ValueError, match=r"the stall at .* cannot be left out.*query\("):
+        fork(cluster.timeline, without=faults.iloc[0])
+    other = fork(cluster.timeline, without=faults)
+    await other.clock.advance(10)
+    assert other.leader() == leader
 
 
 @virtual

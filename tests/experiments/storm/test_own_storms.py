@@ -397,7 +397,7 @@ def test_a_weak_read_of_old_data_violates_linearizability() -> None:
         ({"requests": word}, r"requests=.*word.* belongs to protocols of your own: give node="),
         (
             {"machine": Bank},
-            r"machine=.*Bank.* and commands=None are given together: commands\(random\) makes the next",
+            r"machine=.*Bank.* and commands=None: give both, or neither\. commands\(random\) makes the next",
         ),
         ({"node": Echo, "requests": "x"}, r"requests takes a function of a random.Random that makes one, not 'x'"),
         ({"node": Echo, "settled": True}, r"settled takes a function of the nodes, not True"),
