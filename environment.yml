@@ -16,7 +16,7 @@ dependencies:
   - matplotlib-base >=3.9
   - nest-asyncio >=1.6
   - nest-asyncio2 >=1.7
-  - pandas >=2.2
+  - pandas >=2.2.1
   - psutil >=5.9
   - rich >=13.7
   - tqdm >=4.66
