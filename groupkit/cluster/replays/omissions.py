@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal"})  # of random faults
 COLUMNS: Final = ("time", "verb", "peer", "args")  # those that identify a row of ``timeline.faults()``
 MOST_LISTED: Final = 3  # the most faults that a sentence names
-EXAMPLE: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
+HOW_TO_PICK_A_ROW: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
 
 
 @dataclass(slots=True)
@@ -58,7 +58,7 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
     if selected and not given:
         raise ValueError(
             f"{_listed(selected)} cannot be left out: a stall is no fault, it only says that the notebook was busy. "
-            f"Choose the row by its verb, as in {EXAMPLE}"
+            f"Choose the row by its verb, as in {HOW_TO_PICK_A_ROW}"
         )
     by_verb = defaultdict(list)
     for place, call in enumerate(calls):
@@ -96,7 +96,7 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
     for row in rows:
         if not all(hasattr(row, column) for column in COLUMNS):
             raise TypeError(
-                f'without takes rows of timeline.faults(), such as {EXAMPLE}, or "all"; not {short_repr(row)}'
+                f'without takes rows of timeline.faults(), such as {HOW_TO_PICK_A_ROW}, or "all"; not {short_repr(row)}'
             )
         equal = places.get(_key(row))
         if not equal:

@@ -38,7 +38,7 @@ class WallClockWarnings:
         self._loop: asyncio.AbstractEventLoop | None = None  # the loop that ``watch`` was given last
         self._timer: asyncio.TimerHandle | None = None  # of the next ``check_sleep``
         self._last_time = -1.0  # the virtual time at the last check
-        self._idle_checks = 0  # the checks in a row that have found that the script waits in vain
+        self._idle_checks = 0  # how many checks in a row have found the script idle
         self._warned = False  # of an app or a timeout: a network gets only one such warning
 
     # -- a script that sleeps at pace inf
