@@ -2,7 +2,7 @@
 
 Line 1 is the header, an object::
 
-    {"format": "groupkit timeline", "version": 6, "groupkit": "0.1.0", "meta": {…}, "end": 12.5, "events": 1234,
+    {"format": "groupkit timeline", "version": 7, "groupkit": "0.1.0", "meta": {…}, "end": 12.5, "events": 1234,
      "dropped_rows": 0, "dropped_messages": 0}
 
 ``meta`` has the seed, peers, configuration and rules. ``end`` is the end of the run in virtual seconds, and ``events``
@@ -64,7 +64,7 @@ from groupkit.timeline.verbs import LINK_SETTINGS
 from groupkit.whole_files import replacing
 
 FORMAT = "groupkit timeline"
-VERSION = 6
+VERSION = 7
 LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
 ENTRIES_A_LINE = 10_000
