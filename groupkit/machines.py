@@ -11,7 +11,7 @@ from groupkit.arguments import is_number, is_whole
 from groupkit.plain import short_repr
 from groupkit.plain.sameness import same_value
 from groupkit.raft.fingerprints import same as same  # earlier releases have this name here
-from groupkit.raft.machine import Context, StateMachine
+from groupkit.raft.machine import Context, NoOp, StateMachine
 
 
 class Counter(StateMachine):
@@ -214,6 +214,19 @@ class KeyValue(StateMachine):
         if isinstance(query, KeyValue.Items):
             return dict(self.items)
         raise _unknown(self, "query", query, "Get(k) and Items()")
+
+
+def example_command(machine: type[StateMachine], number: int) -> Any:
+    """Returns a command for a ready-made machine, or for a subclass of one. ``number`` makes the commands differ."""
+    if issubclass(machine, Counter):
+        return Counter.Increment(1)
+    if issubclass(machine, Register):
+        return Register.Write(number)
+    if issubclass(machine, KeyValue):
+        return KeyValue.Put("xyz"[number % 3], number)
+    if issubclass(machine, NoOp):
+        return f"command {number}"
+    raise TypeError(f"groupkit has no example command for {machine.__name__}: give one, client(command=...)")
 
 
 def _is_expected(value: Any, old: Any) -> bool:

@@ -9,6 +9,7 @@ Objects that users hold:
 - ``network.py``: ``Network``, with a method for each fault.
 - ``peer.py``: ``Peer``, and the rules for names of peers.
 - ``links.py``: ``Link`` and ``Dropping``, the results of ``link()`` and ``drop()``.
+- ``client.py``: ``Client``, which keeps writing from inside the simulation.
 - ``apps.py``: ``App``, a user's async function that runs on peers.
 - ``status.py``: ``Status`` and ``ClusterStatus``.
 - ``errors.py``: the exceptions, and the texts of failed commands.

@@ -22,7 +22,8 @@ from groupkit.timeline.schema import KIND, SENT_AT, TIME
 from groupkit.timeline.sentences import sentence
 
 WALL_TIME_KINDS = frozenset({"stall", "pace"})  # the run itself does not depend on these rows
-UNCOMPARED = WALL_TIME_KINDS | {"print"}  # a user may add a print() to a protocol, and replay the run to read it
+# A user may add a print() to a protocol, and replay the run to read it. For "call", see schema.py.
+UNCOMPARED = WALL_TIME_KINDS | {"print", "call"}
 BATCH = 4096  # lines
 
 

@@ -24,7 +24,7 @@ from groupkit.timeline.analysis.state import committed_steps, log_steps
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
-from groupkit.timeline.schema import KIND, PEER, TIME, rows_of_kind
+from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import SENTENCES, partition_text, reason_code, reason_text
 
 if TYPE_CHECKING:
@@ -34,13 +34,13 @@ FATES = ("delivered", "on its way", *schema.FATES)
 
 
 def events(run: Recording) -> pd.DataFrame:
-    rows = run.recorder.rows
+    rows = event_rows(run.recorder.rows)
     return pd.DataFrame(
         {
             "time": floats([row[TIME] for row in rows]),
             "kind": category([row[KIND] for row in rows], tuple(SENTENCES)),
             "peer": category([row[PEER] for row in rows], run.peers),
-            "text": texts(event_texts(run)),
+            "text": texts([text for row, text in zip(run.recorder.rows, event_texts(run)) if row[KIND] != "call"]),
         }
     )
 

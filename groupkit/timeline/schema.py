@@ -85,6 +85,9 @@ ROWS: Final[RowFields] = {  # of groupkit's Raft
     "online": {"is_online": flag},
     "bond": {"other_peer": name, "is_up": flag, "reason": reason},
     "command": {"number": whole, "event": text, "info": unchecked},  # see COMMAND_INFO
+    # As "command", for calls that no Raft peer has taken: to a peer that is down (number 0), or to a user's node.
+    # These rows are in no digest and are no events, since runs of earlier versions lack them.
+    "call": {"number": whole, "event": text, "info": unchecked},
     "query": {"number": whole, "consistency": text, "query": decode},
     "answer": {"number": whole, "result": decode},
     "fault": {"verb": text, "args": unchecked},  # the verb's ``Description`` lists the arguments
@@ -94,7 +97,7 @@ ROWS: Final[RowFields] = {  # of groupkit's Raft
     "print": {"text": text},
 }
 NODE_ROWS: Final[RowFields] = {  # of users' own protocols
-    **{kind: ROWS[kind] for kind in ("log", "fault", "violation", "stall", "pace", "print")},
+    **{kind: ROWS[kind] for kind in ("log", "call", "fault", "violation", "stall", "pace", "print")},
     "state": {"role": role, "term": optional(number), "leader": optional(name)},
     "committed": {"index": number},
     "values": {"values": several(fields(text, decode))},  # (name, value) of each attribute that the node shows
@@ -103,8 +106,17 @@ COMMAND_INFO: Final[RowFields] = {  # event of a "command" row -> the fields of 
     "submitted": {"count": whole, "commands": commands},
     "indexed": {"term": term, "first_index": whole, "count": whole},
     "committed": {"term": term, "first_index": whole, "count": whole},
+    # In the summary of rows that are left out: a call that was under way then. ``place`` is the info of "indexed".
+    "pending": {
+        "submitted": seconds,
+        "commands": commands,
+        "indexed": optional(seconds),
+        "place": optional(fields(term, whole, whole)),
+    },
 }
 COMMAND_FAILURES: Final = ("lost", "unknown", "offline", "reverted")  # the other events: ``info`` is a reason, or None
+REPLIES: Final = ("answered", "refused")  # of a user's node; ``info`` is as for a failure
+CALL_KINDS: Final = frozenset({"command", "call"})  # the rows of ``commands()``
 SHORT_ROWS: Final = {"violation": 2}  # kind -> how many details it has in early files
 NETWORK_KINDS: Final = frozenset({"fault", "violation", "stall", "pace"})  # their peer may be None, or of another group
 
@@ -119,6 +131,11 @@ PICTURE_ROWS: Final = {  # never recorded: pictures add them between the recorde
 def rows_of_kind(rows: Iterable[Row], kind: str) -> list[Row]:
     """Returns the rows of one kind, in order."""
     return [row for row in rows if row[KIND] == kind]
+
+
+def event_rows(rows: Iterable[Row]) -> list[Row]:
+    """Returns the rows that count as events, and have a sentence: all but those of the kind "call"."""
+    return [row for row in rows if row[KIND] != "call"]
 
 
 # Rows in a file
@@ -141,7 +158,7 @@ def checked_details(kind: str, peer: str | None, values: tuple[Any, ...], known_
             raise ValueError(
                 f"a log with {len(added)} entries from index {first_index} on cannot end at index {last_index}"
             )
-    elif kind == "command":
+    elif kind in CALL_KINDS:
         submission, event, info = details
         return [submission, event, _check_for(event, _COMMAND_CHECKS)(info)]
     elif kind == "fault":
@@ -158,7 +175,7 @@ def _check_for(key: str, checks: dict[str, Check]) -> Check:
 
 _COMMAND_CHECKS: Final[dict[str, Check]] = {
     **{event: fields(*info.values()) for event, info in COMMAND_INFO.items()},
-    **dict.fromkeys(COMMAND_FAILURES, optional(reason)),
+    **dict.fromkeys(COMMAND_FAILURES + REPLIES, optional(reason)),
 }
 
 

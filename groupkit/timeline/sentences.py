@@ -94,6 +94,7 @@ REASONS: Final[dict[str, str]] = {
     "other_config": "{} is in another group: their consensus configurations differ",
     # a process stops
     "killed": "{} was killed",
+    "is_down": "{} is down",
     "machine_raised": "its machine raised {}",
     "disk_failed": "its disk failed in {}(): {}",
     "handler_failed": "{} raised {}",
@@ -101,6 +102,7 @@ REASONS: Final[dict[str, str]] = {
     "no_leader_found": "{} found no leader",
     "read_unconfirmed": "{} found no leader to confirm it",
     "no_answer": "nothing within {:g} virtual seconds",
+    "refused": "the node refused it: {}",
     "overtaken": "a later command of the same peer overtook it",
     "overwritten": "a leader of term {} committed other entries in its place",
     "overwritten_before": "a leader of term {} committed other entries before its place",

@@ -313,17 +313,20 @@ class Timeline(Recording):
         return self._frame("faults")
 
     def commands(self) -> pd.DataFrame:
-        """Returns a frame with a row for each ``execute`` or ``feed``, of one command or of many.
+        """Returns a frame with a row for each call that writes, whatever its outcome.
+
+        These are ``execute``, ``feed``, the writes of ``client()``, and each ``request`` to a node of your own.
 
         Its columns are:
 
-        - ``ident``, ``origin``, ``command`` (its text; of many the first three) and ``count``. In a cluster with
-          places, ``place`` is where the origin is.
+        - ``ident`` (0 if the peer was down), ``origin``, ``command`` (its text; of many the first three) and ``count``.
+          In a cluster with places, ``place`` is where the origin is.
         - ``submitted``, ``indexed`` and ``committed`` (s; NaN: not so far). ``committed`` is when the origin had
-          applied it.
+          applied it, or when a node answered.
         - ``term`` and ``index`` of the first command (0: none so far).
         - ``latency`` (s, from submitted to committed).
-        - ``outcome`` (pending, committed, lost, unknown, offline, reverted), ``why``, and the ``reason`` as a code.
+        - ``outcome`` (pending, committed, lost, unknown, offline, reverted; of a node also answered, refused),
+          ``why``, and the ``reason`` as a code.
         """
         return self._frame("commands")
 

@@ -12,7 +12,7 @@ from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
 from groupkit.timeline.pictures.colours import LIGHT
-from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, rows_of_kind
+from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import (
     AFTER_OTHER_COMMANDS,
     AFTER_SAME_COMMANDS,
@@ -98,7 +98,7 @@ class Violation(BrokenProperty):
         """
         rows = self._run().recorder.rows
         position = self._position(rows)
-        earlier = rows[:position]
+        earlier = event_rows(rows[:position])
         for row in rows[position + 1 : position + 2]:  # a log is checked first, and recorded after its violation
             match row:
                 case (self.time, "log", peer, _, _, _, _) if peer in self.peers:

@@ -254,7 +254,8 @@ def check_readers(timeline: Timeline) -> None:
         check_shape(row)
 
     frames = {name: getattr(timeline, name)() for name in FRAMES}
-    assert frames["events"]["kind"].tolist() == kinds and frames["events"]["text"].str.len().all()
+    assert frames["events"]["kind"].tolist() == [kind for kind in kinds if kind != "call"]
+    assert frames["events"]["text"].str.len().all()
     assert len(frames["elections"]) == kinds.count("election")
     assert len(frames["votes"]) == kinds.count("vote") + kinds.count("election")
     assert len(frames["faults"]) == kinds.count("fault") + kinds.count("stall")
@@ -280,7 +281,7 @@ def check_readers(timeline: Timeline) -> None:
 
 def test_the_live_runs_have_every_kind_of_row() -> None:
     kinds = {row[schema.KIND] for name in LIVE for row in live(name).recorder.rows}
-    assert kinds == set(RECORDED) == set(SENTENCES)
+    assert kinds == set(RECORDED) == {*SENTENCES, "call"}
 
 
 @pytest.mark.parametrize("name", LIVE)

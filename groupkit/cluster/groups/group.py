@@ -17,7 +17,7 @@ from groupkit.cluster import html_tables, status
 from groupkit.cluster.errors import CommandError, NoCommands, as_timeout, command_error
 from groupkit.cluster.groups import queries, voters
 from groupkit.cluster.groups.bonds import Bonds
-from groupkit.cluster.run import timeline_of
+from groupkit.cluster.run import record_offline, timeline_of
 from groupkit.plain import Names, PeerId, Reason, checked, copied, short_repr
 from groupkit.raft.machine import check_command
 from groupkit.raft.protocol import LEADER, LOG
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.status import Status
     from groupkit.cluster.waits.when import When
     from groupkit.raft.config import ConsensusConfig
+    from groupkit.raft.host import RaftHost
     from groupkit.timeline.timeline import Timeline
 
 
@@ -410,6 +411,7 @@ class Group(Handle):
             return wait
         run.journal_request("submit", host.id, verb, commands, timeout=after)
         if not host.process.alive:
+            record_offline(host, commands)
             wait.fail(command_error("offline", f"{host.id} is down", given, host))
             return wait
         number = run.next_number()
@@ -435,18 +437,12 @@ class Group(Handle):
 
         ``event`` is "indexed", "committed", or the outcome of a failure, whose reason is ``why``.
         """
-        host, number = self._host, submission.number
+        host = self._host
+        record_step(host, submission, event, why)
         if event != "indexed" and event != "committed":
-            host.record("command", number, event, why)
             self._member.fail(wait, self._error(submission, given, event, reason_text(why)))
             return
-        first, count = submission.index, len(submission.commands)
-        position = (submission.term, first, count)
-        host.record("command", number, event, position)
-        if event == "committed" and host.recorder is not None and len(submission.results) == count:
-            host.recorder.results[number] = tuple(map(copied, submission.results))  # the client may change its own
-        if event == "committed" and host.acked is not None:  # bonded quorum
-            host.acked.add(number, position, (host.requests.client, submission.serial + count - 1))
+        first = submission.index
         if feed is (event == "indexed"):  # ``feed`` waits for "indexed", ``execute`` for "committed"
             result: Any
             if many:
@@ -485,6 +481,18 @@ class Group(Handle):
 
     def _repr_html_(self) -> str:
         return html_tables.group_table(self._host, self._member.ended)
+
+
+def record_step(host: RaftHost, submission: ClientSubmission, event: str, why: Reason) -> None:
+    """Record the next ``event`` of a submission: "indexed", "committed", or a failure with the reason ``why``."""
+    number, count = submission.number, len(submission.commands)
+    position = (submission.term, submission.index, count)
+    host.record("command", number, event, position if event == "indexed" or event == "committed" else why)
+    if event == "committed":
+        if host.recorder is not None and len(submission.results) == count:
+            host.recorder.results[number] = tuple(map(copied, submission.results))  # the client may change its own
+        if host.acked is not None:  # bonded quorum
+            host.acked.add(number, position, (host.requests.client, submission.serial + count - 1))
 
 
 def member_of(group: Group) -> Member:

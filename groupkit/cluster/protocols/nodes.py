@@ -11,17 +11,21 @@ from html import escape
 from inspect import signature
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
+from groupkit import textbook
 from groupkit.arguments import seconds
 from groupkit.cluster import html_tables
 from groupkit.cluster.client_history import NodeHistory, operation_of
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
 from groupkit.cluster.peer import checked_peers
+from groupkit.cluster.run import record_offline
 from groupkit.cluster.waits import obstacles
 from groupkit.cluster.waits.when import ELECTION_ATTRIBUTES
+from groupkit.machines import example_command
 from groupkit.nodes.host import NodeHost, Shared, kept_copy
 from groupkit.nodes.node import Names, Node, Nodes
 from groupkit.nodes.requests import check_key
-from groupkit.plain import attributes, checked, plain_copy, short_repr
+from groupkit.plain import attributes, checked, opened, plain_copy, short_repr
+from groupkit.raft.machine import NoOp
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.notebook.interrupts import stop_button_for
 from groupkit.sim import faults
@@ -117,23 +121,21 @@ class NodeProtocol:
     def request(self, peer: str, value: Any, timeout: float | None, key: Any) -> Wait[Any]:
         """Give a client's request to a node, and return the future of its answer. See ``Peer.request``."""
         host, run, text = self.hosts[peer], self._run, short_repr(value)
-        checked(value, lambda: "the request")
+        recorded = checked(value, lambda: "the request")
         checked(key, lambda: "the key")
         check_key(key)
         after = None if timeout is None else seconds(timeout, "timeout")
         what = f"request({text}) to {peer}"
         run.pump.check_caller(what)
-        if not hasattr(host.node, "on_client_request"):
-            raise TypeError(f"{host.protocol} takes no requests: define on_client_request(self, request, value)")
+        self.client_peers(peer)
 
         run.journal_request("request", peer, plain_copy(value), key, timeout=after)
         wait: Wait[Any] = Wait(run.pump, what)
         wait.obstacle = lambda: "" if run.changes_later() else obstacles.peer_stopped(host.process)
-        if host.failure is not None:
-            wait.fail(host.failure)
-            return wait
         if not host.process.alive:
-            wait.fail(Offline(f"{peer} is down, so {text} was not asked: restart it, or ask another peer", (value,)))
+            record_offline(host, (recorded,))
+            offline = Offline(f"{peer} is down, so {text} was not asked: restart it, or ask another peer", (value,))
+            wait.fail(offline if host.failure is None else host.failure)
             return wait
 
         def report(outcome: str, result: Any) -> None:
@@ -147,16 +149,33 @@ class NodeProtocol:
                 why = reason_text(result)
                 wait.fail(OutcomeUnknown(f"{text} was not answered: {why}. It may have taken effect", (value,)))
 
-        number = host.ask(plain_copy(value), key, report)
+        number = self._ask(host, value, key, report)
         if after is not None:
 
             def time_out() -> BaseException:
                 self.give_up(number)
+                host.record("call", number, "unknown", ("no_answer", after))
                 return OutcomeUnknownTimeout(f"{text} was not answered within {after:g} virtual seconds", (value,))
 
             set_timeout(run.pump, wait, after, time_out)
         run.touched()
         return wait
+
+    def _ask(self, host: NodeHost, value: Any, key: Any, report: Callable[[str, Any], None]) -> int:
+        """Give a request to a node, as ``NodeHost.ask`` does, and record the call and its outcome."""
+        number = self._shared.tried + 1  # the reply may come before ``ask`` returns
+
+        def record(outcome: str, result: Any) -> None:
+            if outcome == "answer":
+                host.record("call", number, "answered", None)
+            elif outcome == "refusal":
+                host.record("call", number, "refused", ("refused", short_repr(result)))
+            else:
+                host.record("call", number, "unknown", ("went_down", result.peer) if outcome == "failed" else result)
+            report(outcome, result)
+
+        host.record("call", number, "submitted", (1, (checked(value),)))
+        return host.ask(plain_copy(value), key, record)
 
     def give_up(self, number: int) -> None:
         """Forget the attempt ``number`` of a request, since its client no longer waits for the answer."""
@@ -173,6 +192,47 @@ class NodeProtocol:
             self._shared.finish(number, "failed", failure)
         faults.kill(self._run.world, host.id, ("handler_failed", handler, raised))
         self._run.pump.raise_in_waiters(failure)
+
+    # -- for ``Client``
+
+    def client_peers(self, peer: str | None) -> list[str]:
+        """Returns the peers that take requests, in order: ``peer``, or all for None. Without one, raises an error."""
+        asked = sorted(self.hosts) if peer is None else [peer]
+        taking = [name for name in asked if hasattr(self.hosts[name].node, "on_client_request")]
+        if not taking:
+            protocol = self.hosts[asked[0]].protocol
+            raise TypeError(f"{protocol} takes no requests: define on_client_request(self, request, value)")
+        return taking
+
+    def client_timeout(self) -> float:
+        """Returns how long a client waits by default. The timers of a user's protocol are not known here."""
+        return 1.0
+
+    def client_command(self, peer: str, command: Any, number: int) -> Any:
+        """Returns the request of a client's write ``number``. Only a Raft that applies nothing has an example."""
+        if command is not None:
+            return command
+        host = self.hosts[peer]
+        if getattr(type(host.node), "apply", None) is not textbook.Raft.apply:
+            raise TypeError(f"groupkit has no example request for {host.protocol}: give one, client(command=...)")
+        return example_command(NoOp, number)
+
+    def write(self, peer: str, command: Any, done: Callable[[bool], None]) -> Callable[[float], None]:
+        """Make a request from inside an event. ``done`` gets whether it was answered.
+
+        Returns a function that gives the request up, after the seconds that it gets. ``done`` is not called then."""
+        host = self.hosts[peer]
+
+        def give_up(after: float) -> None:
+            del self._shared.attempts[number]
+            host.record("call", number, "unknown", ("no_answer", after))
+
+        if host.process.alive:
+            number = self._ask(host, opened(command), None, lambda outcome, _: done(outcome == "answer"))
+        else:
+            record_offline(host, (command,))
+            done(False)
+        return give_up
 
     # -- for conditions, futures and tables
 

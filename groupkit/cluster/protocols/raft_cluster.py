@@ -16,16 +16,19 @@ from groupkit import machines
 from groupkit.arguments import check_function, choice
 from groupkit.cluster import html_tables
 from groupkit.cluster.groups.builder import group_id
+from groupkit.cluster.groups.group import record_step
 from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
 from groupkit.cluster.protocols.node_views import RaftNode
 from groupkit.cluster.protocols.raft import RaftProtocol
+from groupkit.cluster.run import record_offline
 from groupkit.cluster.waits import obstacles
 from groupkit.nodes.node import Nodes
-from groupkit.plain import Names, PeerId, Voters, short_repr
+from groupkit.plain import Names, PeerId, Reason, Voters, opened, short_repr
 from groupkit.raft import bonds
 from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
-from groupkit.raft.machine import NoOp, StateMachine
+from groupkit.raft.machine import NoOp, StateMachine, check_command
 from groupkit.raft.machine_prints import machines_equal
+from groupkit.raft.requests import ClientSubmission
 from groupkit.raft.storage import LogStorage, checked_disk
 from groupkit.raft.types import GroupId, GroupKey, Quorum
 from groupkit.sim.faults import UnknownPeer, connect
@@ -155,6 +158,48 @@ class RaftCluster(RaftProtocol):
         bonds.meet(host)
         run.touched()
         return name
+
+    # -- for ``Client``
+
+    def client_peers(self, peer: str | None) -> list[str]:
+        """Returns the peers that a client may write to, in order: ``peer``, or all for None."""
+        return sorted(self._hosts) if peer is None else [peer]
+
+    def client_timeout(self) -> float:
+        """Returns how long a client waits by default: long enough for one election."""
+        return 1.5 * (self._config.election_timeout + self._config.election_timeout_jitter)
+
+    def client_command(self, peer: str, command: Any, number: int) -> Any:
+        """Returns the command of a client's write ``number``. For None, that is the example of the machine."""
+        machine = self._hosts[peer].replica.machine
+        if command is None:
+            command = machines.example_command(type(machine), number)
+        check_command(machine, opened(command))
+        return command
+
+    def write(self, peer: str, command: Any, done: Callable[[bool], None]) -> Callable[[float], None]:
+        """Submit a command from inside an event. ``done`` gets whether it was committed.
+
+        Returns a function that gives the command up, after the seconds that it gets. ``done`` is not called then."""
+        host = self._hosts[peer]
+
+        def report(submission: ClientSubmission, event: str, why: Reason) -> None:
+            record_step(host, submission, event, why)
+            if event != "indexed":
+                done(event == "committed")
+
+        def give_up(after: float) -> None:
+            host.requests.withdraw(submission)
+            record_step(host, submission, "unknown" if submission.sent else "offline", ("no_answer", after))
+
+        if host.left or not host.process.alive:
+            record_offline(host, (command,))
+            done(False)
+        else:
+            submission = ClientSubmission(self.run.next_number(), (command,), report)
+            host.record("command", submission.number, "submitted", (1, submission.commands))
+            host.submit(submission, in_event=True)
+        return give_up
 
     # -- for conditions, futures and tables
 

@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from groupkit import printing
 from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import as_python
+from groupkit.cluster.client import Client
 from groupkit.cluster.errors import ChangeFailed, GroupTerminated
 from groupkit.cluster.groups.member import Member
 from groupkit.cluster.network import nodes_of, raft_of, run_of
@@ -45,9 +46,8 @@ if TYPE_CHECKING:
 REQUEST_VERBS: Final = frozenset({"submit", "query", "administer", "request"})  # of a client to one peer
 TIMEOUT_VERBS: Final = frozenset({"withdraw", "give_up"})  # the timeout of a request has run out
 FORK_VERBS: Final = frozenset({"reseed", "skip_random_faults", "stop_random_faults"})
-KNOWN_VERBS: Final = frozenset(
-    {*VERBS, *REQUEST_VERBS, *TIMEOUT_VERBS, *FORK_VERBS, "add_peer", "leave", "at", "offline", "undrop"}
-)
+OTHER_VERBS: Final = frozenset({"add_peer", "leave", "at", "offline", "undrop", "client", "stop_client"})
+KNOWN_VERBS: Final = frozenset({*VERBS, *REQUEST_VERBS, *TIMEOUT_VERBS, *FORK_VERBS, *OTHER_VERBS})
 IMPOSSIBLE_CALL_ERRORS: Final = (UnknownPeer, links.NotInFlight, ChangeFailed, GroupTerminated, ValueError)
 MOST_NAMED: Final = 5  # the most impossible calls that a fork names
 _log = logging.getLogger("groupkit")
@@ -126,6 +126,7 @@ class Playback:
         self._input_count = 0  # how many calls the new run had recorded after the last ``make``
         self._named: set[str] = set()  # the impossible calls that were reported
         self._world.playback = self if self._calls else None
+        self._run.last_client = max((call.arguments[0] for call in self._calls if call.verb == "client"), default=0)
 
     # -- called by the world
 
@@ -233,6 +234,11 @@ class Playback:
                 self._do_action(cluster, *arguments, was_down=True)
             elif verb in TIMEOUT_VERBS:
                 self._give_up(cluster, verb, arguments)
+            elif verb == "client":
+                self._start_client(cluster, *revived(arguments, cluster.machine))
+            elif verb == "stop_client":
+                if client := self._run.clients.get(*arguments):  # the user may have stopped it
+                    client.stop()
             elif verb in FORK_VERBS:
                 self._run.change_randomness(verb, *arguments)
             elif verb != "undrop":  # a drop rule is never made again, so there is none to remove
@@ -260,6 +266,13 @@ class Playback:
             _, _, recorded_as, *_ = self._recorder.inputs[-1]
             if recorded_as == "offline":
                 self._report_impossible(f"Recorded calls to {arguments[0]} fail", "it is down")
+
+    def _start_client(self, cluster: Cluster, number: int, every: float, peer: str | None, *rest: Any) -> None:
+        """Start a recorded client under its old ``number``, by which a later call stops it."""
+        if peer is None or peer in cluster:
+            Client(self._run, cluster._protocol, number, every, peer, *rest)
+        else:
+            self._report_impossible(f"cluster.client(peer={peer!r}) has become impossible", "there is no such peer")
 
     def _give_up(self, cluster: Cluster, verb: str, arguments: tuple[Any, ...]) -> None:
         """Repeat the timeout of a request. The request has set it already, so it only has to run out now."""

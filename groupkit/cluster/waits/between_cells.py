@@ -31,7 +31,9 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
 # All other calls from outside may change the leader, and count as faults here: also a transfer of the leadership.
-CLIENT_VERBS: Final = frozenset({"submit", "query", "request", "offline", "withdraw", "give_up"})
+CLIENT_VERBS: Final = frozenset(
+    {"submit", "query", "request", "offline", "withdraw", "give_up", "client", "stop_client"}
+)
 Viewer = RaftHost | None  # the peer whose leader is meant, or None for the leader of the cluster
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.analysis.periods import Band
-from groupkit.timeline.schema import COMMAND_FAILURES, rows_of_kind
+from groupkit.timeline.schema import CALL_KINDS, COMMAND_FAILURES, KIND, REPLIES, rows_of_kind
 from groupkit.timeline.sentences import first_few
 
 if TYPE_CHECKING:
@@ -130,10 +130,10 @@ COMMAND_OUTCOMES = ("pending", "committed", *COMMAND_FAILURES)
 
 @dataclass(slots=True)
 class CommandProgress:
-    """How far one ``execute`` or ``feed`` has come, as its origin saw it. It may have one command or many.
+    """How far one ``execute``, ``feed`` or ``request`` has come, as its origin saw it. It may have many commands.
 
-    Times are virtual seconds, or None for never. ``term`` and ``index`` are those of the first command, or 0 if it has
-    no place in the log.
+    Times are virtual seconds, or None for never. ``committed`` is also the time of a node's answer, and ``ended`` that
+    of any first outcome. ``term`` and ``index`` are those of the first command, or 0 if it has no place in the log.
     """
 
     ident: int
@@ -143,13 +143,14 @@ class CommandProgress:
     command: str
     indexed: float | None = None
     committed: float | None = None
+    ended: float | None = None
     term: int = 0
     index: int = 0
     outcome: str = "pending"
     why: Reason | str = ""
 
     def take(self, time: float, event: str, info: Any) -> None:
-        """Applies the next "command" row of this submission."""
+        """Applies the next row of this submission."""
         if event in ("indexed", "committed"):
             self.term, self.index, self.count = info
         if event == "indexed":
@@ -158,8 +159,12 @@ class CommandProgress:
             self.committed = time
             if self.indexed is None:
                 self.indexed = time
+        elif event == "answered":
+            self.committed = time
+        if event != "indexed" and self.ended is None:
+            self.ended = time
         acknowledged = self.outcome == "committed"  # from then on only a bonded group can take it back
-        if event in COMMAND_OUTCOMES and (event == "reverted" or not acknowledged):
+        if (event in COMMAND_OUTCOMES or event in REPLIES) and (event == "reverted" or not acknowledged):
             self.outcome = event
             self.why = "" if event == "committed" or info is None else info
 
@@ -167,12 +172,22 @@ class CommandProgress:
 def submissions(rows: Iterable[Row]) -> list[CommandProgress]:
     """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
     by_number: dict[int, CommandProgress] = {}
-    for time, _, peer, number, event, info in rows_of_kind(rows, "command"):
+    found = []
+
+    def begin(number: int, peer: str, submitted: float | None, commands: Sequence[Any]) -> CommandProgress:
+        by_number[number] = CommandProgress(number, peer, submitted, len(commands) or 1, first_few(commands))
+        found.append(by_number[number])
+        return by_number[number]
+
+    for time, _, peer, number, event, info in [row for row in rows if row[KIND] in CALL_KINDS]:
         if event == "submitted":
-            count, commands = info
-            by_number[number] = CommandProgress(number, peer, time, count, first_few(commands))
-            continue
-        if number not in by_number:
-            by_number[number] = CommandProgress(number, peer, None, 1, "")
-        by_number[number].take(time, event, info)
-    return list(by_number.values())
+            _, commands = info
+            begin(number, peer, time, commands)
+        elif event == "pending":
+            submitted, commands, indexed, place = info
+            progress = begin(number, peer, submitted, commands)
+            if place is not None:
+                progress.take(indexed, "indexed", place)
+        else:
+            (by_number.get(number) or begin(number, peer, None, ())).take(time, event, info)
+    return found

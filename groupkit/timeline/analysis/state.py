@@ -18,7 +18,7 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, Faults
 from groupkit.timeline.analysis.links import UNKNOWN
 from groupkit.timeline.analysis.steps import Steps  # pickled figures look for it in this module
-from groupkit.timeline.schema import KIND, PEER, TIME
+from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME
 from groupkit.timeline.verbs import DESCRIPTIONS, PeerFaults, faults_after
 
 if TYPE_CHECKING:
@@ -35,13 +35,14 @@ class RunState:
     the network was built.
     """
 
-    __slots__ = ("_faults", "group", "links", "peers")
+    __slots__ = ("_faults", "_pending", "group", "links", "peers")
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self.peers = {name: PeerState() for name in peers}
         self._faults = Faults(self.peers, built)
         self.links = self._faults.links
         self.group = GroupIndex()
+        self._pending: dict[int, tuple[Any, ...]] = {}  # calls without an outcome, by number: peer and "pending" info
 
     @classmethod
     def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
@@ -60,6 +61,21 @@ class RunState:
                 self.group.take(row)
         if kind == "fault":
             self._faults.take(row)
+        elif kind in CALL_KINDS:
+            self._take_call(row)
+
+    def _take_call(self, row: Row) -> None:
+        time, _, peer, number, event, info = row
+        if event == "submitted":
+            _, commands = info
+            self._pending[number] = peer, (time, commands, None, None)
+        elif event == "pending":
+            self._pending[number] = peer, info
+        elif event != "indexed":
+            self._pending.pop(number, None)
+        elif number in self._pending:
+            _, (submitted, commands, _, _) = self._pending[number]
+            self._pending[number] = peer, (submitted, commands, time, info)
 
     @property
     def lasting_faults(self) -> list[Fault]:
@@ -82,6 +98,7 @@ class RunState:
             rows += [
                 (time, "fault", name, verb, args) for verb, args in peer.faults.items() if DESCRIPTIONS[verb].normal
             ]
+        rows += [(time, "call", peer, number, "pending", info) for number, (peer, info) in self._pending.items()]
         lasting = [(time, "fault", fault.peer, fault.verb, fault.args) for fault in self._faults.lasting]
         link_changes = [(time, "fault", peer, verb, args) for peer, verb, args in self.links.verbs_after(lasting)]
         return [*rows, *lasting, *link_changes]
