@@ -1,6 +1,7 @@
 """``on_each_peer`` and ``on_leader``: code that lives and dies with its server."""
 
 import asyncio
+import io
 import logging
 from contextlib import suppress
 from random import Random
@@ -8,6 +9,7 @@ from random import Random
 import pytest
 
 from groupkit import AppFailed, Cluster, CommandError, Counter, Node, Timeline, replay, run, run_sync, textbook
+from groupkit.printing import silence
 from tests.fake_time import in_wall_time
 from tests.helpers import led, others, virtual
 
@@ -135,6 +137,51 @@ async def test_what_an_app_logs_is_in_the_timeline_as_what_it_prints(caplog):
     lines = [line for _, kind, _, *details in cluster.recorder.rows if kind == "print" for line in details]
     assert lines == ["first", "WARNING jobs: 3 left (KeyError('x'))", "ERROR jobs: last"]
     assert caplog.messages == ["3 left", "last", "no app"]
+
+
+class Redacting(logging.Formatter):
+    def format(self, record):
+        return super().format(record).replace("hunter2", "***")
+
+
+def redact(record):
+    record.msg, record.args, record.exc_info = record.getMessage().replace("hunter2", "***"), (), None
+    return True
+
+
+@pytest.mark.parametrize("quiet", [False, True])
+@pytest.mark.parametrize(
+    ("hide", "expected"),
+    [
+        (lambda handler: None, ["ERROR bank: key hunter2 (KeyError('hunter2'))", "CRITICAL bank: open"]),
+        (lambda handler: handler.addFilter(redact), ["ERROR bank: key ***", "CRITICAL bank: open"]),
+        (lambda handler: handler.addFilter(lambda record: not record.args), ["CRITICAL bank: open"]),
+        (lambda handler: handler.setLevel("CRITICAL"), ["CRITICAL bank: open"]),
+        (lambda handler: handler.setFormatter(Redacting()), ["ERROR bank: key *** (KeyError)", "CRITICAL bank: open"]),
+    ],
+)
+def test_the_timeline_has_only_what_the_handlers_let_through(hide, expected, quiet, monkeypatch):
+    log, handler, asked = logging.getLogger("bank"), logging.StreamHandler(io.StringIO()), []
+    monkeypatch.setattr(log, "handlers", [handler])
+    handler.addFilter(lambda record: asked.append(record) or True)
+    hide(handler)
+    filters = list(handler.filters)
+
+    async def main():
+        cluster = Cluster(1)
+
+        @cluster.on_each_peer
+        async def app(group):
+            log.error("key %s", "hunter2", exc_info=KeyError("hunter2"))
+            log.critical("open")
+
+        await cluster.clock.sleep(1)
+        return [line for _, kind, _, *details in cluster.recorder.rows if kind == "print" for line in details]
+
+    with silence(logs=quiet):
+        assert run(main) == expected
+    assert handler.filters == filters and len(asked) == len(set(asked))  # a filter may count
+    assert ("open" in handler.stream.getvalue()) != quiet
 
 
 def test_apps_let_no_time_pass_at_pace_inf_and_follow_any_other_pace():
