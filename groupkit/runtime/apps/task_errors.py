@@ -7,6 +7,7 @@ module looks at the ways in which an exception reaches the app:
 - ``task.exception()`` returns it. The task gets a stand-in for that method, which looks at its caller.
 - ``gather`` and ``shield`` pass it on to a future of their own, which then gets the same stand-in.
 - ``gather(return_exceptions=True)`` puts it into a list. It is read when the app takes that list.
+  That argument also excuses it, since it says that exceptions are expected.
 
 Only these futures refer to the stand-in. When Python frees it, the app has dropped them all, and can never read the
 exception.
@@ -19,9 +20,10 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import inspect
 import sys
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cache
 from types import FrameType, TracebackType
 from typing import Any, Final
@@ -73,6 +75,17 @@ class TaskError:
         if is_excusable(self.error):
             self.settle()
 
+    def excuse_if_expected(self, waiting: Iterable[Any]) -> None:
+        """Excuses the exception if a ``gather(return_exceptions=True)`` has it, and waits for one of ``waiting``."""
+        for future in waiting:
+            for callback, _ in asyncio_internals.callbacks_of(future):
+                if getattr(callback, "__globals__", None) is vars(asyncio.tasks):
+                    gather = inspect.getclosurevars(callback).nonlocals
+                    children = gather.get("children", ()) if gather.get("return_exceptions") else ()
+                    if any(child.exception is self._stand_in() for child in children):
+                        self.excuse()
+                        return
+
     def settle(self) -> None:
         """Marks the exception as settled, so that it cannot fail the app any more."""
         self._settled = True
@@ -91,6 +104,7 @@ class TaskError:
         future.exception = self._stand_in()
         if any(asyncio_internals.task_of(callback) for callback, _ in asyncio_internals.callbacks_of(future)):
             self.excuse()  # a task awaits it, but a cancellation at this same moment would take its place
+        self.excuse_if_expected([future])
         future.add_done_callback(keep_from_log)
 
     def _asked_by(self, caller: FrameType) -> None:
@@ -105,10 +119,10 @@ class TaskError:
             self.excuse()
         elif not caller.f_locals.get("return_exceptions"):
             self._watch(outer)
-        elif outer._cancel_requested:  # it is going to raise CancelledError instead
-            self.excuse()
         else:
-            self._watch_list(outer)
+            self.excuse()
+            if not outer._cancel_requested:  # or it is going to raise CancelledError in place of the list
+                self._watch_list(outer)
 
     def _watch_list(self, gathered: Any) -> None:
         """Settles the exception when the app takes the result of ``gathered``, a list that is going to hold it."""

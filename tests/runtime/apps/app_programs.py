@@ -92,7 +92,8 @@ class Writer:
             return [several(), *self.tried(["try:", f"    {wait}", "finally:", f"    gathered({group})"])]
         if kind == "later":  # the future of a gather or shield is looked at later, or never
             if random.random() < 0.3:
-                made = f"{group} = asyncio.gather({call()}, return_exceptions=True)"
+                task = f"gathered([task := asyncio.create_task({call()})]) and task"
+                made = f"{group} = asyncio.gather({task}, return_exceptions=True); del task"
                 later = [f"await asyncio.sleep({self.delay()})", f"got(*await {group})"]
                 return [made, *later] if self.careful() else [made]
             made = f"{group} = asyncio.{random.choice(['gather', 'shield'])}({call()})"
@@ -169,6 +170,7 @@ class Notes:
 
     def gathered(self, tasks):
         self.in_gathers.update(tasks)
+        return True
 
     def noted(self, function):
         async def call():
@@ -181,7 +183,9 @@ class Notes:
         return call
 
     def lost(self):
-        """The decision on gather: an app that has awaited one need not read what it drops, except a failed assert."""
+        """The decision on gather: what an awaited one drops, or return_exceptions expects, need not be read.
+
+        A failed assert always must."""
         return [
             error
             for error, (task, whole) in [(error, left or (None, error)) for error, left in self.unread.items()]
