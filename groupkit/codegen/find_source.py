@@ -1,7 +1,8 @@
 """Finds the source of what was defined in a script or a notebook, so that another script can define it, too.
 
 ``MainModule`` parses the cells that have run, or the script up to its running line. For each name it notes the
-top-level statement that defined it last, and those that have changed it since, such as ``x.append(1)``.
+top-level statement that defined it last, and those that have changed it since, such as ``x.append(1)``. A statement
+also changes what the functions change that it calls, as a decorator does that fills a dict of handlers.
 """
 
 from __future__ import annotations
@@ -16,9 +17,9 @@ from traceback import walk_stack
 from types import CodeType
 from typing import Final, NamedTuple
 
-from groupkit.bytecode import globals_set
+from groupkit.bytecode import globals_read, globals_set
+from groupkit.codegen.call_effects import DEFINITIONS, CallEffects, first_name
 
-DEFINITIONS: Final = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
 FUTURE_IMPORT: Final = "from __future__ import annotations"
 LAZY_ANNOTATIONS: Final = __future__.annotations.compiler_flag
@@ -40,6 +41,7 @@ class MainModule:
         self.statements: list[Statement] = []
         self.places: dict[str, list[int]] = {}  # for each name, the positions in ``statements`` that make its value
         self.lazy = False  # whether ``from __future__ import annotations`` has run
+        self._effects = CallEffects(self.variables)
         for cell in self._cells():
             with suppress(SyntaxError, ValueError):  # a cell that did not run either
                 self._read(cell)
@@ -61,7 +63,7 @@ class MainModule:
                 case ast.ImportFrom("__future__"):
                     self.lazy |= any(alias.name == "annotations" for alias in node.names)
                 case _:
-                    self._add(node, lines)
+                    self._add(node, lines, ended=(node.end_lineno or 0) < running)
 
     def _running_line(self, cell: str) -> int:
         """Returns the line at which ``cell`` is running now, or ``sys.maxsize`` if it is not running."""
@@ -71,14 +73,15 @@ class MainModule:
                 return line
         return sys.maxsize
 
-    def _add(self, node: ast.stmt, lines: list[str]) -> None:
+    def _add(self, node: ast.stmt, lines: list[str], ended: bool) -> None:
         """Add a statement, and note which names it defines and which it changes."""
         first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
         text, place = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
         code = compiled(text, self.lazy)
         text = f"\n\n{text}\n\n" if isinstance(node, DEFINITIONS) else text
         self.statements.append(Statement(text, code, isinstance(node, BLOCKS)))
-        changed = set(self._changed(node))
+        changed = {*self._changed(node), *(self._effects.changed_by(node) if ended else ())}
+        self._effects.note(node, {*globals_read(code), *globals_set(code)})
         for name in changed:
             self.places.setdefault(name, []).append(place)
         self.places |= {name: [place] for name in globals_set(code) if name not in changed}
@@ -91,10 +94,10 @@ class MainModule:
             case ast.AugAssign(ast.Name(name)):
                 yield name
             case ast.Subscript(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()):
-                yield _first_name(node)
+                yield first_name(node)
             case ast.Expr(ast.Call(ast.Attribute() as method)):
-                if isinstance(self.variables.get(_first_name(method)), list | dict | set):
-                    yield _first_name(method)
+                if isinstance(self.variables.get(first_name(method)), list | dict | set):
+                    yield first_name(method)
             case _ if not isinstance(node, DEFINITIONS | ast.Lambda):
                 for part in ast.iter_child_nodes(node):
                     yield from self._changed(part)
@@ -105,10 +108,3 @@ def compiled(text: str, lazy: bool) -> CodeType:
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT | (LAZY_ANNOTATIONS if lazy else 0)
     code: CodeType = compile(text, "", "exec", flags, dont_inherit=True)
     return code
-
-
-def _first_name(node: ast.expr) -> str:
-    """Returns "x" for ``x.a[0].b``, or "" if the expression does not begin with a name."""
-    while isinstance(node, ast.Subscript | ast.Attribute):
-        node = node.value
-    return node.id if isinstance(node, ast.Name) else ""

@@ -23,6 +23,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final
 
 from groupkit.bytecode import globals_read
+from groupkit.codegen.call_effects import ELSEWHERE
 from groupkit.codegen.find_source import FUTURE_IMPORT, LAZY_ANNOTATIONS, MainModule, compiled
 from groupkit.codegen.import_paths import import_line, path_lines
 from groupkit.codegen.source_writer import SourceWriter, lambda_source
@@ -54,6 +55,8 @@ class Preamble:
             self._add_value(value)
         if self.names.difference(*self._imports.values()):  # these may come from a ``from module import *``
             self._add_global("__main__", "*")
+        if main is not None and ELSEWHERE in main.places and (self._texts or path_lines(self._imports)):
+            self._add_global("__main__", ELSEWHERE)
         modules = sorted({path.partition(".")[0] for path in self._writer.dotted_names})
         self._aliases = {module: self._free_name(module) for module in modules}
         self._texts |= {key: self.adapted(self._texts[key]) for key in self._variables}
@@ -71,6 +74,11 @@ class Preamble:
         while is_taken(name):
             name += "_"
         return name
+
+    @property
+    def has_user_code(self) -> bool:
+        """Whether it defines or imports something of the user's."""
+        return bool(self._texts or self._missing or path_lines(self._imports))
 
     def adapted(self, line: str) -> str:
         """Returns ``line`` with the names under which this preamble imports modules. String literals stay."""

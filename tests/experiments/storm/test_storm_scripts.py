@@ -41,6 +41,25 @@ HABITS = {
     "annotations": "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from groupkit import Group\n"
     "def setup(c: Group): start(c, 7)\nreport(setup)",
 }
+# Each puts ``seven`` into a table, in a statement that the storm's functions do not name.
+SEVEN = "def seven(): return 7"
+PUT = "def put(f):\n    T['x'] = f\n    return f\n"
+TABLES = {
+    "decorator": f"T = {{}}\n{PUT}@put\n{SEVEN}",
+    "with arguments": f"T = {{}}\ndef on(key):\n    def add(f): T[key] = f\n    return add\n@on('x')\n{SEVEN}",
+    "helper": f"T = {{}}\n{PUT}def on(f): return put(f)\n@on\n{SEVEN}",
+    "given table": f"T = {{}}\ndef on(table): return lambda f: table.setdefault('x', f)\n@on(T)\n{SEVEN}",
+    "call": f"T = {{}}\n{PUT}{SEVEN}\nput(seven)",
+    "in a class": f"T = {{}}\n{PUT}class Handlers:\n    @put\n    {SEVEN}",
+    "method": f"class Table(dict):\n    def on(self, f): self['x'] = f\nT = Table()\n{SEVEN}\nT.on(seven)",
+    "subclass": "T = {}\nclass Base:\n    def __init_subclass__(cls): T['x'] = cls.seven\n"
+    f"class One(Base):\n    {SEVEN}",
+    "dispatch": "from functools import singledispatch\n@singledispatch\ndef f(x): return 0\n"
+    "@f.register(int)\ndef _(x): return 7\nT = {'x': lambda: f(1)}",
+    "other file": f"from tables import T, put\n@put\n{SEVEN}",
+    "earlier storm": f"T = {{}}\n{PUT}@put\n{SEVEN}\ndef test():\n    put(seven)\n    storm(0, peers=1, seconds=1)\n"
+    "    assert not __file__.endswith('again.py')\ntest()",
+}
 
 
 def python(folder, *arguments):
@@ -59,6 +78,17 @@ def assert_repeats(folder):
 @pytest.mark.parametrize("habit", HABITS)
 def test_in_a_script(habit, tmp_path):
     (tmp_path / "mine.py").write_text(f"from __future__ import annotations\n{START}{HABITS[habit]}", encoding="utf-8")
+    assert not python(tmp_path, "mine.py").stderr
+    assert_repeats(tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "table", ["decorator", *[pytest.param(name, marks=pytest.mark.long) for name in [*TABLES][1:]]]
+)
+def test_what_has_filled_a_table_is_in_the_script(table, tmp_path):
+    (tmp_path / "tables.py").write_text(f"T = {{}}\n{PUT}", encoding="utf-8")
+    (tmp_path / "mine.py").write_text(f"{START}{TABLES[table]}\nreport(lambda c: start(c, T['x']()))", encoding="utf-8")
     assert not python(tmp_path, "mine.py").stderr
     assert_repeats(tmp_path)
 

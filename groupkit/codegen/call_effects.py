@@ -1,0 +1,118 @@
+"""Finds the variables that a statement changes through the functions that it calls, as a decorator fills a dict.
+
+It reads the syntax, and follows calls by their names. So the result is a guess, with which a script copies more.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator, Mapping
+from types import FunctionType, ModuleType
+from typing import Any, Final
+
+from groupkit.plain.user_code import SCRIPTS, is_library, module_of, package_of
+
+FUNCTIONS: Final = ast.FunctionDef | ast.AsyncFunctionDef
+DEFINITIONS: Final = FUNCTIONS | ast.ClassDef
+CHANGING: Final = ("add", "append", "appendleft", "extend", "insert", "register", "setdefault", "update")  # methods
+ELSEWHERE: Final = "another module"  # in place of a name: what a decorator from another file of the user's may change
+
+
+class CallEffects:
+    """Knows the functions that a script has defined so far. ``variables`` are its global variables."""
+
+    def __init__(self, variables: Mapping[str, Any]) -> None:
+        self.variables = variables
+        # What a call of each name runs, with the global names that it uses. Methods count by their own names.
+        self._bodies: dict[str, list[tuple[ast.AST, set[str]]]] = {}
+
+    def note(self, node: ast.stmt, global_names: set[str]) -> None:
+        """Note the function, or the methods of the class, that a statement defines."""
+        if isinstance(node, FUNCTIONS):
+            self._bodies[node.name] = [(node, global_names)]
+        elif isinstance(node, ast.ClassDef):
+            self._bodies[node.name] = []
+            for method in node.body:
+                if isinstance(method, FUNCTIONS):
+                    name = node.name if method.name == "__init_subclass__" else method.name
+                    self._bodies.setdefault(name, []).append((method, global_names))
+
+    def changed_by(self, statement: ast.stmt) -> set[str]:
+        """Returns the variables that a statement may change through its calls, decorators and base classes."""
+        changed: set[str] = set()
+        calls, seen = list(_calls(_run_at_once(statement))), set()
+        is_definition = isinstance(statement, DEFINITIONS)
+        for callee, arguments in calls:  # the list grows
+            owner = self.variables.get(first_name(callee))
+            if not is_definition and package_of(owner) in ("groupkit", "asyncio"):
+                return set()  # it runs a simulation, which a script must not run again
+            for body, global_names in self._bodies.get(getattr(callee, "attr", None) or first_name(callee), ()):
+                inside = _changed_inside(body)
+                changed |= inside & global_names
+                if inside - global_names:  # it may be an argument, or self
+                    changed.update(filter(self._can_change, map(first_name, [callee, *arguments])))
+                if body not in seen:
+                    seen.add(body)
+                    calls += [(inner, []) for inner, _ in _calls(ast.walk(body)) if first_name(inner) in global_names]
+        for decorator, _ in _decorators(_run_at_once(statement)):
+            owner = self.variables.get(first_name(decorator))
+            if isinstance(decorator, ast.Attribute) and self._can_change(first_name(decorator)):
+                changed.add(first_name(decorator))  # such as ``@app.route`` or ``@function.register``
+            if owner is not None and module_of(owner) not in SCRIPTS and not is_library(module_of(owner)):
+                changed.add(ELSEWHERE)
+        return changed
+
+    def _can_change(self, name: str) -> bool:
+        """Whether a variable has an object with a state: no module, no plain function, and no number or text."""
+        value = self.variables.get(name)
+        if isinstance(value, FunctionType):
+            return bool(vars(value))
+        return not isinstance(value, ModuleType | str | bytes | int | float | tuple | None)
+
+
+Calls = Iterator[tuple[ast.expr, list[ast.expr]]]  # what is called, with its arguments
+
+
+def _run_at_once(node: ast.AST) -> Iterator[ast.AST]:
+    """Yields the parts of a statement that run with it: all but the bodies of its functions."""
+    yield node
+    parts = node.decorator_list if isinstance(node, FUNCTIONS) else ast.iter_child_nodes(node)
+    for part in () if isinstance(node, ast.Lambda) else parts:
+        yield from _run_at_once(part)
+
+
+def _calls(nodes: Iterable[ast.AST]) -> Calls:
+    """Yields the calls among ``nodes``. A decorator and a base class count as called."""
+    for node in nodes:
+        if isinstance(node, ast.Call):
+            yield node.func, [*node.args, *[keyword.value for keyword in node.keywords]]
+        yield from _decorators([node])
+        if isinstance(node, ast.ClassDef):
+            yield from [(base, []) for base in node.bases]
+
+
+def _decorators(nodes: Iterable[ast.AST]) -> Calls:
+    for node in nodes:
+        for decorator in getattr(node, "decorator_list", ()):
+            yield decorator.func if isinstance(decorator, ast.Call) else decorator, []
+
+
+def _changed_inside(function: ast.AST) -> set[str]:
+    """Returns the names whose values a function may change, and the global variables that it sets."""
+    changed = set()
+    for node in ast.walk(function):
+        match node:
+            case ast.Subscript(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()):
+                changed.add(first_name(node))
+            case ast.Call(ast.Attribute(attr=method) as callee) if method in CHANGING:
+                changed.add(first_name(callee))
+            case ast.Global(names):
+                changed.update(names)
+    return changed
+
+
+def first_name(node: ast.expr) -> str:
+    """Returns "x" for ``x.a[0].b``, or "" if the expression does not begin with a name."""
+    while isinstance(node, ast.Subscript | ast.Attribute):
+        node = node.value
+    return node.id if isinstance(node, ast.Name) else ""
