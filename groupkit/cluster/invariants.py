@@ -22,6 +22,7 @@ from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
 from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, isgeneratorfunction, isroutine, signature
+from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from groupkit.arguments import check_function
@@ -69,7 +70,7 @@ def check_condition(function: Any, what: str, *more: str) -> None:
         raise TypeError(f"{what}, not {function!r}")
     check_function(function, what, "nodes", **dict.fromkeys(more))
     if iscoroutinefunction(function) or isgeneratorfunction(function):  # its result would always count as true
-        name = function.__name__
+        name = name_of(getattr(function, "func", function))  # also of a partial
         raise TypeError(f"{name} has to be a plain function of the nodes: write def {name}(nodes), without async")
 
 
@@ -100,6 +101,8 @@ class InvariantMonitor:
         self._broken: set[int] = set()  # the invariants that do not hold now
         self._answers: dict[int, int] = {}  # how many answers the clients had at the last check
         self._continued: dict[int, ContinuedCheck] = {}  # for each ``Linearizable``
+        # The checks in which a storm looks for calls of the real clock. That is slow, and most checks are alike.
+        self._watched = cycle([True] + [False] * 12)
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
         """Check ``invariants`` now and after every event."""
@@ -121,7 +124,13 @@ class InvariantMonitor:
         """Check all invariants and conditions against the current state of the nodes."""
         if self._run.ended or not (self._invariants or self._conditions):
             return
-        nodes = self._protocol.nodes()
+        nodes, clocks = self._protocol.nodes(), self._run.pump.clocks
+        if clocks.given is None:
+            self._check_all(nodes)
+        else:
+            clocks.outside_apps().call(self._check_all, nodes, watched=next(self._watched))
+
+    def _check_all(self, nodes: Nodes) -> None:
         if nodes:  # at least one peer is up
             for position, (check, wanted) in enumerate(self._invariants):
                 self._check_invariant(position, check, wanted, nodes)

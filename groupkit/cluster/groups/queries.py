@@ -20,6 +20,7 @@ from groupkit.timeline.sentences import reason_text
 if TYPE_CHECKING:
     from groupkit.cluster.groups.member import Member
     from groupkit.raft.host import RaftHost
+    from groupkit.runtime.apps.virtual_time import Clocks
 
 
 class QueryResult:
@@ -44,14 +45,14 @@ class QueryResult:
         return f"QueryResult({short_repr(self.result, 10_000)}, at {self.at_position!r})"
 
 
-def _ask_machine(host: RaftHost, number: int, query: Any) -> QueryResult:
+def _ask_machine(host: RaftHost, clocks: Clocks, number: int, query: Any) -> QueryResult:
     """Returns the answer of this peer's machine to ``query``, and records it under the query's ``number``."""
     replica = host.replica
     world, was_busy = host.world, host.world.busy
     world.busy = True  # the machine runs as if inside an event
     try:
         step = "the machine"
-        result = replica.machine.query(query)
+        result = clocks.query(host.id, replica.machine.query, query)
         step = "the answer must be plain data, such as a list: to copy it"
         result = copied(result)
     except Exception as error:
@@ -84,7 +85,7 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
 
     def answer() -> None:
         try:
-            wait.resolve(_ask_machine(host, number, query))
+            wait.resolve(_ask_machine(host, run.pump.clocks, number, query))
         except QueryError as error:
             wait.fail(error)
 

@@ -12,8 +12,6 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import nullcontext
-from contextvars import copy_context
 from dataclasses import replace
 from functools import partial
 from inspect import isawaitable, isfunction
@@ -27,16 +25,18 @@ from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.global_state import Outside
-from groupkit.experiments.storm.real_world import RealCalls, real_clock_warnings
+from groupkit.experiments.storm.real_world import RealCalls
 from groupkit.experiments.storm.script import CALM, Culprit
 from groupkit.plain import short_repr
 from groupkit.plain.user_code import UserCode
 from groupkit.printing import silence
+from groupkit.runtime.apps.context import clock_watcher
 from groupkit.runtime.apps.task_errors import is_excusable
-from groupkit.runtime.apps.tasks import around_steps, belongs_to_apps
+from groupkit.runtime.apps.tasks import belongs_to_apps
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
+    from groupkit.experiments.storm.clocks import StormClocks
     from groupkit.experiments.storm.play import Storm
 
 NO_APP: Final = "setup has started no app: write @cluster.on_leader or @cluster.on_each_peer above an async function"
@@ -70,9 +70,9 @@ class Apps:
     """
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
-        self._cluster, self._setup = cluster, setup
+        self._cluster, self._setup, self._clocks = cluster, setup, run_of(cluster).pump.clocks
         before = asyncio.all_tasks()
-        returned = None if setup is None else setup(cluster)
+        returned = None if setup is None else _call_setup(cluster, setup)
         if not all(map(belongs_to_apps, asyncio.all_tasks() - before)):
             raise WrongSetup(
                 "setup has started a task outside its apps, whose timers and failures a storm does not follow: put "
@@ -93,8 +93,7 @@ class Apps:
         await self._cluster.clock.advance(CALM)
         try:
             if self._check is not None:
-                with around_steps.get(nullcontext()):  # it would compare the real clock with those of the peers
-                    await self._check_end(self._check)
+                await self._check_end(self._check)
         except CheckFailed:
             await self._check_unread()  # the likely cause
             raise
@@ -123,7 +122,7 @@ class Apps:
         """Calls the check of ``setup``. Raises ``CheckFailed`` if it raises an exception or returns False."""
         failed, call = f"{self.checked} does not hold at the end", "check_end()"
         try:
-            result = check()
+            result = check() if self._clocks.given is None else self._cluster.clock.call(check)
             if isawaitable(result):
                 call = "await check_end()"
                 result = await self._await_check(result)
@@ -175,6 +174,18 @@ class Apps:
         return check.result()
 
 
+def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
+    """Returns ``setup(cluster)``. It sees the real time, unless the clocks of this run begin at another one."""
+    clocks = run_of(cluster).pump.clocks
+    if clocks.given is None or clocks.given.time is None:
+        returned = setup(cluster)
+    else:
+        returned = clocks.outside_apps().call(setup, cluster, watched=False)
+    if isinstance(watcher := clock_watcher.get(None), RealCalls):
+        watcher.show_partials()  # setup may have made some
+    return returned
+
+
 def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> Culprit:
     """Returns the ``Culprit`` of an exception. A smaller storm has the same failure if its culprit is equal."""
     frames = walk_tb(error.__traceback__)
@@ -184,30 +195,30 @@ def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = 
     return Culprit(part, type(error).__name__, line=line, where=user_lines[-1] if user_lines else None)
 
 
-def play_watched(plan: Any, play: Callable[[Any], Storm]) -> Storm:
+def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -> Storm:
     """Returns ``play(plan)``, and finds out whether a storm with apps can be repeated.
 
     The result's ``doubt`` names what may make one run differ from the next, and ``repeats`` is False if they do differ.
     """
     setup = plan.setup
     if setup is None:
-        return play(plan)
+        return clocks.play(plan, play)
     given = [getattr(setup, name, None) for name in ("args", "keywords", "__self__")]  # of a partial or a method
     outside, random_before = Outside([setup], {"an argument of setup": given}), random.getstate()
-    calls, context = RealCalls(), copy_context()
-    context.run(around_steps.set, calls)
-    result = context.run(play, plan)
+    result = clocks.play(plan, play)
     doubts = [result.doubt]
     if name := outside.changed():
         doubts.append(f"the run has changed {name}, and the next run begins with that: make it inside setup")
-    doubts += real_clock_warnings(calls)
     names_random = any(word in name.lower() for name in _names_used(outside) for word in RANDOM_WORDS)
-    may_draw = names_random or bool(calls.draws) or random.getstate() != random_before
+    may_draw = names_random or bool(clocks.calls.draws) or random.getstate() != random_before
     repeats = True
     if may_draw or not result:  # a second run takes as long as the first, so most storms that held have none
         first_course = _course_of(result), random.getstate()
         with silence(logs=True):
-            repeats = first_course == (_course_of(play(plan)), random.getstate())
+            repeats = first_course == (
+                _course_of(play(replace(plan, app_time=result.plan.app_time))),
+                random.getstate(),
+            )
     if not repeats:
         doubts.append(DIFFERS)
     return replace(result, doubt="\n".join(filter(None, doubts)), repeats=repeats)

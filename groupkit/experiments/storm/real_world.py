@@ -1,7 +1,16 @@
 """Finds where users' code reads the real time or real random numbers, which the simulation does not control.
 
+How it works
+------------
 Python calls a profile function before each call of a built-in one. So this sees what is really called, under any name
-and in any library."""
+and in any library. The profile function is set only around users' code, and on the threads that this code starts.
+
+Python reports no call that comes from C. Three such ways to a clock are common, and each is made visible here:
+
+- A ``functools.partial`` of a clock calls it through a Python function while it is watched.
+- A pydantic model shows which of its fields have got their value from a ``default_factory``.
+- A thread may get a clock itself as its work, as in ``asyncio.to_thread(datetime.now)``.
+"""
 
 from __future__ import annotations
 
@@ -9,23 +18,35 @@ import dis
 import gc
 import random
 import sys
+import threading
 import time
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from datetime import date
-from types import FrameType
+from functools import lru_cache, partial
+from types import BuiltinFunctionType, FrameType
 from typing import Any, Final, NamedTuple
 
+from groupkit.experiments.explore.models.global_state import Outside
+from groupkit.plain.user_code import UserCode
 from groupkit.raft.machine import Context, StateMachine
 from groupkit.runtime.apps import time_and_random
+from groupkit.runtime.apps.context import clock_watcher
+from groupkit.runtime.apps.time_and_random import StandIn
 
 CLOCKS: Final = ("time", "monotonic", "perf_counter", "clock_gettime")  # of the module time, also with "_ns"
 # These functions of the module time read the clock if they are called with so many arguments.
 NOW_BY_DEFAULT: Final = {"strftime": 1, "localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0}
+TODAY: Final = ("now", "utcnow", "today")  # of date and datetime
 SLEEP: Final = "time.sleep"
-# What these packages read does not reach the code that calls them.
-IGNORED_PACKAGES: Final = ("logging", "importlib", "ipykernel", "IPython", "threading", "concurrent", "warnings")
+RANDOM: Final = ("random", "getrandbits", "seed", "getstate", "setstate", "urandom")
+# The names of all built-in functions that matter.
+NAMES: Final = frozenset([*CLOCKS, *[f"{name}_ns" for name in CLOCKS], *NOW_BY_DEFAULT, *TODAY, *RANDOM, "sleep"])
+# What these packages read does not reach the code that calls them: first their own calls, then all calls inside them.
+QUIET_CALLERS: Final = ("groupkit", "groupkit_widgets", "asyncio", "threading", "concurrent", "queue")
+IGNORED_PACKAGES: Final = ("logging", "importlib", "ipykernel", "IPython", "warnings")
+_THREAD_START: Final = threading.Thread.start.__code__
 
 
 class RealCall(NamedTuple):
@@ -34,56 +55,182 @@ class RealCall(NamedTuple):
     function: str
     module: str
     caller: str
+    on_thread: bool = False
+
+
+class _ThreadState(threading.local):
+    depth = 0  # of the ``with`` blocks of a ``RealCalls``
+    is_worker = False  # whether watched code has given work to this thread
 
 
 class RealCalls:
-    """A context manager that notes which calls of this thread use real ``clocks`` or real random numbers (``draws``).
+    """Notes which calls use real ``clocks`` or real random numbers (``draws``), in the storm of these ``subjects``.
 
-    It notes nothing while a profiler runs, since that could not be put back.
+    Inside ``watching()``, it notes the calls within each ``with`` block of this object. It notes nothing while a
+    profiler runs, since that could not be put back.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, subjects: Sequence[Any]) -> None:
         self.clocks: dict[RealCall, None] = {}  # ordered sets
         self.draws: dict[RealCall, None] = {}
-        self._depth = 0
+        self._subjects = subjects
+        self._thread = _ThreadState()
+        self._undo: ExitStack | None = None  # None outside of ``watching``
+
+    @contextmanager
+    def watching(self) -> Iterator[None]:
+        """Lets all simulated code inside this block run in a ``with`` block of this object."""
+        with ExitStack() as self._undo:
+            self._undo.callback(setattr, self, "_undo", None)
+            self._undo.callback(clock_watcher.reset, clock_watcher.set(self))
+            self.show_partials(_known_partials(_SameCode(self._subjects)))
+            yield
+
+    def show_partials(self, partials: Sequence[Any] | None = None) -> None:
+        """Lets partials of clocks call from Python, until the end of ``watching``. By default all that exist now."""
+        for found in _clock_partials(gc.get_referrers(partial)) if partials is None else partials:
+            if self._undo is not None and found.func is not _call_visibly:
+                self._undo.callback(found.__setstate__, (found.func, found.args, found.keywords, vars(found)))
+                found.__setstate__((_call_visibly, (found.func, *found.args), found.keywords, vars(found)))
 
     def __enter__(self) -> None:
-        self._depth += 1
+        self._thread.depth += 1
         if sys.getprofile() is None:
             sys.setprofile(self._profile)
 
     def __exit__(self, *error: object) -> None:
-        self._depth -= 1
-        if not self._depth and sys.getprofile() == self._profile:
+        self._thread.depth -= 1
+        if not self._thread.depth and sys.getprofile() == self._profile:
             sys.setprofile(None)
 
-    def _profile(self, frame: FrameType, event: str, function: Any) -> None:
-        if event != "c_call":
+    def on_thread(self, function: Callable[..., Any]) -> Callable[..., Any]:
+        """Returns a function that calls ``function``, and watches the thread meanwhile."""
+        # ``asyncio.to_thread`` gives partial(context.run, work).
+        for work in (function, *(function.args[:1] if isinstance(function, partial) else ())):
+            if (name := _clock_inside(work)) and name != SLEEP:
+                self.clocks[RealCall(name, "", "an app", on_thread=True)] = None
+
+        def watched(*arguments: Any) -> Any:
+            self._thread.is_worker = True
+            with self:
+                return function(*arguments)
+
+        return watched
+
+    def _profile(self, frame: FrameType, event: str, value: Any) -> None:
+        """Runs for each call and each return, so it leaves as early as it can."""
+        if event == "c_call":
+            if value.__name__ in NAMES:
+                self._note(frame, value)
+        elif event == "call":
+            if frame.f_code is _THREAD_START:
+                thread = frame.f_locals["self"]
+                thread.run = self.on_thread(thread.run)
+        elif event == "return" and frame.f_globals.get("__name__") == "pydantic.main":
+            self._note_defaults(frame.f_locals.get("self") if frame.f_code.co_name == "__init__" else value)
+
+    def _note(self, frame: FrameType, function: Any) -> None:
+        """Notes that ``frame`` calls the built-in ``function``, if that matters."""
+        if self._undo is None:  # a thread has outlived the storm
+            sys.setprofile(None)
             return
-        if name := _clock_name(function, frame):
-            calls = self.clocks
-        elif name := _random_name(function):
-            calls = self.draws
-        else:
+        on_thread, name = self._thread.is_worker, _clock_name(function, _arguments_given(frame))
+        if name == SLEEP and on_thread:  # it stands for work that blocks
             return
-        while name == SLEEP and frame.f_globals is vars(time_and_random) and frame.f_back is not None:
-            frame = frame.f_back  # the stand-in sleeps for its caller
-        if _is_for_user(frame):
+        while frame.f_back is not None and (
+            frame.f_code is _call_visibly.__code__
+            or (frame.f_globals is vars(time_and_random) and (name == SLEEP or on_thread))
+        ):
+            frame = frame.f_back  # these call for their caller
+        calls, name = (self.clocks, name) if name else (self.draws, _random_name(function))
+        if name and _is_for_user(frame):
             _, _, caller = frame.f_code.co_qualname.rpartition(">.")  # without "outer.<locals>."
-            calls[RealCall(name, frame.f_globals.get("__name__", ""), caller)] = None
+            calls[RealCall(name, frame.f_globals.get("__name__", ""), caller, on_thread)] = None
+
+    def _note_defaults(self, value: Any) -> None:
+        """Notes the clocks that have filled fields of ``value``, if it is a new pydantic model or holds some."""
+        if isinstance(value, list | tuple | dict):
+            for part in value.values() if isinstance(value, dict) else value:
+                self._note_defaults(part)
+        elif hasattr(kind := type(value), "model_fields_set") and hasattr(value, "model_fields_set"):
+            for field_name, field in kind.model_fields.items():
+                if field_name in value.model_fields_set:
+                    self._note_defaults(vars(value).get(field_name))
+                elif not isinstance(field.default_factory, StandIn) and (name := _clock_inside(field.default_factory)):
+                    self.clocks[RealCall(name, kind.__module__, f"{kind.__name__}.{field_name}")] = None
+
+    def warnings(self) -> list[str]:
+        """Returns a warning for each function of the real clock that was called, and each way out."""
+        user_code = UserCode(self._subjects)
+        first_calls = {(call.function, _way_out(call, user_code)): call for call in reversed(list(self.clocks))}
+        return [
+            f"{call.caller}{call.module and ' in '}{call.module} uses {function}(), which is not simulated: {way_out}"
+            for (function, way_out), call in sorted(first_calls.items())
+        ]
 
 
-def _clock_name(function: Any, caller: FrameType) -> str:
-    """Returns the name of ``function``, such as "time.time", if this call uses the real time; else ""."""
-    owner = function.__self__
+def _way_out(call: RealCall, user_code: UserCode) -> str:
+    if call.function == SLEEP:
+        return "no virtual time passes meanwhile. Use await asyncio.sleep(seconds)"
+    simulated = "time.time()" if call.function.startswith("time.") else "datetime.fromtimestamp(time.time(), tz)"
+    if "monotonic" in call.function or "perf_counter" in call.function:
+        simulated = "time.monotonic()"
+    if call.on_thread:
+        advice = f"Threads have the real clock: call {simulated} in the app, and give the value to the thread"
+    elif call.module in user_code:
+        advice = f"Write 'import time', and call {simulated}"
+    else:
+        advice = (
+            f"If {call.module.partition('.')[0]} takes a time or a clock, give it {simulated} or a lambda that calls "
+            f"this. Otherwise replace {call.caller} with unittest.mock.patch. If no result depends on it, write "
+            f"warnings.filterwarnings('ignore', '.* in {call.module} uses')"
+        )
+    return f"this storm has not tested what depends on it. {advice}"
+
+
+def _call_visibly(function: Callable[..., Any], /, *arguments: Any, **named: Any) -> Any:
+    return function(*arguments, **named)
+
+
+def _clock_partials(objects: Iterable[Any]) -> list[Any]:
+    return [found for found in objects if type(found) is partial and _clock_name(found.func, len(found.args))]
+
+
+class _SameCode(tuple[Any, ...]):
+    """Classes and functions as the key of a cache. Closures that one ``def`` has made are equal."""
+
+    def __hash__(self) -> int:
+        return len(self)
+
+    def __eq__(self, other: Any) -> bool:
+        mine, others = [[id(getattr(subject, "__code__", subject)) for subject in key] for key in (self, other)]
+        return mine == others
+
+
+@lru_cache(maxsize=1)
+def _known_partials(subjects: _SameCode) -> list[Any]:
+    """Returns the partials of real clocks. That takes milliseconds, so many storms in a row share one search."""
+    reached = Outside(subjects).shared.values() if gc.get_freeze_count() else ()  # gc does not show frozen objects
+    return _clock_partials([*gc.get_referrers(partial), *reached])
+
+
+def _clock_inside(function: Any) -> str:
+    """Returns the name of the clock that a call of ``function`` reads without any Python code in between, or ""."""
+    if isinstance(function, partial):
+        return _clock_inside(function.args[0] if function.func is _call_visibly else function.func)
+    return _clock_name(function.real if isinstance(function, StandIn) else function, None)
+
+
+def _clock_name(function: Any, arguments: int | None) -> str:
+    """Returns the name of ``function``, such as "time.time", if it uses the real time with so many arguments."""
+    if not isinstance(function, BuiltinFunctionType):
+        return ""
+    owner, name = function.__self__, function.__name__
     if owner is time:
-        name = function.__name__
         if name in NOW_BY_DEFAULT:
-            return f"time.{name}" if _arguments_given(caller) == NOW_BY_DEFAULT[name] else ""
+            return f"time.{name}" if arguments == NOW_BY_DEFAULT[name] else ""
         return f"time.{name}" if name.removesuffix("_ns") in (*CLOCKS, "sleep") else ""
-    if isinstance(owner, type) and issubclass(owner, date) and function.__name__ in ("now", "utcnow", "today"):
-        return f"{owner.__name__}.{function.__name__}"
-    return ""
+    return f"{owner.__name__}.{name}" if isinstance(owner, type) and issubclass(owner, date) and name in TODAY else ""
 
 
 def _arguments_given(caller: FrameType) -> int | None:
@@ -94,17 +241,15 @@ def _arguments_given(caller: FrameType) -> int | None:
 
 def _random_name(function: Any) -> str:
     """Returns the name of ``function``, such as "os.urandom", if it draws real random numbers; else ""."""
-    if function.__self__ is _MODULE_GENERATOR:
+    of_module: Any = random.getstate.real if isinstance(random.getstate, StandIn) else random.getstate
+    if function.__self__ is of_module.__self__:
         return f"random.{function.__name__}"
     return "os.urandom" if function.__name__ == "urandom" else ""
 
 
-_MODULE_GENERATOR: Final = random.random.__self__  # type: ignore[attr-defined]  # behind the functions of ``random``
-
-
 def _is_for_user(caller: FrameType) -> bool:
     """Whether a call serves the user's code, and not groupkit, asyncio, an ignored package or the garbage collector."""
-    if _package(caller) in ("groupkit", "groupkit_widgets", "asyncio"):
+    if _package(caller) in QUIET_CALLERS:
         return False
     gc_callbacks = [getattr(callback, "__code__", None) for callback in gc.callbacks]
     frame: FrameType | None = caller
@@ -119,29 +264,13 @@ def _package(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
-def real_clock_warnings(calls: RealCalls) -> list[str]:
-    """Returns a warning for each function of the real clock that apps have called."""
-    first_calls = {call.function: call for call in reversed(calls.clocks)}
-    return [_app_warning(call) for _, call in sorted(first_calls.items())]
-
-
-def _app_warning(call: RealCall) -> str:
-    way_out = (
-        "this storm has not tested what depends on it. In an app, write 'import time' and call time.time(); in the "
-        "check of setup, read cluster.clock.now"
-    )
-    if call.function == SLEEP:
-        way_out = "no virtual time passes meanwhile. Use await asyncio.sleep(seconds)"
-    return f"{call.caller} in {call.module} uses {call.function}(), which is not simulated: {way_out}"
-
-
-def read_by_apply(machine: StateMachine, commands: Sequence[Any]) -> str:
+def read_by_apply(machine: StateMachine, commands: Sequence[Any], subjects: Sequence[Any]) -> str:
     """Returns a warning if ``machine.apply`` uses the real time or real random numbers for these commands; else "".
 
     A comparison of replicas seldom shows this mistake: they all run within the same second of real time.
     """
-    context, copies, calls = Context(), deepcopy(commands), RealCalls()
-    with calls:
+    context, copies, calls = Context(), deepcopy(commands), RealCalls(subjects)
+    with calls.watching(), calls:
         for index, command in enumerate(copies, 1):
             context._index, context._term = index, 1
             with suppress(Exception):  # the group may never have committed the commands in this order

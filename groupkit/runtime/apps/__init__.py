@@ -8,4 +8,5 @@
 - ``task_errors.py``: notes whether an app reads the exception of one of its tasks.
 - ``timers.py``: asyncio's timers on the clock of a peer, for ``app_time="virtual"``.
 - ``time_and_random.py``: the modules ``time`` and ``random`` of a peer, for ``app_time="virtual"``.
+- ``virtual_time.py``: where these clocks begin, and which code besides apps sees them.
 """

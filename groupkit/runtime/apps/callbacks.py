@@ -16,7 +16,8 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app
 
 NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")  # they plan callbacks in the context of an app, too
-CALLBACK_POSITIONS: Final = {"call_soon": 0, "call_later": 1, "call_at": 1}  # among the arguments of each method
+# The position of the callback among the arguments of each method.
+CALLBACK_POSITIONS: Final = {"call_soon": 0, "call_soon_threadsafe": 0, "call_later": 1, "call_at": 1}
 
 
 def install(loop: asyncio.AbstractEventLoop) -> None:
@@ -46,5 +47,7 @@ def _is_of_app(callback: Callable[..., object]) -> bool:
     """Whether ``callback`` is the app's own code. The callback of a task is not: ``_Steps`` makes that a step."""
     if asyncio_internals.task_of(callback) is not None:
         return False
+    if getattr(callback, "__qualname__", "").startswith("run_coroutine_threadsafe."):  # it creates a task of the app
+        return True
     module = getattr(getattr(callback, "func", callback), "__module__", "")
     return not str(module).startswith(NOT_OF_APPS)

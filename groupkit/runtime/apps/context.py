@@ -5,13 +5,27 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 if TYPE_CHECKING:
     from groupkit.runtime.apps.tasks import AppTasks
 
 T = TypeVar("T")
 current_app: ContextVar[AppTasks | None] = ContextVar("groupkit_app", default=None)  # None in cells and scripts
+
+
+class ClockWatcher(Protocol):
+    """A context manager that each step of simulated code runs in. It notices calls of the real clock."""
+
+    def __enter__(self) -> None: ...
+
+    def __exit__(self, *error: object) -> None: ...
+
+    def on_thread(self, function: Callable[..., T]) -> Callable[..., T]:
+        """Returns a function that calls ``function``, and watches the thread meanwhile."""
+
+
+clock_watcher: ContextVar[ClockWatcher] = ContextVar("groupkit_clock_watcher")  # set in the first run of a storm
 
 
 def outside_apps(function: Callable[..., T], /, *arguments: Any, **named: Any) -> T:

@@ -10,6 +10,7 @@ decides what happens:
 - Otherwise ``AppTasks.step`` runs the user's code. What happens meanwhile belongs to the app: the tasks that it
   creates, what it prints and logs, and with virtual time its calls of ``time`` and ``random``.
 - If the app has ended, the task is cancelled again at each ``await``, so that its ``finally`` blocks come to an end.
+- If the app is *halted*, the task waits as during a freeze. It has ended, but its ``finally`` blocks run only later.
 
 The callbacks that an app plans reach ``step`` through ``callbacks.py`` and ``timers.py``.
 
@@ -27,8 +28,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator
-from contextlib import AbstractContextManager, nullcontext
-from contextvars import Context, ContextVar, copy_context
+from contextvars import Context, copy_context
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -48,9 +48,6 @@ if TYPE_CHECKING:
 LAST_STEPS: Final = 100  # of a task after its end, for ``finally`` blocks that await
 MOST_CALLS: Final = 50_000  # of groupkit in one step; more are taken for an endless loop
 STEP_FILES: Final = (__file__, printing.__file__, time_and_random.__file__)  # their frames surround the user's code
-# A context manager that each step runs in. A storm sets it, to notice calls of the real clock and of random numbers.
-around_steps: ContextVar[AbstractContextManager[object]] = ContextVar("groupkit_around_steps")
-_NO_WRAPPER: Final = nullcontext()
 
 
 class EndlessLoop(BaseException):
@@ -121,6 +118,8 @@ class AppTasks:
         self._observer = observer
         self._context = Context()  # of the code that defined the app, so that failures appear below its cell
         self._ended = False  # whether ``end`` was called; it never becomes False again
+        self._halted = False  # whether it has ended without cleanup, and ``clean_up`` has not been called yet
+        self._crashed = False  # whether it was ever halted. A real server would not run its code any more
         self._calls = 0  # of groupkit in the current step, see ``count_call``
         # One future for each task that was woken during a freeze. The thaw resolves them in this order.
         self._thaw_waits: list[PassiveWait[None]] = []
@@ -129,7 +128,10 @@ class AppTasks:
         callbacks.install(self.loop)  # before the timers, which run their callbacks as steps themselves
         # Both are None without virtual time.
         self.timers = AppTimers(self, self.loop) if virtual_time else None
-        self._time_and_random = None if self.timers is None else TimeAndRandom(pump, process.id, self.timers.time)
+        self._time_and_random: TimeAndRandom | None = None
+        if self.timers is not None:
+            numbers = pump.world.seeds.stream(f"apps on {process.id}")
+            self._time_and_random = TimeAndRandom(pump.clocks, process.id, self.timers.time, numbers)
 
     @property
     def active(self) -> bool:
@@ -138,7 +140,9 @@ class AppTasks:
 
     @property
     def frozen(self) -> bool:
-        """Whether the app has to stand still. One that has ended does not: its tasks have to finish."""
+        """Whether the app has to stand still. One that has ended does so only while it is halted."""
+        if self._halted:
+            return not self._guard.cancelling()
         return self.process.frozen and not self.ended
 
     @property
@@ -182,6 +186,17 @@ class AppTasks:
                 task.cancel()
             self.pump.let_tasks_run()
 
+    def halt(self) -> None:
+        """Ends the app as a crash does: none of its code runs until ``clean_up``, or the end of the event loop."""
+        self._halted = True
+        self.end(by_fault=True)  # the futures that its tasks await are cancelled at once
+        self._crashed = True
+
+    def clean_up(self) -> None:
+        """Lets the tasks of a halted app finish."""
+        self._halted = False
+        self.end()
+
     # -- steps
 
     def _create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
@@ -224,20 +239,21 @@ class AppTasks:
         self.pump.catch_up()  # if the wall clock has woken the app
         loop_attributes["create_task"] = self._create_task  # with a task factory, Pyodide's own method raises
         try:
-            with around_steps.get(_NO_WRAPPER):
-                return output.call(function, arguments, {})
+            return output.call(function, arguments, {})
         finally:
             if outer_create_task is None:
                 del loop_attributes["create_task"]
             else:
                 loop_attributes["create_task"] = outer_create_task
-            if self.process.alive:
+            if self.process.alive and not self._crashed:
                 for line in output.text.splitlines():
                     self._observer.printed(self.process.id, line)
             self.pump.let_tasks_run()
 
     def run_callback(self, callback: Callable[[], object]) -> None:
         """Runs a callback as a step. Its exception fails the app."""
+        if self._halted and self.frozen:
+            return
         try:
             self.step(callback)
         except KeyboardInterrupt:
@@ -261,7 +277,7 @@ class AppTasks:
             self.fail(error)
         if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt):
             return
-        if is_main or isinstance(error, SystemExit | EndlessLoop):
+        if is_main or self._crashed or isinstance(error, SystemExit | EndlessLoop):
             task.add_done_callback(keep_from_log)
             self.fail(error)
         else:
@@ -269,7 +285,7 @@ class AppTasks:
 
     def thread_finished(self, future: asyncio.Future[Any]) -> None:
         """Handles the end of a ``run_in_executor``. Its exception counts as that of a task."""
-        if not future.cancelled() and (error := asyncio_internals.exception_of(future)) is not None:
+        if not (self._crashed or future.cancelled()) and (error := asyncio_internals.exception_of(future)) is not None:
             self._expect_reading(future, error)
 
     def _expect_reading(self, task: asyncio.Future[Any], error: BaseException) -> None:
@@ -308,7 +324,8 @@ class AppTasks:
     def fail(self, error: BaseException) -> None:
         """Reports ``error`` to the observer, and ends the app."""
         self._task_errors = []  # one failure is enough
-        self._observer.failed(self.process.id, error)
+        if not self._crashed:
+            self._observer.failed(self.process.id, error)
         self.end()
 
 

@@ -17,7 +17,7 @@ from contextvars import Context, copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.runtime.apps.context import current_app, outside_apps
+from groupkit.runtime.apps.context import clock_watcher, current_app, outside_apps
 from groupkit.runtime.event_loop import pyodide
 
 if TYPE_CHECKING:
@@ -113,7 +113,10 @@ class AppTimers:
         """Runs ``func`` on a thread, and blocks meanwhile. If virtual time passed, every timeout could end first."""
         if pyodide.IN_BROWSER:
             return outside_apps(self.loop.run_in_executor, executor, func, *arguments)
-        work = (executor or concurrent.futures.ThreadPoolExecutor(1)).submit(func, *arguments)
+        executor = executor or concurrent.futures.ThreadPoolExecutor(1)
+        if isinstance(executor, concurrent.futures.ThreadPoolExecutor) and (watcher := clock_watcher.get(None)):
+            func = watcher.on_thread(func)
+        work = executor.submit(func, *arguments)
         if concurrent.futures.wait([work], THREAD_WAIT).not_done:
             self._app.pump.wall_clock_warnings.app_uses(f"a thread that takes more than {THREAD_WAIT:g} s")
         future = asyncio.wrap_future(work)

@@ -89,7 +89,7 @@ async def keeps(group):
         (each_second(lambda group: asyncio.sleep(0, time.strftime("%H"))), r"uses time\.strftime"),
         (each_second(lambda group: asyncio.sleep(0, time.sleep(0))), r"test_storms_with_apps uses time\.sleep"),
         (each_second(lambda group: asyncio.sleep(0, timeit.timeit(number=1))), r"in timeit uses time\.perf_counter"),
-        (checked_by(lambda cluster: time.time() > 0), r"uses time\.time"),
+        (checked_by(lambda cluster: monotonic() > 0), r"uses time\.monotonic"),
     ],
 )
 def test_a_setup_that_says_little_is_named(setup, text):
@@ -102,7 +102,7 @@ async def usual(group):
     log.info("it writes")
     log.warning("at %s, %s", time.strftime("%H", time.gmtime(time.time())), datetime.fromtimestamp(time.time()))
     await asyncio.sleep(random.Random(1).random() + random.random())
-    await asyncio.to_thread(time.time)
+    await asyncio.to_thread(time.sleep, 0)
     await group.execute(KeyValue.Put("request", uuid.uuid4()))
 
 

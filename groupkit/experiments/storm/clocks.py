@@ -1,0 +1,70 @@
+"""The time that the user's functions see in a storm, and the warnings for those that read the real one.
+
+``commands``, ``queries`` and ``requests`` run while the plan is drawn. Each call sees the time at which its value will
+be sent. If one of them reads the clock, the plan holds timestamps. Then it also holds the time at which its clocks
+begin, so that each run and each script has the same.
+
+``query``, invariants, ``settled`` and the check get their time from the ``VirtualTime`` of the plan. A plan loses that
+after its first run if nothing has needed it. So most scripts do not mention it, and shrinking does not pay for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from random import Random
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.cluster.network import run_of
+from groupkit.experiments.storm.real_world import RealCalls
+from groupkit.plain.user_code import package_of, under_test
+from groupkit.runtime.apps.time_and_random import TimeAndRandom
+from groupkit.runtime.apps.virtual_time import Clocks, VirtualTime
+from groupkit.sim.world import World
+
+if TYPE_CHECKING:
+    from groupkit.experiments.storm.plan import MakeValue
+    from groupkit.experiments.storm.play import Storm
+
+# Seconds between the making of a command and its sending. Readings take time, and no timestamp may lie in the future.
+EARLIER: Final = 0.001
+
+
+class StormClocks:
+    """The clocks of one storm. ``given`` are the user's classes and functions, or None for those that were left out."""
+
+    def __init__(self, seed: int, given: Iterable[Any]) -> None:
+        self.subjects = [subject for subject in under_test(given) if package_of(subject) != "groupkit"]
+        self.calls = RealCalls(self.subjects)
+        self._drawing = Clocks(world := World(seed))
+        self._drawing.begin()
+        self._clients = TimeAndRandom(self._drawing, "clients", lambda: world.now, world.seeds.stream("clients"))
+
+    def timed(self, function: Callable[[Random], Any] | None) -> MakeValue | None:
+        """Returns a function of a generator and a virtual time, which calls ``function`` at that time."""
+        if function is None:
+            return None
+
+        def at_time(random: Random, time: float) -> Any:
+            self._drawing.world.now = time - EARLIER
+            with self.calls.watching():
+                return self._clients.call(function, random)
+
+        return at_time
+
+    @property
+    def timestamps(self) -> bool:
+        """Whether a client has read the clock."""
+        return bool(self._drawing.ahead)
+
+    def play(self, plan: Any, play: Callable[[Any], Storm]) -> Storm:
+        """Returns ``play(plan)``, with a doubt for each real clock that the user's code has read."""
+        if not self.subjects:
+            return play(plan)
+        plan = replace(plan, app_time=VirtualTime(**self._drawing.start) if self.timestamps else VirtualTime())
+        with self.calls.watching():
+            result = play(plan)
+        assert result.cluster is not None
+        if not (run_of(result.cluster).pump.clocks.used_outside_apps or (self.timestamps and plan.setup is not None)):
+            result = replace(result, plan=replace(result.plan, app_time=None))
+        return replace(result, doubt="\n".join(filter(None, [result.doubt, *self.calls.warnings()])))

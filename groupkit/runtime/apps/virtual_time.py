@@ -1,0 +1,93 @@
+"""``VirtualTime``, and the clocks that users' code sees in one simulation: one for each peer, and the true one."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.arguments import is_number
+from groupkit.runtime.apps.time_and_random import TRUE_CLOCK, TimeAndRandom
+from groupkit.runtime.apps.timers import PeerClock
+
+if TYPE_CHECKING:
+    from groupkit.sim.world import World
+
+# ``time.time()`` begins at this fraction of a second. Not 0: str(datetime) leaves that out, and parsers expect it.
+FRACTION: Final = 0.123457
+
+
+@dataclass(frozen=True)
+class VirtualTime:
+    """A value for ``Cluster(app_time=...)``: as ``"virtual"``, and also for ``query``, invariants and conditions.
+
+    They all see the simulated ``time`` and ``random``, as in a storm. ``apply`` and the handlers of nodes never do.
+
+    Parameters
+    ----------
+    time, monotonic : float, optional
+        What ``time.time()`` and ``time.monotonic()`` show at the virtual time 0. By default they begin at the real
+        time, so that a deadline from outside the simulation is of use.
+
+    Examples
+    --------
+    >>> cluster = Cluster(3, app_time=VirtualTime(time=1000))
+    >>> await cluster.clock.advance(60)
+    >>> import time
+    >>> cluster.clock.call(lambda: round(time.time()))
+    1060
+    """
+
+    time: float | None = None
+    monotonic: float | None = None
+
+    def __post_init__(self) -> None:
+        for name, value in vars(self).items():
+            if value is not None and not (is_number(value) and math.isfinite(value)):
+                raise ValueError(f"{name} is a number of seconds, such as time.{name}() returns, not {value!r}")
+
+    def __repr__(self) -> str:
+        given = [f"{name}={value!r}" for name, value in vars(self).items() if value is not None]
+        return f"VirtualTime({', '.join(given)})"
+
+
+class Clocks:
+    """The simulated ``time`` and ``random`` of one world.
+
+    ``given`` is the cluster's ``VirtualTime``. Without one, only apps and ``clock.call`` use these clocks."""
+
+    def __init__(self, world: World, given: VirtualTime | None = None) -> None:
+        self.world, self.given = world, given
+        self.start: dict[str, float] = {}  # what "time" and "monotonic" show at the virtual time 0; see ``begin``
+        self.ahead: dict[str, float] = {}  # by clock: the seconds that its readings and blocking sleeps have taken
+        self._outside_apps: dict[str, TimeAndRandom] = {}  # by clock
+
+    def begin(self) -> None:
+        """Sets ``start``, when the first code is about to see these clocks."""
+        given, now = self.given or VirtualTime(), self.world.now
+        # Rounded up, so that ``int(time.time())`` changes at the same moments in each run.
+        real_time = math.ceil(time.time() - now - FRACTION) + FRACTION
+        real_monotonic = math.ceil((time.monotonic() - now) * 1000) / 1000
+        self.start = {
+            "time": real_time if given.time is None else given.time,
+            "monotonic": real_monotonic if given.monotonic is None else given.monotonic,
+        }
+
+    def outside_apps(self, peer: str = TRUE_CLOCK) -> TimeAndRandom:
+        """Returns the functions for the queries of ``peer``. Without a peer: those for invariants and checks."""
+        if peer not in self._outside_apps:
+            world = self.world
+            now = (lambda: world.now) if peer == TRUE_CLOCK else PeerClock(world, peer).now
+            self._outside_apps[peer] = TimeAndRandom(self, peer, now, world.seeds.stream(f"outside apps {peer}"))
+        return self._outside_apps[peer]
+
+    def query(self, peer: str, function: Callable[[Any], Any], query: Any) -> Any:
+        """Returns ``function(query)``, which sees the clock of ``peer`` if the cluster has a ``VirtualTime``."""
+        return function(query) if self.given is None else self.outside_apps(peer).call(function, query)
+
+    @property
+    def used_outside_apps(self) -> bool:
+        """Whether a query, an invariant or a check has read these clocks, or has drawn a random number."""
+        return any(functions.used for functions in self._outside_apps.values())

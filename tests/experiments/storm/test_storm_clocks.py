@@ -1,0 +1,265 @@
+"""In a storm, each function of the user sees the simulated ``time`` and ``random``, or a warning names the real one."""
+
+import asyncio
+import datetime as dt
+import queue
+import random
+import sys
+import threading
+import time
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import partial
+from time import time as real_time
+
+import attrs
+import pydantic
+import pytest
+
+from groupkit import Cluster, Counter, Node, StateMachine, StormWarning, VirtualTime, storm
+from groupkit.experiments.storm import real_world
+from tests.helpers import virtual
+
+SHORT = {"peers": 1, "seconds": 1, "shrink": False}
+
+
+class Lease(StateMachine):
+    """After a takeover the old holder keeps its lease, too."""
+
+    def __init__(self):
+        self.holders, self.until = [], 0.0
+
+    def apply(self, command, ctx):
+        who, now = command
+        if now > self.until:
+            self.holders, self.until = [*self.holders, who], now + 2
+
+    def query(self, query):
+        return time.time()
+
+
+def take(generator):
+    return generator.choice("xy"), time.time()
+
+
+def one_holder(nodes):
+    return all(len(node.machine.holders) < 2 for node in nodes)
+
+
+def is_recent(nodes):
+    return all(not node.machine.holders or time.time() < node.machine.until + 5 for node in nodes)
+
+
+@pytest.mark.parametrize("invariant", [one_holder, is_recent])
+def test_a_lease_expires_in_the_storm_and_in_its_script(invariant, monkeypatch, capsys):
+    found = storm(1, machine=Lease, commands=take, invariants=[invariant], peers=1, seconds=10, faults=[])
+    assert invariant.__name__ in found.harm and ("VirtualTime" in found.script) is (invariant is is_recent)
+    monkeypatch.setattr("groupkit.runtime.apps.virtual_time.FRACTION", -1000)  # as if the script ran on another day
+    exec(found.script, {})
+    assert invariant.__name__ in capsys.readouterr().out
+
+
+class Takes(Node):
+    def on_client_request(self, request, value):
+        self.sent = value
+        self.answer(request, None)
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("read", [lambda: time.time(), lambda: time.monotonic_ns() / 1e9], ids=["time", "monotonic"])
+def test_clients_see_the_time_at_which_they_send(seed, read):
+    def stamp(generator):
+        return "x", read()
+
+    plan = storm(seed, machine=Lease, commands=stamp, queries=stamp, peers=1, seconds=2, faults=[]).plan
+    starts = [value[1] - action.time for action in plan.actions for value in action.sent_values]
+    assert len(starts) >= 10 and max(starts) - min(starts) < 0.001
+
+    def just_sent(nodes):  # also in the short storm
+        return not hasattr(nodes[0], "sent") or 0 <= read() - vars(nodes[0])["sent"][1] < 60
+
+    assert storm(seed, node=Takes, requests=stamp, invariants=[just_sent], peers=1, faults=[])
+
+
+def test_the_module_random_follows_the_seed(capsys):
+    def drawn(seed):
+        def note(*_):
+            print(random.random(), file=sys.stderr)
+            return bool(seed)
+
+        class Draws(Counter):
+            query = note
+
+        def setup(cluster):
+            cluster.on_leader(idle)
+            return note
+
+        given = {"commands": lambda _: Counter.Increment(note() + 0), "queries": note, "invariants": [note]}
+        assert storm(seed, machine=Draws, setup=setup, **given, **SHORT)
+        return capsys.readouterr().err
+
+    before = random.getstate()
+    assert drawn(1) == drawn(1) != drawn(2) and random.getstate() == before
+
+
+async def idle(group):
+    pass
+
+
+@pytest.mark.parametrize("kind", ["plain", "async", "in a task"])
+def test_the_check_and_its_script_have_the_time_of_the_apps(kind):
+    def setup(cluster):
+        began = []
+
+        @cluster.on_each_peer
+        async def app(group):
+            began.append(time.time())
+
+        def plain():
+            assert time.time() - began[0] < 15, f"{time.time() - began[0] - cluster.clock.now:z.3f} ahead"
+
+        async def later():
+            await cluster.clock.sleep(3)
+            plain()
+
+        async def in_a_task():
+            await asyncio.create_task(later())
+
+        return {"plain": plain, "async": later, "in a task": in_a_task}[kind]
+
+    found = storm(0, setup=setup, faults=[], **SHORT)
+    assert "0.000 ahead" in found.harm and not found.doubt
+    cell = found.cell.splitlines()
+    assert "app_time=VirtualTime())" in found.cell and cell[-1].endswith("c.clock.call(check_end)")
+
+
+@virtual
+async def test_a_query_has_the_clock_of_its_peer_and_apply_the_real_one():
+    class Stamps(Lease):
+        def apply(self, command, ctx):
+            return time.time()
+
+    seen = []
+    cluster = Cluster(1, machine=Stamps, app_time=VirtualTime(1000), invariants=[lambda _: seen.append(time.time())])
+    cluster.drift("a", 2)
+    await cluster.clock.advance(100)
+    group = cluster["a"].group
+    assert (await group.query(None, "weak")).result == pytest.approx(1200)
+    assert (await cluster.clock.call(group.execute, None)).result == pytest.approx(real_time(), abs=60)
+    assert seen == sorted(seen) and seen[-1] == pytest.approx(1000 + cluster.clock.now, abs=1e-4)
+    with pytest.raises(ValueError, match=r"time is a number of seconds, such as time\.time\(\) returns, not 'noon'"):
+        VirtualTime("noon")
+
+
+utc_now = partial(dt.datetime.now, dt.UTC)
+
+
+@dataclass
+class Plain:
+    made: dt.datetime = field(default_factory=partial(dt.datetime.now, dt.UTC))
+
+
+@attrs.define
+class Attrs:
+    made: dt.datetime = attrs.Factory(utc_now)
+
+
+class Model(pydantic.BaseModel):
+    made: dt.datetime = pydantic.Field(default_factory=dt.datetime.now)
+
+
+class Outer(pydantic.BaseModel):
+    parts: list[Model]
+
+
+def on_a_thread(work):
+    thread = threading.Thread(target=work)
+    thread.start()
+    thread.join()
+
+
+def in_a_pool(work):
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(work).result()
+
+
+READS = {
+    "by name": lambda: real_time(),
+    "datetime": lambda: dt.datetime.now(),
+    "partial": lambda: utc_now(),
+    "dataclass": Plain,
+    "attrs": Attrs,
+    "pydantic": Model,
+    "nested pydantic": lambda: Outer.model_validate({"parts": [{}]}),
+    "defaultdict": lambda: defaultdict(utc_now)[0],
+    "thread": lambda: on_a_thread(lambda: time.time()),
+    "pool": lambda: in_a_pool(lambda: time.time()),
+}
+
+
+def storm_that_calls(work, where):
+    def called(*_):
+        work()
+        return bool(work)
+
+    real_world._known_partials.cache_clear()  # the same code gets other work
+
+    class Asked(Counter):
+        def query(self, query):
+            return called()
+
+    def setup(cluster):
+        @cluster.on_leader
+        async def app(group):
+            if where == "app":
+                called()
+            elif where == "to_thread":
+                await asyncio.to_thread(work)
+
+        return called if where == "check" else None
+
+    one = {"machine": Counter, "commands": lambda _: Counter.Increment(1)}
+    given = {
+        "commands": {"machine": Counter, "commands": lambda _: Counter.Increment(called() + 0)},
+        "query": {**one, "machine": Asked, "queries": lambda _: None},
+        "invariant": {**one, "invariants": [called]},
+        "requests": {"node": Takes, "requests": called, "invariants": []},
+    }
+    return storm(0, **given.get(where, {"setup": setup}), faults=[], **SHORT)
+
+
+PLACES = ["commands", "query", "invariant", "requests", "app", "check", "to_thread"]
+
+
+@pytest.mark.parametrize(("how", "where"), [(how, PLACES[(n + k) % 7]) for n, how in enumerate(READS) for k in (0, 4)])
+def test_each_real_clock_is_named(how, where):
+    with pytest.warns(StormWarning, match=r"uses (datetime\.now|time\.time)\(\), which is not simulated"):
+        assert storm_that_calls(READS[how], where)
+    assert utc_now.func == dt.datetime.now
+
+
+@pytest.mark.parametrize("where", PLACES)
+def test_a_clock_that_is_not_called_is_not_named(where):
+    def work():
+        then = dt.datetime.fromtimestamp(0)
+        return Plain(then), Attrs(then), Outer(parts=[{"made": then}]), queue.Queue().put(1, timeout=1)
+
+    assert storm_that_calls(work, where)
+
+
+@pytest.mark.parametrize(
+    ("work", "where", "advice"),
+    [
+        (time.time, "to_thread", r"call time\.time\(\) in the app, and give the value to the thread"),
+        (Plain, "app", r"call datetime\.fromtimestamp\(time\.time\(\), tz\)"),
+        (
+            lambda: __import__("timeit").timeit(number=1),
+            "app",
+            r"If timeit takes a time or a clock.*'\.\* in timeit uses'",
+        ),
+    ],
+)
+def test_the_advice_can_be_followed_there(work, where, advice):
+    with pytest.warns(StormWarning, match=advice):
+        storm_that_calls(work, where)
