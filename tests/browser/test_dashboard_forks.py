@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import value, wait_attribute
+from tests.browser.dashboards import BUSY, let_go, value, wait_attribute
 
 pytestmark = pytest.mark.browser
 
@@ -33,19 +33,49 @@ def drag_back(nb):
     nb.page.wait_for_function("() => Number(document.querySelector('.gk')?.dataset.now) < 5.9")
 
 
+def focused(nb):
+    return nb.page.evaluate("document.activeElement.textContent")
+
+
+def test_next_change_and_the_focus_of_buttons_that_go(notebook):
+    nb = notebook([CRASH], shared=True)
+    nb.run_cell(0)
+    nb.locator(".gk-timeline").press("ArrowLeft")
+    nb.locator("[data-do=live]").press("Enter")
+    wait_attribute(nb, ".gk", "data-state", "paused")
+    assert focused(nb) == "Play"
+    nb.locator("[data-do=recover]").press("Enter")
+    nb.wait_text(".gk-change", "^d was restarted$")
+    assert focused(nb) == "Write"
+    nb.page.keyboard.press("Enter")
+    nb.page.keyboard.press("n")
+    nb.wait_text(".gk-change", "^[+]1 is committed: index 91, term 2$")
+    assert value(nb, ".gk", "data-state") == "paused"
+    nb.click("More")
+    assert nb.text(".gk-drawer button") == "Copy as cell"
+
+
 def test_drag_try_another_future_and_come_back(notebook):
-    nb = notebook([CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)"], shared=True)
+    cells = [CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)", BUSY]
+    nb = notebook(cells, shared=True)
     nb.run_cell(0)
     nb.run_cell(1)
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")
     drag_back(nb)
-    nb.click("Try another future")
-    nb.wait_text(".gk-origin", "A fork at .* s, without the later faults")
-    nb.page.wait_for_function("() => Number(document.querySelector('.gk')?.dataset.now) > 6.1")
-    assert value(nb, "[data-peer=d]", "data-role") != "down"
-    nb.run_cell(1)
+    nb.run_cell(3, wait=False)  # so a menu of the past is open when the fork comes
+    nb.wait_output(3, "busy")
+    nb.locator("[data-do=fork]").press("Enter")
     nb.click_on("[data-peer=a]")
-    wait_attribute(nb, "[data-peer=a]", "data-role", "down")
+    nb.wait_text(".gk-menu", "This is the past")
+    let_go(nb)
+    nb.wait_text(".gk-origin", "A fork at .* s, without the later faults.* Calls from cells change the hidden original")
+    nb.wait_text(".gk-change", "the fork waits")
+    assert not nb.locator(".gk-menu").count()
+    nb.run_cell(1)
+    assert float(value(nb, ".gk", "data-now")) < 5.9
+    nb.click_on("[data-peer=a]")
+    nb.wait_text(".gk-change", "the recording ends here")
+    assert value(nb, ".gk", "data-now") == "12.000000" and value(nb, "[data-peer=d]", "data-role") != "down"
 
     nb.reload()
     wait_attribute(nb, "[data-peer=a]", "data-role", "down")
@@ -53,6 +83,12 @@ def test_drag_try_another_future_and_come_back(notebook):
     nb.click("Back to the original")
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")
     assert value(nb, "[data-peer=a]", "data-role") != "down"
-    assert value(nb, ".gk-timeline", "data-original") == "" and not nb.locator(".gk-origin").is_visible()
+    assert value(nb, ".gk-timeline", "data-original") == ""
+    nb.click("Back to the fork")
+    wait_attribute(nb, "[data-peer=a]", "data-role", "down")
+    nb.click("Back to the original")
+    nb.locator("[data-do=close-fork]").press("Enter")
+    nb.locator(".gk-origin").wait_for(state="hidden")
+    assert focused(nb) == "Play"
     nb.run_cell(2)
     assert nb.outputs()[2] == "True"

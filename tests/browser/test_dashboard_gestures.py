@@ -159,7 +159,7 @@ def test_timers_are_aligned_into_a_split_vote_and_spread_again(notebook):
     assert nb.outputs()[2].count(",") == 0
     nb.run_cell(3)  # up to a moment before
     nb.locator("[data-do=pace]").fill("0")  # 1/1000: before one of them can win, half a minute goes by
-    nb.click("Resume")
+    nb.click("Play")
     nb.page.wait_for_function("() => document.querySelectorAll('.gk-peer[data-role=candidate]').length === 4")
     nb.run_cell(1)
     assert nb.outputs()[1].count("align_timers") == 2 and nb.outputs()[1].count("spread_timers") == 1

@@ -70,19 +70,18 @@ def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
     wait_attribute(nb, ".gk", "data-state", "past")
     assert nb.text(LEADER) == "no leader"
     nb.wait_text(".gk-badge", "goes on")
-    nb.click("Live")
+    nb.click("Back to now")
     nb.wait_text(LEADER, "term 1")
     nb.locator(".gk-timeline").press("ArrowLeft")
     wait_attribute(nb, ".gk", "data-state", "past")
     peer = "[data-peer=a]"
     nb.click_on(peer)
     nb.wait_text(".gk-menu-title", "This is the past, .* s: it cannot be changed.")
-    nb.click("Back to now")
+    nb.locator(".gk-menu button").filter(has_text="Back to now").click()
     wait_attribute(nb, ".gk", "data-state", "live")
     nb.locator(".gk-timeline").press("ArrowLeft")
     wait_attribute(nb, ".gk", "data-state", "past")
-    nb.click("Write")
-    nb.wait_text(".gk-answer", "This is the past. Press Live first.")
+    assert nb.locator(".gk-controls button:visible").all_inner_texts() == ["Play", "Back to now", "Try another future"]
     nb.click_on(peer)
     nb.locator(".gk-menu button").filter(has_text="Try another future").click()
     nb.wait_text(".gk-origin", "A fork at")

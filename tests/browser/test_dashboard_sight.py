@@ -24,7 +24,7 @@ def test_nothing_is_sent_while_time_stands_still_or_the_page_is_hidden(notebook)
     nb.click("Pause")
     wait_attribute(nb, ".gk", "data-state", "paused")
     assert sent_in_a_second(nb) == 0
-    nb.click("Resume")
+    nb.click("Play")
     wait_attribute(nb, ".gk", "data-state", "live")
     nb.page.set_viewport_size({"width": 1280, "height": 4000})
     nb.run_cell(4, wait=False)  # frames flow

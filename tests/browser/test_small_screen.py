@@ -64,6 +64,19 @@ SEEN = """selectors => selectors.every((css) => {
 })"""
 
 
+@pytest.mark.parametrize("peers", [3, 15])
+def test_the_time_axis_and_the_reason_are_in_view_and_cover_no_peer(notebook, peers):
+    build = BUILD.replace("Cluster(5", f"Cluster({peers}").replace('"feed"', '"timeline"')
+    nb = notebook([build, "for peer in list(cluster)[1:]: cluster.kill(peer)"], shared=True)
+    nb.page.set_viewport_size(LAPTOP)
+    nb.page.evaluate("() => localStorage.clear()")
+    nb.run_all()
+    nb.wait_text(".gk-obstacle span", "peers are down")
+    nb.page.wait_for_function(SEEN, arg=[".gk-ring", ".gk-timeline"])
+    reason, ring = (nb.locator(css).bounding_box() for css in (".gk-obstacle", ".gk-ring"))
+    assert reason["y"] + reason["height"] <= ring["y"] + 1
+
+
 @pytest.mark.parametrize("peers, width, side", [(5, 1366, True), (25, 1366, True), (5, 1920, True), (5, 1366, False)])
 def test_a_panel_that_is_clicked_comes_into_view_with_the_ring(notebook, peers, width, side):
     nb = notebook(

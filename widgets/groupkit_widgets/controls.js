@@ -12,17 +12,26 @@ export const makeButton = (name, text, onclick, title) => h("button", { type: "b
 
 const makeGroup = (name, label, ...inside) => h("div", { class: name, role: "group", "aria-label": label }, ...inside);
 
+// Two sets of buttons in one place, for the present and for the past. So nothing moves when the other one is shown.
+const makePlace = (present, past) => h("div", { class: "gk-place" }, h("div", { class: "gk-present" }, ...present), h("div", { class: "gk-past" }, past));
+
 export class ControlsPanel {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
-    this.pause = makeButton("pause", "Pause", () => togglePlaying(store), "Pause or resume the clock (space)");
-    this.step = makeButton("step", "Step", () => store.sendAction({ do: "step" }), "Run the next event while the clock is paused (.)");
+    const action = (name) => () => store.sendAction({ do: name });
+    this.pause = makeButton("pause", "Pause", () => togglePlaying(store), "Pause the clock, or let it run (space)");
+    this.step = makeButton("step", "Step", action("step"), "Run one event, and pause (.)");
+    this.nextChange = makeButton("next-change", "Next change", action("next_change"), "Run until an election, a commit or a fault, and pause (N)");
+    this.now = makeButton("live", "Back to now", () => store.lookAt(null), "Leave the past (Escape)");
+    this.fork = makeButton("fork", "Try another future", () => store.tryAnotherFuture(),
+      "Continue from this moment in a fork: the commands go on, the later faults do not. The original is not changed");
     this.pace = h("input", { type: "range", min: "0", max: String(PACES.length - 1), step: "1", "aria-label": "Pace", "data-do": "pace", title: "How fast the clock runs", oninput: () => this.changePace() });
     this.paceText = h("output", { class: "gk-pace" });
-    this.write = makeButton("write", "Write", () => this.inPresent(() => this.submit()), "Submit a command to the leader");
-    this.recover = makeButton("recover", "Recover", () => this.inPresent(() => store.sendAction({ do: "recover" })), "End all faults of peers, links, disks and clocks");
-    this.more = makeButton("more", "More", () => this.toggleMore(), "Random faults, timings, and your actions as a cell");
-    this.split = makeButton("split", "Split off", () => this.inPresent(() => this.splitOff()), "Separate the picked peers from the others by a partition");
+    this.pacer = h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText);
+    this.write = makeButton("write", "Write", () => store.sendAction({ do: "write", peer: null }), "Submit a command to the leader");
+    this.recover = makeButton("recover", "Recover", action("recover"), "End all faults of peers, links, disks and clocks");
+    this.more = makeButton("more", "More", () => this.toggleMore(), "Your actions as a cell, random faults, and timings");
+    this.split = makeButton("split", "Split off", () => this.splitOff(), "Separate the picked peers from the others by a partition");
     this.note = h("span", { class: "gk-answer", role: "status" }); // why the last click has no effect yet
     this.drawer = new Drawer(store);
     store.copyText = (text) => {
@@ -30,8 +39,9 @@ export class ControlsPanel {
       this.drawer.copyText(text);
     };
     this.element = h("div", { class: "gk-controls", role: "toolbar", "aria-label": "Time and actions" },
-      makeGroup("gk-group", "Time", this.pause, this.step, h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText)),
-      makeGroup("gk-group", "Actions", this.write, this.recover, this.more, this.split, this.note), // what comes and goes stands last, so that nothing moves
+      makeGroup("gk-group", "Time", this.pause, makePlace([this.step, this.nextChange], this.now), this.pacer),
+      // What comes and goes stands last, so that nothing moves.
+      makeGroup("gk-group gk-actions", "Actions", makePlace([this.write, this.more, this.recover, this.split, this.note], this.fork)),
       this.drawer.element);
   }
 
@@ -42,21 +52,8 @@ export class ControlsPanel {
     this.store.sendAction({ do: "pace", pace: pace === Infinity ? -1 : pace });
   }
 
-  submit() {
-    this.store.sendAction({ do: "write", peer: null });
-  }
-
-  // The past cannot be changed: then a click only says so.
-  inPresent(action) {
-    this.refused = this.store.viewTime !== null;
-    if (!this.refused) action();
-    this.requestDraw();
-  }
-
   answer() {
     const { store } = this;
-    this.refused &&= store.viewTime !== null;
-    if (this.refused) return "This is the past. Press Live first.";
     const elects = !store.ended && !store.obstacle && !store.latest.leader(); // an obstacle stands below the heading
     return store.writing && elects ? "no leader yet: the write waits" : "";
   }
@@ -79,10 +76,13 @@ export class ControlsPanel {
     const ended = Boolean(store.ended);
     const past = store.viewTime !== null;
     const still = past ? !store.playing : store.paused;
-    setText(this.pause, still ? (past ? "Play" : "Resume") : "Pause");
-    setAttribute(this.pause, "aria-pressed", still && !past);
-    for (const one of [this.pause, this.pace]) one.disabled = ended && !past;
-    this.step.disabled = ended || past || !store.paused;
+    setAttribute(this.element, "data-shows", past ? "past" : "present");
+    setText(this.pause, still ? "Play" : "Pause");
+    setAttribute(this.pause, "data-still", still);
+    for (const one of [this.pause, this.step, this.nextChange]) setAttribute(one, "data-away", ended && !past);
+    setAttribute(this.pacer, "data-away", ended);
+    this.fork.hidden = !store.canFork;
+    if (past) this.drawer.element.hidden = true;
     if (!(performance.now() - this.changedAt < 600)) { // the kernel may still send the pace from before the change
       const pace = past ? pastPace(store) : store.pace;
       const place = PACES.findIndex((one) => one >= pace * 0.999);
@@ -90,9 +90,8 @@ export class ControlsPanel {
       setText(this.paceText, formatPace(pace));
     }
     setAttribute(this.pace, "aria-valuetext", this.paceText.textContent);
-    this.write.hidden = !store.meta.writes && !ended;
-    this.write.disabled = ended;
-    this.recover.disabled = ended || !store.broken;
+    this.write.hidden = !store.meta.writes || ended;
+    setAttribute(this.recover, "data-away", ended || !store.broken);
     this.split.hidden = !picked.size || picked.size >= latest.peers.size || ended;
     setText(this.split, `Split off ${listNames([...picked].sort())}`);
     setText(this.note, this.answer());
@@ -104,7 +103,7 @@ export class ControlsPanel {
 
 export const highestCommitted = (cluster) => Math.max(0, ...[...cluster.peers.values()].map((peer) => peer.committed ?? 0));
 
-// What is needed less often: random faults, timings, and the user's actions as a cell.
+// What is needed less often: the user's actions as a cell, random faults, and timings.
 class Drawer {
   constructor(store) {
     this.store = store;
@@ -116,9 +115,9 @@ class Drawer {
     this.copy = makeButton("copy", "Copy as cell", () => this.copyScript(), "Your actions here as Python");
     this.timings = new Timings(store, (text) => this.copyText(text));
     this.element = h("div", { class: "gk-drawer", hidden: true },
+      makeRow("notebook", this.copy),
       makeRow("faults", this.randomFaults, h("label", {}, "seed ", this.seed)),
-      ...this.timings.rows,
-      makeRow("notebook", this.copy));
+      ...this.timings.rows);
   }
 
   toggleRandomFaults() {
@@ -140,7 +139,7 @@ class Drawer {
     const area = h("textarea", { class: "gk-script", readonly: true, "aria-label": "Python, to paste into a cell", rows: String(clamp(text.split("\n").length, 3, 14)) });
     area.value = text;
     this.element.querySelector(".gk-script")?.remove();
-    this.element.append(area);
+    this.element.firstChild.after(area);
     area.addEventListener("blur", () => {
       area.remove();
       setText(this.copy, "Copy as cell");
@@ -156,9 +155,8 @@ class Drawer {
     if (element.hidden) return;
     const { randomFaults } = store;
     setAttribute(this.randomFaults, "aria-checked", randomFaults !== null);
-    const fixed = Boolean(store.ended) || store.viewTime !== null;
-    this.randomFaults.disabled = fixed;
-    this.seed.disabled = randomFaults !== null || fixed;
+    setAttribute(element, "data-ended", Boolean(store.ended));
+    this.seed.disabled = randomFaults !== null;
     if (randomFaults !== null && this.seed.value !== String(randomFaults)) this.seed.value = String(randomFaults);
     this.copy.disabled = !store.script.length;
     this.timings.draw();
@@ -248,8 +246,6 @@ class Timings {
   draw() {
     const { store } = this;
     const { meta } = store;
-    const fixed = Boolean(store.ended) || store.viewTime !== null;
-    for (const row of this.rows) for (const one of row.querySelectorAll("button, input")) if (one.disabled !== fixed) one.disabled = fixed;
     const [low, high] = usualLatency(store.latest, meta);
     const { activeElement } = this.slider.getRootNode();
     if (![this.low, this.high].includes(activeElement) && !(performance.now() - this.changedAt < 800)) {

@@ -10,8 +10,9 @@ import { RingPanel } from "../../groupkit/timeline/js/ring.js";
 import { SpaceTimePanel } from "../../groupkit/timeline/js/spacetime.js";
 import { BUSY, Store } from "../../groupkit/timeline/js/store.js";
 import { TimeAxis } from "../../groupkit/timeline/js/time_axis.js";
-import { ControlsPanel, makeButton, togglePlaying } from "./controls.js";
-import { ForkButton, OriginLine } from "./forks.js";
+import { ControlsPanel, togglePlaying } from "./controls.js";
+import { OriginLine } from "./forks.js";
+import { Waiting, revive } from "./revive.js";
 import { hideStill, pageSaves, saveStill } from "./saved.js";
 import { Place, SidePanel } from "./side_panel.js";
 import { Tour } from "./tour.js";
@@ -37,15 +38,13 @@ export default {
     storeOf(model);
   },
 
-  render({ model, el }) {
+  async render({ model, el }) {
+    await revive(model);
     const store = storeOf(model);
     const view = new View(store, model.get("_parts"), el, model.get("_show"));
     view.root.hidden = true; // until the kernel has answered: a saved notebook may show a widget that has no kernel
-    const waiting = h("div", { class: "gk-waiting", role: "status" }, "The kernel is busy. The group appears as soon as the kernel answers.");
-    el.append(waiting);
     const still = el.matches(".jupyter-widgets-disconnected") ? null : hideStill(model.get("_uid"));
     const stopWaiting = whenReady(model, store, el, () => {
-      waiting.remove();
       view.root.hidden = false;
       view.tour?.begin(model.get("_uid"), el.closest(".jp-Cell"));
       view.findPlace(el, model.get("_shown"));
@@ -55,7 +54,6 @@ export default {
       stopWaiting();
       still?.remove();
       view.close();
-      waiting.remove();
       if (!views.get(store).size) store.send({ do: "close" });
     };
   },
@@ -68,29 +66,24 @@ function storeOf(model) {
 }
 
 // Asks the kernel for the group, and calls `begin` once when it is here and `element` is on the page. Returns a function
-// that gives up. JupyterLab may lose a message while it connects to the kernel, so the page asks again, ever less often.
+// that gives up.
 function whenReady(model, store, element, begin) {
   const observer = new ResizeObserver(() => check());
+  const waiting = new Waiting(model, () => store.latest || store.send({ do: "open" }));
   let begun = false;
-  let asking;
   const stop = () => {
     begun = true;
     observer.disconnect();
-    clearTimeout(asking);
+    waiting.close();
   };
   const check = () => {
     if (begun || !store.latest || !element.isConnected) return;
     stop();
     begin();
   };
-  const ask = (pause) => {
-    if (store.latest) return;
-    store.send({ do: "open" });
-    asking = setTimeout(ask, pause, pause * 2);
-  };
+  element.append(waiting.element);
   model.on("msg:custom", check);
   observer.observe(element);
-  ask(2000);
   return stop;
 }
 
@@ -173,6 +166,7 @@ class View extends Picture {
   }
 
   draw(time) {
+    const focused = this.root.querySelector("button:focus");
     this.arrange(this.store.cluster());
     this.origin.draw();
     this.tour?.draw(); // before the ring, which marks the peer that it speaks of
@@ -181,6 +175,14 @@ class View extends Picture {
     this.clicked?.scrollIntoView({ block: "nearest" }); // only now it has its size
     if (this.clicked === this.legend.element) this.legend.list.firstChild?.scrollIntoView({ block: "nearest" }); // it may be too tall
     this.clicked = null;
+    if (focused && !isUsable(focused)) this.focusInPlaceOf(focused);
+  }
+
+  // The focus of a button that has gone moves to the first button of its group, or else to the first one of all.
+  focusInPlaceOf(button) {
+    const group = button.dataset.do === "fork" ? null : button.closest(".gk-group, .gk-tour, .gk-origin"); // a new fork needs Play
+    const buttons = [...(group?.querySelectorAll("button") ?? []), ...this.root.querySelectorAll(".gk-controls button")];
+    (buttons.find(isUsable) ?? this.root).focus({ preventScroll: true });
   }
 
   // Which panels the protocol has, and which of them stand beside the ring.
@@ -236,13 +238,17 @@ class View extends Picture {
 
   key(event) {
     const { store } = this;
-    if (event.target.closest("input:not([type=range]), select, textarea, .gk-menu")) return;
+    if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input:not([type=range]), select, textarea, .gk-menu")) return;
     if (event.key === " " && !event.target.closest("button")) togglePlaying(store);
-    else if (event.key === "." && store.paused) store.sendAction({ do: "step" });
+    else if (event.key in KEYS && store.viewTime === null && !store.ended) store.sendAction({ do: KEYS[event.key] });
     else return;
     event.preventDefault();
   }
 }
+
+const KEYS = { ".": "step", n: "next_change" };
+
+const isUsable = (button) => !button.disabled && button.getClientRects().length > 0 && getComputedStyle(button).visibility === "visible";
 
 // Whether scrolling inside the dashboard would show much more of this panel.
 function isScrolledAway(panel) {
@@ -255,7 +261,7 @@ function isScrolledAway(panel) {
 
 const NOTE = 4000; // milliseconds that the note about a busy notebook stays
 
-// The leader and the time, and whether the group runs.
+// The leader and the time, and whether the group runs. Below them: what has just happened, and why nothing can happen.
 class Caption {
   constructor(store) {
     this.store = store;
@@ -263,14 +269,12 @@ class Caption {
     this.clock = h("span", { class: "gk-clock" });
     this.dot = h("span", { class: "gk-runs", title: "The group runs" });
     this.badge = h("span", { class: "gk-badge", role: "status" });
-    this.live = makeButton("live", "Live", () => store.lookAt(null), "Back to now (Escape)");
-    this.live.hidden = true;
     this.note = h("span", { class: "gk-note" });
-    const state = h("div", { class: "gk-state" }, this.badge, this.live, this.note);
+    const state = h("div", { class: "gk-state" }, this.badge, this.note);
     this.element = h("div", { class: "gk-caption" }, this.leader, this.clock, this.dot, state);
+    this.change = h("span", { class: "gk-change", role: "status" });
     this.obstacle = h("span", { role: "status" });
-    this.fork = new ForkButton(store); // only in the past, and the obstacle only in the present
-    this.below = h("div", { class: "gk-below" }, h("div", { class: "gk-obstacle" }, this.obstacle), this.fork.element);
+    this.below = h("div", { class: "gk-below" }, this.change, h("span", { class: "gk-obstacle" }, this.obstacle));
     this.stall = null; // the last time that the notebook was busy
   }
 
@@ -281,7 +285,7 @@ class Caption {
     const heading = cluster.leaderText(present && store.elected);
     setText(this.leader, heading);
     setText(this.obstacle, present ? store.obstacle : "");
-    this.fork.draw();
+    setText(this.change, present && !store.ended ? store.caption : "");
     setAttribute(this.leader, "data-leader", cluster.leader()?.name);
     setAttribute(this.leader, "title", heading);
     setText(this.clock, formatTime(store.clock()));
@@ -290,7 +294,6 @@ class Caption {
     setAttribute(this.badge, "data-state", state);
     setText(this.badge, state === "live" ? "" : text);
     setAttribute(this.badge, "title", text);
-    this.live.hidden = store.viewTime === null;
     setText(this.note, store.viewTime === null ? store.meta.note || this.stallText() : "");
     setAttribute(this.note, "title", this.note.textContent);
   }

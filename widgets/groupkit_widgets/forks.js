@@ -1,35 +1,27 @@
-// "Try another future", and the line above a fork that says what it is. `forks.py` is the kernel's part.
+// The line above a fork that says what it is. `forks.py` is the kernel's part.
 
-import { h, setText } from "../../groupkit/timeline/js/drawing.js";
+import { h, setAttribute, setText } from "../../groupkit/timeline/js/drawing.js";
+import { makeButton } from "./controls.js";
 
-export class ForkButton {
-  /** @param {any} store */
-  constructor(store) {
-    this.store = store;
-    const title = "Continue from this moment in a fork: the commands go on, the later faults do not. The original is not changed";
-    this.element = h("button", { type: "button", "data-do": "fork", hidden: true, title, onclick: () => store.tryAnotherFuture() }, "Try another future");
-  }
-
-  draw() {
-    this.element.hidden = !this.store.canFork;
-  }
-}
-
-// How a fork or a replay differs from its recording. A fork that was made by a click has the way back.
+// How a fork or a replay differs from its recording. With a fork that was made by a click, it switches between the two.
 export class OriginLine {
   /** @param {any} store */
   constructor(store) {
     this.store = store;
     this.text = h("span", { role: "status" });
-    const title = "Close this fork, and show the cluster of the cells";
-    this.back = h("button", { type: "button", "data-do": "original", title, onclick: () => store.sendAction({ do: "original" }) }, "Back to the original");
-    this.element = h("div", { class: "gk-origin", hidden: true }, this.text, this.back);
+    this.other = makeButton("original", "", () => store.sendAction({ do: store.kept ? "kept_fork" : "original" }), "The fork is kept, and waits");
+    this.close = makeButton("close-fork", "Close the fork", () => store.sendAction({ do: "close_fork" }), "End the fork for good");
+    this.element = h("div", { class: "gk-origin", hidden: true }, h("div", {}, this.other, this.close), this.text);
   }
 
   draw() {
-    const { origin, fork } = this.store;
-    setText(this.text, origin);
-    this.element.hidden = !origin;
-    this.back.hidden = fork === null;
+    const { origin, fork, kept, viewTime } = this.store;
+    const sentences = [kept && "This is the original.", origin, fork !== null && "Calls from cells change the hidden original."];
+    setText(this.text, sentences.filter(Boolean).join(" "));
+    setText(this.other, kept ? "Back to the fork" : "Back to the original");
+    this.element.hidden = !this.text.textContent;
+    this.other.hidden = fork === null && !kept;
+    this.close.hidden = !kept;
+    setAttribute(this.other.parentElement, "data-away", viewTime !== null); // in the past, the only way back is to now
   }
 }

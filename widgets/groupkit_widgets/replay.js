@@ -1,6 +1,7 @@
 // The replay widget in a notebook. Each place that shows it has a playhead of its own.
 
 import { startReplay } from "../../groupkit/timeline/js/replay.js";
+import { revive } from "./revive.js";
 import { hideStill } from "./saved.js";
 
 const SETTLING = 4000; // milliseconds until the notebook has its layout: the panel beside the text may close first
@@ -27,7 +28,8 @@ function keepInView(element) {
 
 export default {
   /** @param {{model: any, el: HTMLElement}} view */
-  render({ model, el }) {
+  async render({ model, el }) {
+    await revive(model);
     const close = startReplay(el, JSON.parse(model.get("_run")));
     const still = hideStill(model.get("_uid"));
     const release = model.get("_shown") * 1000 > performance.timeOrigin ? keepInView(el) : null;

@@ -52,7 +52,8 @@ class SavedWidget(anywidget.AnyWidget):
     _drawn: dict[str, str] | None = None  # the picture in the notebook, by MIME type; None if there is no output for it
 
     def __init__(self, **options: Any) -> None:
-        super().__init__(_uid=uuid4().hex, **options)
+        uid = uuid4().hex
+        super().__init__(model_id=uid, _uid=uid, **options)  # ``revive.js`` finds the comm by this id
 
     def _still(self) -> tuple[str, str] | None:
         """Returns the current picture as text and as SVG, or None if there is nothing to draw any more."""

@@ -8,8 +8,9 @@ import { cutDirections, isOdd, usualLatency, votersOf } from "./state.js";
 
 // It takes the focus and gives it back. Escape and a click elsewhere close it.
 export class Menu {
-  constructor(box) {
+  constructor(box, store) {
     this.box = box;
+    this.store = store;
     this.element = null;
     this.onClose = null;
     this.closeOutside = (event) => {
@@ -22,6 +23,7 @@ export class Menu {
     this.close(false);
     this.focused = this.box.getRootNode().activeElement;
     this.onClose = onClose;
+    this.scene = this.store.scene;
     const rows = items.map((item) =>
       item === null
         ? h("hr", { role: "separator" })
@@ -47,6 +49,11 @@ export class Menu {
     const left = x + 10 <= most || x - width - 10 < least ? x + 10 : x - width - 10;
     this.element.style.left = `${clamp(left, least, Math.max(least, most))}px`;
     this.element.style.top = `${clamp(y, root.top - box.top + 4, root.bottom - box.top - height - 4)}px`;
+  }
+
+  // Closes it if another run or time is shown than the one it was opened for.
+  update() {
+    if (this.element && this.scene !== this.store.scene) this.close(this.element.matches(":focus-within"));
   }
 
   setTitle(title) {

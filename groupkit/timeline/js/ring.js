@@ -16,7 +16,7 @@ export class RingPanel extends CanvasPanel {
     this.element = this.box;
     this.hint = h("div", { class: "gk-hint", "aria-hidden": "true" });
     this.element.append(this.hint);
-    this.menu = new Menu(this.element);
+    this.menu = new Menu(this.element, store);
     this.buttons = new RingButtons(this);
     this.hovered = null; // {peer} or {bond: [a, b]} or {message, x, y}
     this.drawnMessages = []; // {x, y, message}
@@ -33,6 +33,7 @@ export class RingPanel extends CanvasPanel {
 
   draw(theme) {
     const { store } = this;
+    this.menu.update();
     const context = this.begin();
     const cluster = store.cluster();
     const time = store.clock();

@@ -22,15 +22,16 @@ export function layoutRing({ width, height, names, groups, lines = 0, widest = 0
   const big = count <= 12;
   const small = width < 300;
   const more = clamp((Math.min(width, height) - 440) / 16, 0, 11); // in a large window the peers grow
-  const margin = more + (small ? 36 : big ? 54 : count <= 40 ? 42 : 22); // room for a name behind the votes of a candidate
+  const roomy = small ? 36 : big ? 54 : count <= 40 ? 42 : 22; // room for a name behind the votes of a candidate
+  const margin = more + Math.min(roomy, height * (big ? 0.23 : 0.15));
   const room = count <= 7 ? width * 0.44 : count <= 12 ? width * 0.26 : 64; // for a name
   const above = lines * LINE; // text above the peer at the top, and below one at the bottom
   const below = bottom || count > 10 ? above : 0;
-  const beside = lines ? Math.min(widest + 46, 130, width * 0.3) + more : margin + 10;
+  const beside = lines ? Math.min(widest + 46, 130, width * 0.3) + more : more + roomy + 10;
   const lowest = bottom || count === 1 ? 1 : Math.cos(Math.PI / count); // of an odd number nobody stands at the very bottom
   const high = (height - above - below - 2 * margin) / (1 + lowest);
-  const rx = Math.max(40, Math.min(width / 2 - beside, high * 1.25));
-  const ry = Math.max(40, Math.min(high, rx * 1.25));
+  const rx = Math.max(40, Math.min(width / 2 - beside, high * (height < 260 ? 2.2 : 1.25)));
+  const ry = Math.max(32, Math.min(high, rx * 1.25));
   const cx = width / 2;
   const cy = height / 2 + (big ? 4 : 0) + (above - below + ry * (1 - lowest)) / 2;
   const near = count > 1 ? Math.min(rx, ry) * Math.sin(Math.PI / places) * 2 : 60;
@@ -258,7 +259,7 @@ function drawFrozen(context, theme, { peer, x, y, r }) {
 function drawLabels(context, theme, one) {
   const { ring, peer, r, highlighted, facts } = one;
   if (facts.length || ring.lines) drawFacts(context, theme, one);
-  else if (ring.big || r >= 5 || highlighted || peer.role === "leader") drawName(context, theme, one);
+  else if (ring.spots.size <= 26 || r >= 5 || highlighted || peer.role === "leader") drawName(context, theme, one);
 }
 
 function tracePeer(context, peer, x, y, r) {

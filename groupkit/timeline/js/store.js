@@ -44,9 +44,11 @@ export class Store {
     this.broken = false; // whether any fault lasts
     this.writing = false; // whether a write that was clicked has no outcome yet
     this.obstacle = ""; // why no leader can be elected now, or nothing can be committed
+    this.caption = ""; // why the clock stands still, or when it will
     this.elected = false; // whether a peer is elected, but not yet followed by a majority
     this.error = null; // {text, time}
     this.original = null; // [[time, committed index]] of another run, for a faint line in the figure
+    this.kept = false; // whether a fork is kept while the cluster is shown
     this.fork = null; // the number of the fork that is shown in place of the cluster, after "Try another future"
     this.origin = ""; // how a fork or a replay differs from its recording
     this.isLive = true; // the run may go on
@@ -89,6 +91,7 @@ export class Store {
   receiveAll(message) {
     if ((message.fork ?? null) !== this.fork) this.leaveRun();
     this.fork = message.fork ?? null;
+    this.kept = message.kept ?? false;
     this.original = message.original ?? null;
     const { wantedTime } = this.older;
     this.reset();
@@ -142,6 +145,7 @@ export class Store {
     this.broken = message.broken;
     this.writing = message.writing;
     this.obstacle = message.obstacle ?? "";
+    this.caption = message.caption ?? "";
     this.elected = message.elected ?? false;
     this.heardAt = performance.now();
     this.menuPause?.update(message);
@@ -244,11 +248,21 @@ export class Store {
 
   // Only a widget with controls can act on a fork.
   get canFork() {
-    return this.viewTime !== null && Boolean(this.copyText) && !this.ended;
+    return Boolean(this.copyText) && !this.ended;
   }
 
   tryAnotherFuture() {
-    if (this.canFork) this.sendAction({ do: "fork", time: this.viewTime });
+    this.sendAction({ do: "fork", time: this.viewTime });
+  }
+
+  // Forks without the faults of this bar of the figure.
+  forkWithout({ start, subject }) {
+    this.sendAction({ do: "fork", time: start, bar: subject });
+  }
+
+  // Names the run that is shown, and whether in its past. A menu is valid as long as this stays the same.
+  get scene() {
+    return `${this.fork} ${this.viewTime === null}`;
   }
 
   // -- time ------------------------------------------------------------------------------------------------------

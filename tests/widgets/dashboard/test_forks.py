@@ -55,7 +55,7 @@ def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
         digest = cluster.timeline.digest()
         await click(wire, "fork", time=4.0)
         other, frame = shown(wire), last_full(wire)
-        assert not other.clock.paused and other.clock.pace == 37.0
+        assert other.clock.paused and other.clock.pace == 37.0
         assert frame["origin"] == whole_run(other.timeline)["origin"] == "A fork at 4 s, without the later faults."
         assert frame["original"][-1] == (7.0, cluster["a"].group.committed())
         await click(wire, "verb", verb="drift", args=["b", 1.01])
@@ -65,8 +65,10 @@ def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
         assert other["c"].alive and not cluster["c"].alive
         assert [call[2] for call in other.recorder.inputs].count("submit") == 20
         await click(wire, "original")
-        assert other.view()["ended"] and shown(wire) is cluster
+        assert shown(wire) is cluster and last_full(wire)["kept"]
         assert "original" not in last_full(wire) and last_full(wire)["script"] == []
+        await click(wire, "kept_fork")
+        assert shown(wire) is other and not other.view()["ended"]
         assert cluster.timeline.digest() == digest
         await cluster.close()
 
@@ -88,7 +90,7 @@ def test_the_copied_cell_gives_the_same_run(seed, monkeypatch):
             choices = [
                 {"do": "verb", "verb": luck.choice(["kill", "restart", "restart", "isolate"]), "args": [peer]},
                 {"do": "write", "peer": peer},
-                {"do": luck.choice(["pause", "resume", "step", "recover"])},
+                {"do": luck.choice(["pause", "resume", "step", "recover", "next_change"])},
                 {"do": "fork", "time": now * luck.uniform(0.9, 1.0)} if seed % 2 else {"do": "resume"},
             ]
             await click(wire, **luck.choice(choices))
@@ -105,13 +107,83 @@ def test_the_copied_cell_gives_the_same_run(seed, monkeypatch):
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("end", ["widget", "cluster", "page", "next fork"])
-def test_no_fork_is_left_running(end):
+def test_a_fork_waits_for_the_first_click_and_pauses_where_the_recording_ends():
+    async def main():
+        cluster, wire = await crashed()
+        wire.ask(do="show")
+        await click(wire, "fork", time=4.0)
+        other = shown(wire)
+        await click(wire, "pace", pace=50)
+        assert other.clock.paused and last_full(wire)["caption"].startswith("the fork waits")
+        await click(wire, "verb", verb="kill", args=["b"])
+        frame = await wire.until(lambda message: "recording ends" in message.get("caption", ""))
+        assert frame["paused"] and frame["t"] == 7.0
+        assert "  b: down" in wire.picture._still()[0]  # a saved notebook has what is on the screen
+        await click(wire, "resume")
+        await other.clock.sleep(1)
+        await click(wire, "original")
+        assert other.clock.paused and "  c: down" in wire.picture._still()[0]
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+FAULTS = [
+    ("kill", "a"), ("freeze", "b"), ("isolate", "c"), ("cut", "a", "b"), ("partition", {"a", "b"}), ("drift", "c", 0.5),
+    ("slow_disk", "b", 0.01), ("set_latency", (0.02, 0.03)), ("kill", "d"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("left_out", range(len(FAULTS)))
+def test_without_this_gives_the_run_without_the_call_of_that_bar(left_out, monkeypatch):
+    monkeypatch.delattr(sys.modules["__main__"], "other", raising=False)
+
+    async def script(without):
+        cluster = Cluster(5, seed=left_out)
+        cluster.clock.pause()
+        for place in sorted(range(len(FAULTS)), key=lambda place: FAULTS[place] != ("kill", "d")):
+            await cluster.clock.advance(1 / 3)
+            if place == left_out:
+                time = round(cluster.clock.now, 6)
+            if place != without:
+                getattr(cluster, FAULTS[place][0])(*FAULTS[place][1:])
+            await cluster.clock.advance(1 / 3)
+            if FAULTS[place] == ("kill", "d"):
+                cluster.restart("d")
+            cluster.heal()
+        return cluster, time
+
+    async def main():
+        (cluster, time), (truth, _) = await script(None), await script(left_out)
+        wire = Wire(Dashboard(cluster))
+        [subject] = [
+            subject
+            for _, kind, subject, start, _, *details in whole_run(cluster.timeline)["found"]
+            if (kind, start) == ("bar", time) and details[0] in ("down", "fault")
+        ]
+        assert (await click(wire, "fork", time=time, bar=subject))["k"] == "done"
+        other = shown(wire)
+        assert other.clock.now == pytest.approx(time, abs=1e-6)
+        await other.clock.advance(cluster.clock.now - other.clock.now)
+        again = await made_by((await click(wire, "script"))["text"], cluster)
+        assert other.timeline.digest() == again.timeline.digest() == truth.timeline.digest()
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("kept", [False, True])
+@pytest.mark.parametrize("end", ["widget", "cluster", "page", "next fork", "button"])
+def test_no_fork_is_left_running(end, kept):
     async def main():
         cluster, wire = await crashed()
         await click(wire, "fork", time=4.0)
         other = shown(wire)
-        if end == "widget":
+        if kept:
+            await click(wire, "original")
+        if end == "button":
+            await click(wire, "close_fork")
+        elif end == "widget":
             wire.picture.close()
         elif end == "cluster":
             await cluster.close()

@@ -192,7 +192,7 @@ def test_a_menu_that_closes_does_not_undo_what_the_stop_button_paused(monkeypatc
         wire.ask(do="show", n=-1)
         leader = await cluster.when().leader_elected()
         cluster[leader].group.execute(Counter.Increment(1))
-        await wire.until(lambda one: one.get("paused") is True)  # the play button says Resume
+        await wire.until(lambda one: one.get("paused") is True)  # the button says Play
         await held(wire, cluster)
         await tell(wire, do="release")
         assert cluster.clock.paused and paces(cluster) == [0.0]

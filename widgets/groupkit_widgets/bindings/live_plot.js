@@ -1,5 +1,6 @@
 // Shows the picture of a LivePlot, and keeps a copy of it in the notebook.
 
+import { revive } from "../revive.js";
 import { hideStill, pageSaves, saveStill } from "../saved.js";
 
 const FREE = "<span data-gk-free></span>";
@@ -71,8 +72,9 @@ export default {
   },
 
   /** @param {{model: any, el: HTMLElement}} view */
-  render({ model, el }) {
+  async render({ model, el }) {
     if (el.matches(".jupyter-widgets-disconnected")) return undefined; // the saved picture is shown instead
+    await revive(model);
     const image = Object.assign(document.createElement("img"), { alt: "A plot of the cluster", className: "gk-live-plot" });
     const error = document.createElement("div");
     const still = hideStill(model.get("_uid"));

@@ -13,6 +13,7 @@ from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import as_python
 from groupkit.sim.places import Latencies
 from groupkit.timeline.verbs import DESCRIPTIONS
+from groupkit_widgets.dashboard import next_change
 
 VERBS = frozenset(verb for verb, description in DESCRIPTIONS.items() if description.widget)  # what a page may call
 CLOCK_ACTIONS = frozenset({"pause", "resume", "step", "pace"})  # the actions that leave the group alone
@@ -43,7 +44,8 @@ class Actions:
     def do(self, network: Network, request: dict[str, Any]) -> str:
         """Carries out one action. Returns the lines of Python that do the same at the same virtual time."""
         self._name = name_of(network)
-        now, was_paused = round(network.clock.now, 6), self._paused
+        now = math.ceil(network.clock.now * 1e6 - 1e-3) / 1e6  # rounded up, to come after a change of this moment
+        was_paused = self._paused
         line = self._carry_out(network, request)
         elapsed = now - self._last_line_at
         self._last_line_at = now
@@ -57,7 +59,15 @@ class Actions:
         """Whether a write that was clicked has no outcome yet."""
         return not all(write.done() for write in self._submitted)
 
+    def caption(self, network: Network) -> str:
+        """Returns why the clock stands still or when it will, as a sentence; "" if there is nothing to say."""
+        if network.clock.paused:
+            return next_change.newest_change(network)
+        return "runs until the next election, commit or fault" if next_change.watching(network) else ""
+
     def _carry_out(self, network: Network, request: dict[str, Any]) -> str:
+        if request["do"] in ("pause", "resume", "step"):
+            next_change.cancel(network)
         return str(getattr(self, f"_{request['do']}")(network, request))
 
     def _do_as_python(self, network: Network, *action: Any) -> str:
@@ -103,6 +113,7 @@ class Actions:
         return f"{self._name}.clock.resume()"
 
     def _step(self, network: Network, request: dict[str, Any]) -> str:
+        network.clock.pause()
         network.clock.step()
         pause = "" if self._paused else f"{self._name}.clock.pause()\n"
         self._paused = True

@@ -1,4 +1,6 @@
-"""*Try another future*: the fork that a dashboard shows in place of its cluster, and the cell that makes it again.
+"""*Try another future* and *Without this*: the fork that a dashboard shows, and the cell that makes it again.
+
+The fork waits for the first click, and pauses again where its recording ends.
 
 The cell must give exactly the same run. It moves the clock only with ``advance``, by whole microseconds, while a click
 comes at any time. So before a click takes effect, the fork moves on to exactly the float at which that ``advance`` will
@@ -7,28 +9,45 @@ end. This takes a microsecond at most.
 
 from __future__ import annotations
 
+import math
 import sys
 from itertools import count
 from typing import Any
 
-from groupkit import Cluster, Network, fork
+from groupkit import Cluster, Network, Timeline, fork
 from groupkit.cluster.network import run_of
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.sim.world import SAME
+from groupkit.timeline.analysis.faults import faults
 from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.verbs import LINK_SETTINGS
 from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, MACHINES, Actions, name_of
 
 MICROSECOND = 1e-6
 MOST_POINTS = 4000  # of the original's committed index
+# The subject of a bar in the figure -> the verb of its faults, where the two differ.
+BAR_VERBS = {"down": "kill", "frozen": "freeze", "split": "partition", "isolated": "isolate", "drops": "drop"}
 
 
 class ForkActions(Actions):
-    """The actions in a fork. ``lines`` begins with the lines that make the fork and put it in the variable ``name``."""
+    """The actions in a fork. ``lines`` begins with the lines that make the fork and put it in the variable ``name``.
 
-    def __init__(self, cluster: Cluster, name: str, lines: list[str]) -> None:
+    ``end`` is the virtual time at which the recording ends.
+    """
+
+    def __init__(self, cluster: Cluster, name: str, lines: list[str], end: float) -> None:
         super().__init__()
-        self.lines, self._name = lines, name
+        self.lines, self._name, self.end = lines, name, end
+        self._waits = True  # for the first click
         self._mark_last_line(cluster)
+
+    def caption(self, network: Network) -> str:
+        """Returns why the clock stands still or when it will, as a sentence; "" if there is nothing to say."""
+        if self._waits:
+            return "the fork waits: click on a peer or a link to change its future, or press Play"
+        if network.clock.paused and abs(network.clock.now - self.end) <= MICROSECOND:
+            return "the recording ends here; Play goes on beyond it"
+        return super().caption(network)
 
     def _mark_last_line(self, network: Network) -> None:
         self._last_line_at = run_of(network).world.now
@@ -38,10 +57,13 @@ class ForkActions(Actions):
         """Carries out one action, and returns its lines. An action on the clock gets none: it changes no run."""
         if request["do"] in CLOCK_ACTIONS:
             self._carry_out(network, request)
+            self._waits &= request["do"] == "pace"
             return ""
         lines = [*self._advance(network), self._carry_out(network, request)]
         self._mark_last_line(network)
         self.lines += lines
+        if self._waits:
+            self.do(network, {"do": "resume"})
         return "\n".join(lines)
 
     def all_lines(self, network: Network, until: float = 0.0) -> list[str]:
@@ -62,37 +84,50 @@ class ForkActions(Actions):
 
 
 class ShownFork:
-    """A running fork that begins at the virtual ``time`` which a page shows, without the later faults.
+    """A fork that begins at the virtual ``time`` which a page shows, without the later faults.
 
+    With ``bar``, the subject of a bar that begins at that time, it leaves out only the faults of that bar.
     It is a fork of ``earlier`` if there is one, and otherwise of ``original``, the cluster of the cells.
     """
 
-    def __init__(self, original: Network, earlier: ShownFork | None, time: float) -> None:
+    def __init__(self, original: Network, earlier: ShownFork | None, time: float, bar: str | None = None) -> None:
         name = _unused_name() if earlier is None else earlier.name
         if earlier is None:
             source, source_name, lines = original, name_of(original), []
         else:
             source, source_name = earlier.cluster, name
             # The earlier fork must first repeat all commands of its source, or its timeline would lack them.
-            lines = earlier.actions.all_lines(source, earlier.calls_end)
+            lines = earlier.actions.all_lines(source, earlier.actions.end)
         now = source.clock.now
         end = _rounded_up(now)
+        recording, recording_text = source.timeline.until(end), f"{source_name}.timeline.until({end!r})"
         at = min(round(time + MICROSECOND, 6), now)  # the page shows rows up to ``time`` after rounding
+        pace = 1.0 if math.isinf(source.clock.pace) else source.clock.pace  # at inf, Play would move nothing
         with outside_cells():
-            self.cluster: Cluster = fork(source.timeline.until(end), at, without="all", pace=source.clock.pace)
-        lines.append(f'{name} = fork({source_name}.timeline.until({end!r}), {at!r}, without="all")')
+            if bar is None:
+                self.cluster: Cluster = fork(recording, at, without="all", pace=pace)
+                lines.append(f'{name} = fork({recording_text}, {at!r}, without="all")')
+            else:
+                query, places = _faults_of_bar(recording, bar, time)
+                self.cluster = fork(recording, without=recording.faults().query(query).iloc[places], pace=pace)
+                lines.append(f'rows = {recording_text}.faults().query("{query}").iloc[{places}]')
+                lines.append(f"{name} = fork({recording_text}, without=rows)")
         self.name: str = name  # of the fork's variable in the cell
-        self.calls_end: float = now  # up to this virtual time the fork repeats recorded commands
-        self.actions: ForkActions = ForkActions(self.cluster, name, lines)
+        self.actions: ForkActions = ForkActions(self.cluster, name, lines, now)
         self.original_index = _committed_index(original)  # drawn beside that of the fork
-        self.cluster.clock.resume()
+        if self.cluster.clock.now < now:
+            run_of(self.cluster).world.alarm(now, self._pause_at_end)
+
+    def _pause_at_end(self) -> None:
+        self.actions.do(self.cluster, {"do": "pause"})
+        run_of(self.cluster).pump.let_tasks_run()  # ends the turn at this time
 
     def as_cell(self) -> str:
         """Returns a cell that makes this fork as it is now, and shows it."""
         lines, machine = self.actions.all_lines(self.cluster), self.cluster.recorder.meta.get("machine")
         names = [machine] if machine in MACHINES and any(f"{machine}." in line for line in lines) else []
         imports = [f"from groupkit import {', '.join([*names, 'fork'])}", "from groupkit_widgets import Dashboard"]
-        return "\n".join([*imports, "", *lines, f"Dashboard({self.name})  # its clock is paused: press Resume"])
+        return "\n".join([*imports, "", *lines, f"Dashboard({self.name})  # its clock is paused: press Play"])
 
     def close(self) -> None:
         """Ends the fork."""
@@ -114,6 +149,24 @@ def _unused_name() -> str:
     """Returns "other", or "other2" and so on if the notebook has that variable: it may hold the original."""
     names = (f"other{number if number > 1 else ''}" for number in count(1))
     return next(name for name in names if name not in vars(sys.modules["__main__"]))
+
+
+def _faults_of_bar(recording: Timeline, subject: str, start: float) -> tuple[str, list[int]]:
+    """Finds the faults of the bar that begins at ``start``. Returns a query of ``faults()``, and places in its result.
+
+    They are the faults of the bar's kind that begin with it, or that last at its beginning.
+    """
+    verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject.replace(" ", "_"))]
+    candidates = [one for one in faults(recording.recorder.rows, recording.peers, math.inf) if one.verb in verbs]
+    places = [
+        place
+        for place, one in enumerate(candidates)
+        if (round(one.start, 6) == start or one.start < start < round(one.end, 6))
+        and (one.verb != "link" or subject in one.args)
+    ]
+    if not places:
+        raise LookupError(f"no fault begins this bar at {start:.4g} s: click on the bar before it")
+    return f"verb in {verbs}", places
 
 
 def _committed_index(network: Network) -> list[tuple[float, int]]:

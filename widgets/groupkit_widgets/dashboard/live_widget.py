@@ -9,7 +9,8 @@ What must always hold:
   so ``_post_to_loop`` hands it over.
 - The widget lets go of its cluster when its last page has closed, and when a tick finds that the cluster has ended.
   The timer of the next tick does not keep the widget alive.
-- After *Try another future*, the pages show a fork and act on it. The saved picture stays that of the original cluster.
+- After *Try another future*, the pages and the saved picture show a fork, and clicks act on it. The widget has at most
+  one fork, which is paused while it is not shown.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ import math
 import time
 import weakref
 from collections.abc import Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import traitlets
@@ -30,7 +32,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.timeline.sentences import counted
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
-from groupkit_widgets.dashboard import actions, answers, past, still
+from groupkit_widgets.dashboard import actions, answers, next_change, past, still
 from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, Actions
 from groupkit_widgets.dashboard.forks import ShownFork
 from groupkit_widgets.dashboard.menu_pauses import pauses_of
@@ -80,6 +82,7 @@ class LiveWidget(SavedClusterWidget):
     _network: Network | None = None
     _writer: FrameWriter | None = None  # None after the cluster has ended or the widget was closed
     _fork: ShownFork | None = None  # the fork that the pages show in place of the cluster
+    _kept_fork: ShownFork | None = None  # the same, also after *Back to the original*
 
     def __init__(self, cluster: Network) -> None:
         if not isinstance(cluster, Network):
@@ -110,40 +113,47 @@ class LiveWidget(SavedClusterWidget):
         return self._original_actions if self._fork is None else self._fork.actions
 
     def _writer_for(self, network: Network) -> FrameWriter:
-        parts = self.parts
-        return FrameWriter(network, says="feed" in parts, messages="topology" in parts, writing=self._actions.writing)
+        says, messages, actions = "feed" in self.parts, "topology" in self.parts, self._actions
+        return FrameWriter(network, says=says, messages=messages, writing=actions.writing, caption=actions.caption)
 
-    def _try_another_future(self, time: float) -> None:
-        """Forks the shown network at this virtual time, and shows the fork until the original cluster ends."""
+    def _try_another_future(self, time: float, bar: str | None) -> None:
+        """Forks the shown network as ``ShownFork`` says, and keeps the fork until the original cluster ends."""
         original = self._network_ref()
         if original is None or run_of(original).pump.closed:
             raise LookupError("this cluster has ended: call fork(cluster.timeline, at) in a cell")
-        fork = ShownFork(original, self._fork, time)
+        fork, former = ShownFork(original, self._fork, time, bar), self._kept_fork
+        self._kept_fork = fork
         self._fork_count += 1
         self._show_fork(fork)
-        run_of(original).world.before_end[self._back_to_original] = None
+        if former is not None:
+            former.close()
+        run_of(original).world.before_end[self._close_fork] = None
 
-    def _back_to_original(self) -> None:
-        if self._fork is not None:
-            self._show_fork(None)
+    def _close_fork(self) -> None:
+        """Ends the fork if there is one, and shows the original cluster."""
+        fork, self._kept_fork = self._kept_fork, None
+        if fork is None:
+            return
+        self._show_fork(None)
+        fork.close()
+        if (original := self._network_ref()) is not None:
+            run_of(original).world.before_end.pop(self._close_fork, None)
 
     def _show_fork(self, fork: ShownFork | None) -> None:
         """Shows ``fork`` from now on, or the original cluster if ``fork`` is None."""
         self._leave_shown()
         self._fork = fork
-        if (network := self._shown_network) is not None:
+        if (network := self._shown_network) is not None and self._writer is not None:
             self._writer = self._writer_for(network)
             self._send_full()
 
     def _leave_shown(self) -> None:
-        """Ends the pauses of this widget's menus on the shown network, and closes that network if it is a fork."""
+        """Ends what this widget does to the clock of the shown network. A fork is paused."""
         if (network := self._shown_network) is not None:
+            if self._fork is not None and not network.clock.paused:
+                network.clock.pause()
             pauses_of(network).release_widget(self._uid)
-        if self._fork is not None:
-            self._fork.close()
-            self._fork = None
-            if (original := self._network_ref()) is not None:
-                run_of(original).world.before_end.pop(self._back_to_original, None)
+            next_change.cancel(network)
 
     # -- requests from the pages ---------------------------------------------------------------------------------
 
@@ -198,15 +208,29 @@ class LiveWidget(SavedClusterWidget):
                 pauses_of(network).renew(menu)
             case "release":
                 pauses_of(network).release(menu)
-            case "fork":
-                self._try_another_future(float(request["time"]))
-            case "original":
-                self._back_to_original()
-            case _:
-                line = self._actions.do(network, request)
-                if self._fork is None:
-                    self._clicked(network, on_group=name not in CLOCK_ACTIONS)
+            case "next_change":
+                line = self._do_action(network, "resume", {"do": "resume"})
+                next_change.NextChange(network, partial(self._receive, {"do": "pause"}))
                 return line
+            case _:
+                line = self._act_on_screen(network, name, request)
+                self._clicked(on_group=name not in CLOCK_ACTIONS)
+                return line
+        return ""
+
+    def _act_on_screen(self, network: Network, name: str, request: dict[str, Any]) -> str:
+        """Carries out an action that changes the picture: it shows another run, or acts on the shown one."""
+        match name:
+            case "fork":
+                self._try_another_future(float(request["time"]), request.get("bar"))
+            case "original":
+                self._show_fork(None)
+            case "kept_fork":
+                self._show_fork(self._kept_fork)
+            case "close_fork":
+                self._close_fork()
+            case _:
+                return self._actions.do(network, request)
         return ""
 
     # -- notices from the pages ----------------------------------------------------------------------------------
@@ -234,7 +258,8 @@ class LiveWidget(SavedClusterWidget):
         if network is not None:
             pauses_of(network).release((self._uid, page_id))
         if not self._pages:
-            self._back_to_original()
+            self._leave_shown()
+            self._close_fork()
             self._network = None
 
     def _save_page(self, request: dict[str, Any]) -> None:
@@ -278,6 +303,8 @@ class LiveWidget(SavedClusterWidget):
             frame["script"] = list(self._actions.lines)
             if self._fork is not None:
                 frame.update(fork=self._fork_count, original=self._fork.original_index)
+            elif self._kept_fork is not None:
+                frame["kept"] = True
             if self._writer is not None:
                 frame["meta"].update(
                     writes=frame["meta"]["machine"] in actions.MACHINES, note=old_kernels.kernel_note()
@@ -321,11 +348,12 @@ class LiveWidget(SavedClusterWidget):
         network = self._network_ref()
         if network is None or self._writer is None or self.comm is None:
             return
+        shown = network if self._fork is None else self._fork.cluster
         if not self._watched:
-            self._refresh_stills(network, now=True)
+            self._refresh_stills(shown, now=True)
             return
         began = cpu_time()
-        frame = self._writer.delta(network if self._fork is None else self._fork.cluster)
+        frame = self._writer.delta(shown)
         if frame is not None and (frame["news"] or time.monotonic() - self._sent_at >= IDLE_INTERVAL * 0.9):
             self._send_frame(frame)
         if network.view(wires=False)["ended"]:  # keep the last state, but not the cluster
@@ -335,15 +363,17 @@ class LiveWidget(SavedClusterWidget):
             self._network = self._writer = None
             return
         took = cpu_time() - began
-        self._refresh_stills(network)
+        self._refresh_stills(shown)
         self._tick_later(max(FRAME_INTERVAL - took, min(took * BREAK_FACTOR, LONGEST_BREAK)))
 
     def close(self) -> None:
         """Removes the widget from all pages."""
         self._cancel_tick()
         if self._writer is not None:
+            self._writer = None
             self._leave_shown()
-        self._network = self._writer = None
+            self._close_fork()
+        self._network = None
         super().close()
 
     # -- the still picture for a saved notebook ------------------------------------------------------------------
@@ -358,7 +388,7 @@ class LiveWidget(SavedClusterWidget):
         super()._replace_still(output)
 
     def _still(self) -> tuple[str, str] | None:
-        network = self._network_ref()
+        network = self._shown_network
         return None if network is None else (still.text(network), still.picture(network, self.parts))
 
 

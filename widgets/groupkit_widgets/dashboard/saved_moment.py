@@ -80,14 +80,14 @@ class SavedClusterWidget(SavedWidget):
         self._update_still()
         self._in_its_cell = False
 
-    def _clicked(self, network: Network, *, on_group: bool) -> None:
+    def _clicked(self, *, on_group: bool) -> None:
         """Lets the next refresh draw again. ``on_group`` is false for a click that has only changed the clock."""
-        if on_group:
+        if on_group and (network := self._network_ref()) is not None:
             self._calls_at_click = len(network.recorder.inputs)
         self._redraw_at, self._rows_drawn = -math.inf, -1
 
     def _refresh_stills(self, network: Network, *, now: bool = False) -> None:
-        """Draws the pictures again if something has happened: the notebook may be saved at any time.
+        """Draws the pictures again if something has happened in the shown ``network``: a save may come at any time.
 
         This happens at most every ``REDRAW`` seconds, unless ``now`` is true.
         """

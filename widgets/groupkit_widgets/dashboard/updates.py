@@ -9,6 +9,7 @@ rows and messages, and a page asks ``past.py`` for older ones.
 - ``pace`` (-1 for infinity), ``paused``, ``ended``, and ``faults``: the seed of the random faults, or None.
 - ``broken``: whether ``recover`` has anything to do. ``writing``: whether a clicked write has no outcome yet.
 - ``obstacle``: why the group makes no progress, or "". ``elected``: whether a new leader still lacks followers.
+- ``caption``: why the clock stands still or when it will, or "".
 - ``mail``: the time from which the messages are complete. ``oldest``: the earliest time that the recorder has.
 - ``news``: false if only time has passed.
 """
@@ -52,7 +53,7 @@ TIMERS_AT_START = 4000  # in a full frame
 MESSAGES_AT_ONCE = 200  # of more new messages, a frame has only the newest
 SENTENCES_AT_START = 150  # in a full frame
 LIVE_KINDS = ("timer", "ballot", "progress", "machine")  # rows that are made from the present state of a peer
-FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle")  # a change of one is news
+FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle", "caption")  # a change of one is news
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
@@ -72,10 +73,19 @@ class FrameWriter:
     to its recorder, so that a widget keeps no cluster alive.
     """
 
-    def __init__(self, network: Network, *, says: bool, messages: bool, writing: Callable[[], bool] = bool) -> None:
+    def __init__(
+        self,
+        network: Network,
+        *,
+        says: bool,
+        messages: bool,
+        writing: Callable[[], bool] = bool,
+        caption: Callable[[Network], str] = lambda _: "",
+    ) -> None:
         network.recorder  # noqa: B018 - refuses a network without exactly one group, or without a record
         self._with_feed = says
         self._writing = writing  # whether a write that was clicked has no outcome yet
+        self._caption = caption
         self._with_messages = messages
         self._broken = False  # whether ``recover`` has anything to do
         self._row_mark = self._message_mark = self._input_mark = self._finding_mark = 0
@@ -182,6 +192,7 @@ class FrameWriter:
             "broken": self._broken,
             "writing": self._writing(),
             "obstacle": obstacle,
+            "caption": self._caption(network),
             "elected": bool(not_yet_followed(network)),
             "rows": [*self._row_writer.as_json(rows), *self._live_rows(view)],
             "found": [history.by_number[number].as_json(number) for number in changed_findings],

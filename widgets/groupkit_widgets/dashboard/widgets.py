@@ -46,7 +46,7 @@ class Feed(LiveWidget):
 
 
 class Controls(LiveWidget):
-    """The controls of a cluster: pause, step and pace; write and heal; random faults and timings."""
+    """The controls of a cluster: pause, step, next change and pace; write and recover; random faults and timings."""
 
     parts: ClassVar[tuple[str, ...]] = ("controls",)
 
@@ -62,8 +62,10 @@ class Dashboard(LiveWidget):
 
     It updates by itself, also while a cell awaits. Each click calls the method of the cluster that does the same.
 
+    *Next change* runs until an election, a commit or a fault, and pauses there.
+
     Drag along the timeline to see an earlier moment. *Try another future* continues there in a fork, without the later
-    faults. Clicks then act on the fork, until *Back to the original* closes it.
+    faults. A click on the bar of a fault offers *Without this*. Clicks then act on the fork, and cells on the original.
 
     Parameters
     ----------

@@ -2,6 +2,7 @@
 
 import { h, setData, setText, themeOf } from "../../../groupkit/timeline/js/drawing.js";
 import { backToCell, keepReadersCell } from "../../../groupkit/timeline/js/picture.js";
+import { Waiting, revive } from "../revive.js";
 import { hideStill, saveStill } from "../saved.js";
 import { Place, SidePanel } from "../side_panel.js";
 import { diagramOf, icon, peerRow } from "./parts.js";
@@ -210,14 +211,14 @@ function reveal(box, part) {
 
 export default {
   /** @param {{model: any, el: HTMLElement}} view */
-  render({ model, el }) {
+  async render({ model, el }) {
+    await revive(model);
     const channel = model.get("_channel") ? new BroadcastChannel(model.get("_uid")) : null;
     const board = new Board((content) => (channel ? channel.postMessage(content) : model.send(content)));
-    const waiting = h("div", { class: "gk-waiting", role: "status" }, "The kernel is busy. The peers appear as soon as it answers.");
     const still = el.matches(".jupyter-widgets-disconnected") ? null : hideStill(model.get("_uid"));
     /** @type {Place | null} */
     let place = null;
-    let [saving, asking, ahead] = [0, 0, 0];
+    let [saving, ahead] = [0, 0];
     const settle = () => {
       const panel = !place && board.view && el.isConnected ? SidePanel.around(el) : null;
       if (panel) place = new Place(panel, board, el, model.get("_shown"));
@@ -226,30 +227,25 @@ export default {
     const receive = (content) => {
       if (content.k === "still") return saveStill(model, el, content.data);
       if (content.k === "outlook") return board.showOutlook(content);
-      waiting.remove();
+      waiting.close();
       board.receive(content);
       settle();
-      for (const timer of [asking, saving, ahead]) clearTimeout(timer);
+      for (const timer of [saving, ahead]) clearTimeout(timer);
       if (content.k !== "error" && board.view?.place && !board.view.violation) ahead = window.setTimeout(() => board.send({ do: "look" }), LOOK);
       if (content.k !== "error" && model.widget_manager?.context) saving = window.setTimeout(() => board.send({ do: "save" }), SAVE);
-    };
-    // JupyterLab may lose a message while it connects to the kernel, so the page asks again, ever less often.
-    const open = (pause = 2000) => {
-      asking = window.setTimeout(open, pause, 2 * pause);
-      board.send({ do: "open" });
     };
     const looking = setInterval(() => { // a cell may come onto the page late, and the theme may change
       settle();
       board.followTheme();
     }, 500);
-    el.append(board.root, waiting);
     model.on("msg:custom", receive);
-    open();
+    const waiting = new Waiting(model, () => board.send({ do: "open" }));
+    el.append(board.root, waiting.element);
     return () => {
       model.off("msg:custom", receive);
-      for (const timer of [looking, saving, asking, ahead, board.late]) clearTimeout(timer);
-      for (const element of [still, waiting, board.root]) element?.remove();
-      for (const part of [channel, place]) part?.close();
+      for (const timer of [looking, saving, ahead, board.late]) clearTimeout(timer);
+      for (const element of [still, board.root]) element?.remove();
+      for (const part of [waiting, channel, place]) part?.close();
     };
   },
 };

@@ -1,0 +1,101 @@
+"""Next change: it stops at each election, leader, commit and fault, exactly then, and changes no run."""
+
+import asyncio
+import math
+import random
+
+import pytest
+
+from groupkit import Cluster, Counter, Node, fork
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard import next_change
+from tests.widgets.dashboard.test_forks import click
+from tests.widgets.dashboard.test_live import Wire
+
+
+async def stop_of(wire, cluster):
+    """Clicks on Next change. Returns the time of the pause, and its caption."""
+    wire.sent.clear()
+    await click(wire, "next_change")
+    await wire.until(lambda message: message.get("line", "").endswith("pause()"))
+    wire.ask(do="open")
+    frame = await wire.until(lambda message: message["k"] == "full")
+    assert frame["paused"]
+    return cluster.clock.now, frame["caption"]
+
+
+async def recorded(seed):
+    luck = random.Random(seed)
+    cluster = Cluster(3, machine=Counter, seed=seed, pace=math.inf)
+    for _ in range(3):
+        leader = await cluster.when().leader_elected()
+        await cluster.clock.sleep(luck.random())
+        await cluster[luck.choice("abc")].group.execute(Counter.Increment(7))
+        await cluster.clock.sleep(luck.random())
+        cluster.kill(leader)
+        cluster.at(luck.random(), "restart", leader)
+        await cluster.clock.sleep(1)
+    return cluster
+
+
+def changes_of(timeline):
+    """Time -> a part of the caption, from the frames."""
+    committed = timeline.committed().max(axis=1).cummax().dropna().drop_duplicates()
+    return {
+        **{one.start: f"{one.peer} stands for" for one in timeline.elections().itertuples() if not one.pre},
+        **{one.start: f"{one.leader} leads term {one.term}" for one in timeline.leadership().itertuples()},
+        **{time: f"is committed: index {index:.0f}," for time, index in committed.items() if index},
+        **{one.time: f"{one.peer} was {one.verb}ed" for one in timeline.faults().itertuples()},
+    }
+
+
+@pytest.mark.parametrize("seed, pace", [(0, 1000.0), (1, math.inf), (2, 1000.0)])
+def test_it_stops_at_every_change_and_nowhere_else(seed, pace):
+    async def main():
+        async with await recorded(seed) as run, fork(run.timeline, 0.0, pace=pace) as cluster:
+            wire = Wire(Dashboard(cluster))
+            for time, words in sorted(changes_of(run.timeline).items()):
+                now, caption = await stop_of(wire, cluster)
+                assert now == time and words in caption
+            await cluster.clock.advance(run.clock.now - now)
+            assert cluster.timeline.digest() == run.timeline.digest()
+
+    asyncio.run(main())
+
+
+class Boss(Node):
+    role = "follower"
+
+    def on_start(self):
+        if self.id == "a":
+            self.after(1.0, self.promote)
+
+    def promote(self):
+        self.role = "candidate" if self.role == "follower" else "leader"
+        if self.role == "candidate":
+            self.after(1.0, self.promote)
+
+
+def test_roles_of_other_protocols_are_changes_and_at_pace_inf_it_ends_without_one():
+    async def main():
+        async with Cluster(2, node=Boss, pace=math.inf) as cluster:
+            wire = Wire(Dashboard(cluster))
+            stops = [await stop_of(wire, cluster) for _ in range(3)]
+            assert stops == [(1.0, "a is a candidate"), (2.0, "a leads"), (62.0, "")]
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("action", ["pause", "resume", "step", "close"])
+def test_another_control_of_the_clock_or_the_end_of_the_page_cancels_it(action):
+    async def main():
+        async with Cluster(3, pace=0.001) as cluster:
+            wire = Wire(Dashboard(cluster))
+            await click(wire, "next_change")
+            await click(wire, "next_change")
+            assert len(next_change.watching(cluster)) == 1
+            wire.ask(do=action)
+            await click(wire, "recipe")
+            assert not next_change.watching(cluster)
+
+    asyncio.run(main())

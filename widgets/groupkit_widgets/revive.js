@@ -1,0 +1,64 @@
+// Keeps a widget alive on a slow page.
+//
+// anywidget 0.11 gives a module two seconds to load. If it takes longer, the widget is still shown, but it never gets a
+// message from the kernel again, and no changed trait. anywidget has no way to try again. So the page tests the widget's
+// comm, and if that refuses messages, it reads them itself.
+
+import { h, setText } from "../../groupkit/timeline/js/drawing.js";
+
+const FIRST_PAUSE = 2000; // milliseconds until the page asks the kernel again
+const LONGEST_PAUSE = 8000;
+
+/**
+ * Lets messages reach the widget if anywidget has given it up. Only front ends with the comms of JupyterLab can do so.
+ * @param {any} model its `_uid` is the id of its comm
+ */
+export async function revive(model) {
+  const manager = model.widget_manager;
+  if (!manager?.has_model?.(model.get("_uid"))) return;
+  const widget = await manager.get_model(model.get("_uid"));
+  const comm = widget.comm?.jsServicesComm;
+  if (!comm || comm.isDisposed || (await takesMessages(comm))) return;
+  comm.onMsg = async (/** @type {any} */ { content: { data } }) => {
+    if (data.method === "custom") widget.trigger("msg:custom", data.content);
+    if (data.method !== "update") return;
+    const { layout, ...state } = data.state;
+    if (layout) state.layout = await manager.get_model(layout.replace("IPY_MODEL_", ""));
+    widget.set_state(state);
+  };
+  comm.send({ method: "request_state" }); // for the traits that have changed meanwhile
+}
+
+/** @param {any} comm */
+async function takesMessages(comm) {
+  try {
+    await comm.onMsg({ content: { data: { method: "none" } } });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+// The text in place of a widget whose kernel has not answered yet. JupyterLab may lose a message while it connects to
+// the kernel, so `ask` is called again and again, until `close`.
+export class Waiting {
+  /**
+   * @param {any} model
+   * @param {() => void} ask
+   */
+  constructor(model, ask) {
+    this.element = h("div", { class: "gk-waiting", role: "status" });
+    const again = (/** @type {number} */ pause) => {
+      const hopeless = pause === LONGEST_PAUSE && model.widget_manager?.kernel?.status !== "busy";
+      setText(this.element, hopeless ? "The kernel does not answer. Run this cell again." : "The kernel is busy. The picture appears as soon as it answers.");
+      this.timer = setTimeout(again, pause, Math.min(2 * pause, LONGEST_PAUSE));
+      ask();
+    };
+    again(FIRST_PAUSE);
+  }
+
+  close() {
+    clearTimeout(this.timer);
+    this.element.remove();
+  }
+}
