@@ -51,6 +51,12 @@ def test_next_change_and_the_focus_of_buttons_that_go(notebook):
     nb.page.keyboard.press("n")
     nb.wait_text(".gk-change", "^[+]1 is committed: index 91, term 2$")
     assert value(nb, ".gk", "data-state") == "paused"
+    nb.click("Keep writing")
+    nb.locator("[data-do=keep-writing][aria-checked=true]").wait_for()
+    nb.click("Next change")
+    nb.wait_text(".gk-change", "index 92,")
+    nb.click("Keep writing")
+    nb.locator("[data-do=keep-writing][aria-checked=false]").wait_for()
     nb.click("More")
     assert nb.text(".gk-drawer button") == "Copy as cell"
 

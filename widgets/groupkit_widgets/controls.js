@@ -29,10 +29,12 @@ export class ControlsPanel {
     this.paceText = h("output", { class: "gk-pace" });
     this.pacer = h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText);
     this.write = makeButton("write", "Write", () => store.sendAction({ do: "write", peer: null }), "Submit a command to the leader");
+    this.keepWriting = makeButton("keep-writing", "Keep writing", () => store.sendAction({ do: "keep_writing", on: !store.clients }),
+      "A client writes, waits for the answer, pauses for 0.2 s, and writes again. Switching it off stops all clients");
+    setAttribute(this.keepWriting, "role", "switch");
     this.recover = makeButton("recover", "Recover", action("recover"), "End all faults of peers, links, disks and clocks");
     this.more = makeButton("more", "More", () => this.toggleMore(), "Your actions as a cell, random faults, and timings");
     this.split = makeButton("split", "Split off", () => this.splitOff(), "Separate the picked peers from the others by a partition");
-    this.note = h("span", { class: "gk-answer", role: "status" }); // why the last click has no effect yet
     this.drawer = new Drawer(store);
     store.copyText = (text) => {
       this.drawer.element.hidden = false;
@@ -41,7 +43,7 @@ export class ControlsPanel {
     this.element = h("div", { class: "gk-controls", role: "toolbar", "aria-label": "Time and actions" },
       makeGroup("gk-group", "Time", this.pause, makePlace([this.step, this.nextChange], this.now), this.pacer),
       // What comes and goes stands last, so that nothing moves.
-      makeGroup("gk-group gk-actions", "Actions", makePlace([this.write, this.more, this.recover, this.split, this.note], this.fork)),
+      makeGroup("gk-group gk-actions", "Actions", makePlace([this.write, this.keepWriting, this.more, this.recover, this.split], this.fork)),
       this.drawer.element);
   }
 
@@ -50,12 +52,6 @@ export class ControlsPanel {
     this.changedAt = performance.now();
     setText(this.paceText, formatPace(pace));
     this.store.sendAction({ do: "pace", pace: pace === Infinity ? -1 : pace });
-  }
-
-  answer() {
-    const { store } = this;
-    const elects = !store.ended && !store.obstacle && !store.latest.leader(); // an obstacle stands below the heading
-    return store.writing && elects ? "no leader yet: the write waits" : "";
   }
 
   splitOff() {
@@ -91,11 +87,11 @@ export class ControlsPanel {
     }
     setAttribute(this.pace, "aria-valuetext", this.paceText.textContent);
     this.write.hidden = !store.meta.writes || ended;
+    this.keepWriting.hidden = ended || !(store.clients || (store.clients === 0 && store.meta.writes));
+    setAttribute(this.keepWriting, "aria-checked", Boolean(store.clients));
     setAttribute(this.recover, "data-away", ended || !store.broken);
     this.split.hidden = !picked.size || picked.size >= latest.peers.size || ended;
     setText(this.split, `Split off ${listNames([...picked].sort())}`);
-    setText(this.note, this.answer());
-    setAttribute(this.note, "title", this.note.textContent);
     setAttribute(this.more, "aria-expanded", !this.drawer.element.hidden);
     this.drawer.draw();
   }

@@ -284,7 +284,8 @@ class Caption {
     const present = store.viewTime === null;
     const heading = cluster.leaderText(present && store.elected);
     setText(this.leader, heading);
-    setText(this.obstacle, present ? store.obstacle : "");
+    const waits = store.writing && !store.ended && !cluster.leader() ? "no leader yet: the write waits" : "";
+    setText(this.obstacle, present ? store.obstacle || waits : "");
     setText(this.change, present && !store.ended ? store.caption : "");
     setAttribute(this.leader, "data-leader", cluster.leader()?.name);
     setAttribute(this.leader, "title", heading);

@@ -44,6 +44,7 @@ export class Store {
     this.broken = false; // whether any fault lasts
     this.writing = false; // whether a write that was clicked has no outcome yet
     this.obstacle = ""; // why no leader can be elected now, or nothing can be committed
+    this.clients = null; // how many clients write; null where there can be none
     this.caption = ""; // why the clock stands still, or when it will
     this.elected = false; // whether a peer is elected, but not yet followed by a majority
     this.error = null; // {text, time}
@@ -145,6 +146,7 @@ export class Store {
     this.broken = message.broken;
     this.writing = message.writing;
     this.obstacle = message.obstacle ?? "";
+    this.clients = message.clients ?? null;
     this.caption = message.caption ?? "";
     this.elected = message.elected ?? false;
     this.heardAt = performance.now();

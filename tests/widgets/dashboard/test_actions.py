@@ -4,7 +4,8 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, NoOp, Register, StateMachine, run
 from groupkit.codegen.source_writer import written
-from groupkit_widgets.dashboard.actions import MACHINES, VERBS, Actions, example_command
+from groupkit.machines import example_command
+from groupkit_widgets.dashboard.actions import MACHINES, VERBS, Actions
 
 
 def on_five(what, **options):
@@ -105,7 +106,7 @@ def test_every_ready_made_machine_can_be_written_to(machine):
 
     on_five(what, machine=machine)
     assert machine.__name__ in MACHINES
-    command = example_command(machine.__name__, 4)
+    command = example_command(MACHINES[machine.__name__], 4)
     assert eval(written(command), {"Counter": Counter, "KeyValue": KeyValue, "Register": Register}) == command
 
 

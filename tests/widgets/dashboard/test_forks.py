@@ -90,6 +90,7 @@ def test_the_copied_cell_gives_the_same_run(seed, monkeypatch):
             choices = [
                 {"do": "verb", "verb": luck.choice(["kill", "restart", "restart", "isolate"]), "args": [peer]},
                 {"do": "write", "peer": peer},
+                {"do": "keep_writing", "on": not shown(wire).clients},
                 {"do": luck.choice(["pause", "resume", "step", "recover", "next_change"])},
                 {"do": "fork", "time": now * luck.uniform(0.9, 1.0)} if seed % 2 else {"do": "resume"},
             ]

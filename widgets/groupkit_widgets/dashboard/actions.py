@@ -11,13 +11,14 @@ from weakref import WeakSet
 from groupkit import Cluster, Counter, KeyValue, Network, NoOp, Register
 from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import as_python
+from groupkit.machines import example_command
 from groupkit.sim.places import Latencies
 from groupkit.timeline.verbs import DESCRIPTIONS
 from groupkit_widgets.dashboard import next_change
 
 VERBS = frozenset(verb for verb, description in DESCRIPTIONS.items() if description.widget)  # what a page may call
 CLOCK_ACTIONS = frozenset({"pause", "resume", "step", "pace"})  # the actions that leave the group alone
-MACHINES = frozenset(machine.__name__ for machine in (Counter, KeyValue, NoOp, Register))  # with an example command
+MACHINES = {one.__name__: one for one in (Counter, KeyValue, NoOp, Register)}  # with an example command
 
 
 def name_of(network: Network) -> str:
@@ -129,10 +130,23 @@ class Actions:
     def _write(self, network: Network, request: dict[str, Any]) -> str:
         """Submits an example command at the given peer, or else at the leader."""
         peer = request["peer"] or _leader_or_live_peer(network)
-        command = example_command(network.recorder.meta["machine"], next(self._command_numbers))
+        machine = network.recorder.meta["machine"]
+        if machine not in MACHINES:
+            raise TypeError(f"the dashboard has no example command for {machine}: call group.execute(command)")
+        command = example_command(MACHINES[machine], next(self._command_numbers))
         action: tuple[Any, ...] = ("submit", peer, "execute", (command,))
         self._submitted.add(do(network, *action))
         return as_python(*action, cluster=self._name)
+
+    def _keep_writing(self, network: Network, request: dict[str, Any]) -> str:
+        """Starts a client, or stops all clients, also those of cells."""
+        if not isinstance(network, Cluster):
+            raise TypeError("only a Cluster has clients: call group.execute(...) in a cell")
+        if request["on"]:
+            return self._do_as_python(network, "client")
+        for client in network.clients:
+            client.stop()
+        return f"for client in {self._name}.clients:\n    client.stop()"
 
     def _members(self, network: Network, request: dict[str, Any]) -> str:
         """Changes the voters or the leader. The outcome appears as a sentence in the feed."""
@@ -172,15 +186,3 @@ def _leader_or_live_peer(network: Network) -> str:
     if not alive:
         raise LookupError("every peer is down: restart one before writing")
     return str(alive[0])
-
-
-def example_command(machine: str, number: int) -> Any:
-    """Returns a command for the ready-made state machine with this name. ``number`` makes the commands differ."""
-    if machine not in MACHINES:
-        raise TypeError(f"the dashboard has no example command for {machine}: call group.execute(command) in a cell")
-    examples = {
-        "Counter": Counter.Increment(1),
-        "Register": Register.Write(number),
-        "KeyValue": KeyValue.Put("xyz"[number % 3], number),
-    }
-    return examples.get(machine, f"command {number}")

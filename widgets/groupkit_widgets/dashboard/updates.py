@@ -9,7 +9,7 @@ rows and messages, and a page asks ``past.py`` for older ones.
 - ``pace`` (-1 for infinity), ``paused``, ``ended``, and ``faults``: the seed of the random faults, or None.
 - ``broken``: whether ``recover`` has anything to do. ``writing``: whether a clicked write has no outcome yet.
 - ``obstacle``: why the group makes no progress, or "". ``elected``: whether a new leader still lacks followers.
-- ``caption``: why the clock stands still or when it will, or "".
+- ``caption``: why the clock stands still or when it will, or "". ``clients``: how many run; None for a ``Network``.
 - ``mail``: the time from which the messages are complete. ``oldest``: the earliest time that the recorder has.
 - ``news``: false if only time has passed.
 """
@@ -22,6 +22,7 @@ from collections.abc import Callable, Iterable
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
+from groupkit import Cluster
 from groupkit.cluster.network import run_of
 from groupkit.cluster.waits.obstacles import NO_LEADER, not_yet_followed, why_no_progress
 from groupkit.sim.faults import repairs
@@ -53,7 +54,8 @@ TIMERS_AT_START = 4000  # in a full frame
 MESSAGES_AT_ONCE = 200  # of more new messages, a frame has only the newest
 SENTENCES_AT_START = 150  # in a full frame
 LIVE_KINDS = ("timer", "ballot", "progress", "machine")  # rows that are made from the present state of a peer
-FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle", "caption")  # a change of one is news
+# A change of one of these is news.
+FLAGS = ("pace", "paused", "ended", "faults", "broken", "writing", "obstacle", "caption", "clients")
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
@@ -193,6 +195,7 @@ class FrameWriter:
             "writing": self._writing(),
             "obstacle": obstacle,
             "caption": self._caption(network),
+            "clients": len(network.clients) if isinstance(network, Cluster) else None,
             "elected": bool(not_yet_followed(network)),
             "rows": [*self._row_writer.as_json(rows), *self._live_rows(view)],
             "found": [history.by_number[number].as_json(number) for number in changed_findings],
