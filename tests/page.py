@@ -12,9 +12,10 @@ from groupkit.timeline.pictures import html_page
 JS = Path(html_page.__file__).parents[1] / "js"
 READ = """
 import { createInterface } from "node:readline";
-import { indexRange } from "$JS/commit_lane.js";
+import { indexAt, indexRange } from "$JS/commit_lane.js";
 import { contentOf } from "$JS/figure.js";
 import { Layout } from "$JS/figure_layout.js";
+import { fitted, indexFolds } from "$JS/folds.js";
 import { Scale } from "$JS/shapes.js";
 import { faultItems } from "$JS/faults.js";
 import { Store } from "$JS/store.js";
@@ -22,12 +23,14 @@ const stores = [];
 const menuOf = ({ meta }, peer) =>
   Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
-const shapesOf = (store, [start, end, width, height]) => {
+const shapesOf = (store, [start, end, width, height, changes]) => {
   const [content, measure] = [contentOf(store, store.time), (text, size) => 0.6 * size * text.length];
-  const layout = new Layout(content, new Scale(start, end, 0, width), height);
-  const index = new Scale(...indexRange(content.commits, start, end), layout.bottom, layout.top);
+  const folds = fitted(changes ?? [], start, changes ? end : start, width, 0.3);
+  const layout = new Layout(content, new Scale(start, end, 0, width, folds), height);
+  const commits = indexFolds(folds, (time) => indexAt(content.commits.group, time));
+  const index = new Scale(...indexRange(content.commits, start, end, commits), layout.bottom, layout.top, commits);
   const axes = [...layout.timeAxis(measure), ...layout.indexAxis(index, measure)];
-  return [...layout.bars(measure), ...layout.commits(index, measure), ...axes];
+  return [...layout.foldMarks(measure), ...layout.bars(measure), ...layout.commits(index, measure), ...axes];
 };
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
@@ -81,7 +84,7 @@ def node():
 class Page:
     """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
     ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
-    ``shapes``: of the figure, if the frame has ``figure``, (start, end, width, height)."""
+    ``shapes``: of the figure, if the frame has ``figure``, (start, end, width, height, changes or None)."""
 
     opened = 0
 

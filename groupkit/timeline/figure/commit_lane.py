@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.content import Commits, Fall, Restart
+from groupkit.timeline.figure.folds import UNFOLDED, Folds
 from groupkit.timeline.figure.shapes import (
     BOLD,
     FONT,
@@ -36,6 +37,7 @@ LEAST_LAG: Final = 4  # in both directions; a smaller one would hide behind the 
 NAMED_LAG: Final = 10  # a smaller one has no label
 NEAR: Final = 6.0  # marks that are closer share a label
 RADIUS: Final = 3.5  # of the mark of a restart
+GROUP_LINE: Final = 2.2  # the width of the line of the group
 HALF: Final = 7.0  # half the height of a label
 
 
@@ -61,17 +63,19 @@ class Box(NamedTuple):
         return across and self.top < other.bottom and other.top < self.bottom
 
 
-def index_range(commits: Commits, start: float, end: float) -> tuple[float, float]:
+def index_range(commits: Commits, start: float, end: float, folds: Folds = UNFOLDED) -> tuple[float, float]:
     """Returns the lowest and highest index of the lane. A peer that would make the group's line flat stays outside."""
     lines = [commits.group] if commits.original is None else [commits.group, commits.original]
-    shown = [index for line in lines for index in line.between(start, end).values]
-    shown += [index for fall in commits.falls if start <= fall.time <= end for index in (fall.before, fall.after)]
-    low, high = min(shown), max(shown)
+    falls = [fall for fall in commits.falls if start <= fall.time <= end]
+    times = [start, end, *(max(start, fall.time - 1e-5) for fall in falls)]  # between two falls a line only rises
+    shown = [line.at(max(time, line.times[0])) for line in lines for time in times]
+    shown += [index for fall in falls for index in (fall.before, fall.after)]
+    low, high = folds.place(min(shown)), folds.place(max(shown))
     floor = high - max(12, 3 * (high - low))
-    low = min([low, *(index for line in commits.peers.values() if (index := line.at(start)) >= floor)])
+    low = min([low, *(place for line in commits.peers.values() if (place := folds.place(line.at(start))) >= floor)])
     high = max(high, low + 3)
     margin = (high - low) * 0.07
-    return low - margin, high + margin
+    return folds.value(low - margin), folds.value(high + margin)
 
 
 class CommitLane:
@@ -82,8 +86,9 @@ class CommitLane:
         self.start = max(time.low, commits.group.times[0])
         self.end = max(self.start, min(now, time.high))
         # The columns stand at multiples of their distance, so that a line keeps its shape while it scrolls.
-        numbers = range(math.floor(self.start / time.unit) + 1, math.ceil(self.end / time.unit))
-        self.times = [self.start, *(number * time.unit for number in numbers), self.end]
+        first, last = time.folds.place(self.start) / time.unit, time.folds.place(self.end) / time.unit
+        between = (time.folds.value(number * time.unit) for number in range(math.floor(first) + 1, math.ceil(last)))
+        self.times = [self.start, *between, self.end]
         self.xs = [time.pixel(moment) for moment in self.times]
         self.group = commits.group.at_each(self.times)
         self.lines: list[Box] = []  # what labels keep clear of
@@ -99,7 +104,7 @@ class CommitLane:
         restarts = self._restarts()
         lines = [*self._original()]
         lines += [self._line(self._lag_points(lag), "quiet", 1.1, min(lag.indexes) < self.index.low) for lag in lags]
-        lines.append(self._line(self._stairs(0, self.group), "ink", 2.2))
+        lines.append(self._line(self._stairs(0, self.group), "ink", GROUP_LINE))
         marks = [shape for fall in falls for shape in self._fall(fall)]
         marks += [self._ring(point) for point, _ in restarts]
         labels = [*self._end_labels(), *self._fall_labels(falls), *self._lag_labels(lags)]
@@ -158,8 +163,8 @@ class CommitLane:
 
     def _is_lag(self, lag: Lag, pixels: int) -> bool:
         """Whether the lag is at least ``pixels`` long and deep."""
-        depths = (self.group[column] - index for column, index in enumerate(lag.indexes, lag.first))
-        return len(lag.indexes) >= pixels and max(depths) >= pixels * self.index.unit
+        depths = (self.index.apart(index, self.group[column]) for column, index in enumerate(lag.indexes, lag.first))
+        return len(lag.indexes) >= pixels and any(depth >= pixels for depth in depths)
 
     def _lag_points(self, lag: Lag) -> list[Point]:
         """Returns the corners of the line of a lag, from the line of the group and back to it."""
@@ -202,7 +207,7 @@ class CommitLane:
         levels, column = [], lag.first
         for index, piece in groupby(lag.indexes):
             last = column + len(list(piece))
-            apart = [c for c in range(column, last) if self.group[c] - index >= LEAST_LAG * self.index.unit]
+            apart = [c for c in range(column, last) if self.index.apart(index, self.group[c]) >= LEAST_LAG]
             levels += [(apart[0], apart[-1] + 1)] if apart else []
             column = last
         return max(reversed(levels), key=_length)
@@ -212,7 +217,7 @@ class CommitLane:
         if not lag.first <= column < lag.first + len(lag.indexes):
             return False
         lag_index = lag.indexes[column - lag.first]
-        return lag_index == index or (index >= self.index.low and abs(lag_index - index) < LEAST_LAG * self.index.unit)
+        return lag_index == index or (index >= self.index.low and abs(self.index.apart(lag_index, index)) < LEAST_LAG)
 
     # -- restarts, and indexes that fall
 
@@ -259,7 +264,7 @@ class CommitLane:
         unnamed = sorted(falls, key=lambda fall: fall.after - fall.before)
         while unnamed:
             time, _, before, after = unnamed[0]
-            near = [fall for fall in unnamed if abs(fall.time - time) < 3 * NEAR * self.time.unit]
+            near = [fall for fall in unnamed if abs(self.time.apart(fall.time, time)) < 3 * NEAR]
             together = [fall for fall in near if (fall.before, fall.after) == (before, after)]
             unnamed = [fall for fall in unnamed if fall not in together]
             peers, change = {fall.peer for fall in together}, f"{before} → {after}"

@@ -35,6 +35,7 @@ PADDING: Final = 5.0  # beside a label in a bar, together
 NAMES: Final = 52.0  # left of the lanes
 SPACE: Final = 8.0  # above and below the faults, together
 THINNEST: Final = 2.0  # the least width of a bar
+FOLD_ROW: Final = 13.0  # above the time axis, for the durations of the folds
 TICKS: Final = 20.0  # below the time axis
 
 INDEX_NAMES: Final = ("committed index", "committed", "index")
@@ -79,9 +80,11 @@ class Layout:
         self._named = len(self.fault_rows) > 2 and (above + named) * 0.75 <= height * MOST_FOR_BARS
         if self._named:
             self.fault_rows, below = kinds, named
-        self.wanted = above + below
-        shrink = min(1.0, height * MOST_FOR_BARS / max(1.0, self.wanted))
-        self.top, self.bottom = above * shrink, height - below * shrink
+        self.folds = [fold for fold in time.folds.folds if fold.start < time.high and fold.end > time.low]
+        self.floor = height - FOLD_ROW * bool(self.folds)  # of the lanes
+        self.wanted = above + below + FOLD_ROW * bool(self.folds)
+        shrink = min(1.0, self.floor * MOST_FOR_BARS / max(1.0, above + below))
+        self.top, self.bottom = above * shrink, self.floor - below * shrink
         self._space = SPACE * shrink
 
     def align_with(self, others: Sequence[Layout]) -> None:
@@ -95,6 +98,24 @@ class Layout:
         yield from self._leaders(measure)
         yield from self._faults(measure)
 
+    def fold_marks(self, measure: Measure) -> Iterator[Shape]:
+        """Yields a grey strip behind the lanes for each fold, and at its foot how long it lasted."""
+        time, y = self.time, (self.floor + self.height) / 2 - 1
+        if self.folds:
+            yield Label("folded", time.first - 8, y, "quiet", "right", SMALL)
+        taken: list[tuple[float, float]] = []
+        for start, end, _ in sorted(self.folds, key=lambda fold: fold.start - fold.end):  # the longest gets a label
+            left, right = time.clipped(start), time.clipped(end)
+            yield Area(rectangle(left, self.top, right, self.floor), "faint", 0.16)
+            for x in (left, right):
+                yield Line([(x, self.top), (x, self.floor)], "faint", 0.6, dashed=True)
+            text = _fold_text(min(end, time.high) - max(start, time.low))
+            half = measure(text, SMALL) / 2 + 2
+            x = max((left + right) / 2, time.first + half - 4)
+            if all(abs(x - other) >= half + other_half for other, other_half in taken):
+                taken.append((x, half))
+                yield Label(text, x, y, "quiet", size=SMALL)
+
     def _leaders(self, measure: Measure) -> Iterator[Shape]:
         rows = _row_edges(len(self.leader_rows), 0.0, self.top - self._space / 2, ONLY_LEADER_ROW)
         yield from self._lane_name("leader", rows)
@@ -104,7 +125,7 @@ class Layout:
                 yield from bar_shapes(bar, self.time, top, bottom, measure)
 
     def _faults(self, measure: Measure) -> Iterator[Shape]:
-        rows = _row_edges(len(self.fault_rows), self.bottom + self._space / 2, self.height - self._space / 2, ROW)
+        rows = _row_edges(len(self.fault_rows), self.bottom + self._space / 2, self.floor - self._space / 2, ROW)
         if not self._named:
             yield from self._lane_name("faults", rows)
         for bars, (top, bottom) in zip(self.fault_rows, rows):
@@ -160,6 +181,12 @@ class Layout:
         if name := fitting(INDEX_NAMES, index.first - index.last, measure):
             x = self.time.first - 19 - measure(f"{index.high:.0f}", FONT)
             yield Label(name, x, (index.first + index.last) / 2, "quiet", "upright")
+
+
+def _fold_text(seconds: float) -> str:
+    if seconds >= 999.5:
+        return f"{seconds / 60:.0f} min"
+    return f"{seconds:.0f} s" if seconds >= 9.95 else duration_text(seconds)
 
 
 def _subjects(bars: Iterable[Bar], time: Scale) -> list[list[Bar]]:

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Sequence
+from itertools import pairwise
 from typing import Final, NamedTuple
 
+from groupkit.timeline.figure.folds import UNFOLDED, Folds
 from groupkit.timeline.pictures.colours import LIGHT, Theme
 
 Point = tuple[float, float]
@@ -83,45 +85,66 @@ def palette(theme: Theme) -> dict[str, str]:
     return named | {f"term{number}": colour for number, colour in enumerate((theme.none, *theme.terms))}
 
 
-class Scale(NamedTuple):
-    """Maps the values from ``low`` to ``high`` to the pixels from ``first`` to ``last``."""
+class Scale:
+    """Maps the values from ``low`` to ``high`` to the pixels from ``first`` to ``last``, along ``folds``.
 
-    low: float
-    high: float
-    first: float
-    last: float
+    ``unit``: the difference of two values that are one pixel apart, outside the folds.
+    """
+
+    def __init__(self, low: float, high: float, first: float, last: float, folds: Folds = UNFOLDED) -> None:
+        self.low, self.high, self.first, self.last, self.folds = low, high, first, last, folds
+        self._origin, self._length = folds.place(low), folds.place(high) - folds.place(low)
+        self.unit = self._length / max(1.0, abs(last - first))
 
     def pixel(self, value: float) -> float:
         """Returns the pixel of a value."""
-        return self.first + (value - self.low) / (self.high - self.low) * (self.last - self.first)
+        return self.first + (self.folds.place(value) - self._origin) / self._length * (self.last - self.first)
 
     def clipped(self, value: float) -> float:
         """Returns the pixel of a value, or the nearer end of the scale if the value is outside it."""
         return self.pixel(min(max(value, self.low), self.high))
 
-    @property
-    def unit(self) -> float:
-        """The difference of two values that are one pixel apart."""
-        return (self.high - self.low) / max(1.0, abs(self.last - self.first))
+    def apart(self, low: float, high: float) -> float:
+        """Returns by how many pixels ``high`` is beyond ``low``."""
+        return (self.folds.place(high) - self.folds.place(low)) / self.unit
 
-    def ticks(self, apart: float, least: float = 0.0) -> list[float]:
-        """Returns round values from 0 on that are at least ``apart`` pixels apart, and differ by at least ``least``."""
-        rough = max(least, apart * self.unit)
-        power = 10.0 ** math.floor(math.log10(rough))
-        step = power * next((factor for factor in (1, 2, 5) if factor * power >= rough), 10)
-        first, last = math.ceil(max(0.0, self.low) / step - 1e-9), math.floor(self.high / step + 1e-9)
-        return [number * step for number in range(first, last + 1)]
+    def ticks(self, apart: float, room: float, least: float = 0.0) -> list[float]:
+        """Returns round values from 0 on that are about ``apart`` pixels apart, and differ by at least ``least``.
+
+        Each part between two folds gets one first. None is nearer than ``room`` pixels to another.
+        """
+        edges = [self.low, *(min(max(edge, self.low), self.high) for edge in self.folds.values), self.high]
+        parts = []
+        for number, (low, high) in enumerate(pairwise(edges)):
+            pixels, folded = self.apart(low, high), number % 2
+            if high > low and (not folded or pixels > 2 * apart):
+                unit = (high - low) / pixels if folded else self.unit
+                parts.append(_round_values(max(0.0, low), high, max(least, apart * unit), least))
+        ticks: list[float] = []
+        for tick in [*(part[len(part) // 2] for part in parts if part), *(tick for part in parts for tick in part)]:
+            if all(abs(self.apart(tick, other)) >= room - 1e-6 for other in ticks):
+                ticks.append(tick)
+        return sorted(ticks)
+
+
+def _round_values(low: float, high: float, rough: float, least: float) -> list[float]:
+    """Returns the multiples of a round step of at least ``rough``. If none is in the range, it tries smaller steps."""
+    power = 10.0 ** math.floor(math.log10(rough))
+    step = power * next((factor for factor in (1, 2, 5) if factor * power >= rough), 10)
+    values = [number * step for number in range(math.ceil(low / step - 1e-9), math.floor(high / step + 1e-9) + 1)]
+    middles = [math.floor((low + high) / 2 / step + 0.5) * step for step in (power, power / 10) if step >= least]
+    return values or [middle for middle in middles if low <= middle <= high][:1]
 
 
 def time_ticks(time: Scale, measure: Measure) -> list[float]:
     """Returns round times whose labels have room on the axis."""
-    widest = max((measure(time_text(tick), FONT) for tick in time.ticks(48)), default=0.0)
-    return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 11))
+    widest = max((measure(time_text(tick), FONT) for tick in time.ticks(48, 48)), default=0.0)
+    return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 11), widest + 8)
 
 
 def index_ticks(index: Scale) -> list[float]:
     """Returns round indexes whose labels have room on the axis."""
-    return index.ticks(max(20, abs(index.last - index.first) / 6), least=1)
+    return index.ticks(max(20, abs(index.last - index.first) / 6), 16, least=1)
 
 
 def time_text(time: float) -> str:

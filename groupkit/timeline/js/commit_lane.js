@@ -2,8 +2,10 @@
 // groupkit/timeline/figure/commit_lane.py does the same, and has the explanations.
 
 import { firstAfter } from "./drawing.js";
+import { UNFOLDED } from "./folds.js";
 import { BOLD, FONT, SMALL, area, indexTicks, label, line, range } from "./shapes.js";
 
+/** @import {Folds} from "./folds.js" */
 /** @import {Align, Measure, Point, Scale, Shape} from "./shapes.js" */
 /** @typedef {[time: number, index: number][]} Steps */
 /** @typedef {{time: number, peer: string}} Restart */
@@ -26,17 +28,18 @@ export const indexAt = (steps, time) => steps[Math.max(0, firstAfter(steps, time
 const touch = ([left, top, right, bottom], [otherLeft, otherTop, otherRight, otherBottom]) =>
   left < otherRight && otherLeft < right && top < otherBottom && otherTop < bottom;
 
-/** @type {(commits: Commits, start: number, end: number) => [number, number]} */
-export function indexRange({ group, original, peers, falls }, start, end) {
-  const between = (/** @type {Steps} */ steps) => [indexAt(steps, start), ...steps.slice(firstAfter(steps, start), firstAfter(steps, end)).map(([, index]) => index)];
-  const fallen = falls.filter(({ time }) => start <= time && time <= end).flatMap(({ before, after }) => [before, after]);
-  const shown = [...between(group), ...(original ? between(original) : []), ...fallen];
-  let [low, high] = [shown.reduce((a, b) => Math.min(a, b)), shown.reduce((a, b) => Math.max(a, b))];
+/** @type {(commits: Commits, start: number, end: number, folds?: Folds) => [number, number]} */
+export function indexRange({ group, original, peers, falls }, start, end, folds = UNFOLDED) {
+  const fallen = falls.filter(({ time }) => start <= time && time <= end);
+  const times = [start, end, ...fallen.map(({ time }) => Math.max(start, time - 1e-5))];
+  const lines = original ? [group, original] : [group];
+  const shown = [...lines.flatMap((steps) => times.map((time) => indexAt(steps, time))), ...fallen.flatMap(({ before, after }) => [before, after])];
+  let [low, high] = [folds.place(Math.min(...shown)), folds.place(Math.max(...shown))];
   const floor = high - Math.max(12, 3 * (high - low));
-  low = Math.min(low, ...[...peers.values()].map((steps) => indexAt(steps, start)).filter((index) => index >= floor));
+  low = Math.min(low, ...[...peers.values()].map((steps) => folds.place(indexAt(steps, start))).filter((place) => place >= floor));
   high = Math.max(high, low + 3);
   const margin = (high - low) * 0.07;
-  return [low - margin, high + margin];
+  return [folds.value(low - margin), folds.value(high + margin)];
 }
 
 export class CommitLane {
@@ -54,8 +57,8 @@ export class CommitLane {
     this.measure = measure;
     this.start = Math.max(time.low, commits.group[0][0]);
     this.end = Math.max(this.start, Math.min(now, time.high));
-    const numbers = range(Math.floor(this.start / time.unit) + 1, Math.ceil(this.end / time.unit));
-    this.times = [this.start, ...numbers.map((number) => number * time.unit), this.end];
+    const numbers = range(Math.floor(time.folds.place(this.start) / time.unit) + 1, Math.ceil(time.folds.place(this.end) / time.unit));
+    this.times = [this.start, ...numbers.map((number) => time.folds.value(number * time.unit)), this.end];
     this.xs = this.times.map((moment) => time.pixel(moment));
     this.group = this.columnsOf(commits.group);
     const original = commits.original ?? [];
@@ -145,7 +148,7 @@ export class CommitLane {
 
   /** @type {(lag: Lag, pixels: number) => boolean} */
   isLag({ first, indexes }, pixels) {
-    return indexes.length >= pixels && indexes.some((index, step) => this.group[first + step] - index >= pixels * this.index.unit);
+    return indexes.length >= pixels && indexes.some((index, step) => this.index.apart(index, this.group[first + step]) >= pixels);
   }
 
   /** @param {Lag} lag */
@@ -192,7 +195,7 @@ export class CommitLane {
     indexes.forEach((index, step) => {
       const column = first + step;
       if (index !== indexes[step - 1]) level = { first: column, last: column };
-      if (this.group[column] - index < LEAST_LAG * this.index.unit) return;
+      if (this.index.apart(index, this.group[column]) < LEAST_LAG) return;
       level = { first: level.first < level.last ? level.first : column, last: column + 1 };
       if (level.last - level.first >= longest.last - longest.first) longest = level;
     });
@@ -202,7 +205,7 @@ export class CommitLane {
   /** @type {(lag: Lag, column: number, index: number) => boolean} */
   passes({ first, indexes }, column, index) {
     const own = indexes[column - first];
-    return own === index || (index >= this.index.low && Math.abs(own - index) < LEAST_LAG * this.index.unit);
+    return own === index || (index >= this.index.low && Math.abs(this.index.apart(own, index)) < LEAST_LAG);
   }
 
   // -- restarts, and indexes that fall
@@ -249,7 +252,7 @@ export class CommitLane {
     let unnamed = falls.toSorted((one, other) => one.after - one.before - (other.after - other.before));
     while (unnamed.length) {
       const { time, before, after } = unnamed[0];
-      const together = unnamed.filter((fall) => Math.abs(fall.time - time) < 3 * NEAR * this.time.unit && fall.before === before && fall.after === after);
+      const together = unnamed.filter((fall) => Math.abs(this.time.apart(fall.time, time)) < 3 * NEAR && fall.before === before && fall.after === after);
       unnamed = unnamed.filter((fall) => !together.includes(fall));
       const [peers, change] = [together.map(({ peer }) => peer), `${before} → ${after}`];
       const texts = [...sentencesOf(peers, "fall").map((text) => `${text} back: ${change}`), ...namesOf(peers).map((who) => `${who}: ${change}`), change];

@@ -19,6 +19,7 @@ const PADDING = 5;
 export const NAMES = 52;
 const SPACE = 8;
 const THINNEST = 2;
+const FOLD_ROW = 13;
 export const TICKS = 20;
 const INDEX_NAMES = ["committed index", "committed", "index"];
 const MOST_FOR_BARS = 0.6;
@@ -40,8 +41,8 @@ export class Layout {
    * @param {Content} content
    * @param {Scale} time
    * @param {number} height
-   * @param {{keepFaults?: boolean, mostForBars?: number}} options `keepFaults`: the lane is there before the first fault,
-   *   so that a live picture does not jump
+   * @param {{keepFaults?: boolean, mostForBars?: number}} options `keepFaults`: the lanes of faults and of folds
+   *   are there before the first one, so that a live picture does not jump
    */
   constructor(content, time, height, { keepFaults = false, mostForBars = MOST_FOR_BARS } = {}) {
     this.content = content;
@@ -58,10 +59,13 @@ export class Layout {
     const named = NAMED_ROW * kinds.length + SPACE;
     this.named = this.faultRows.length > 2 && (above + named) * 0.75 <= height * mostForBars;
     if (this.named) [this.faultRows, below] = [kinds, named];
-    this.wanted = above + below;
-    const shrink = Math.min(1, (height * mostForBars) / Math.max(1, this.wanted));
+    this.folds = time.folds.folds.filter(([start, end]) => start < time.high && end > time.low);
+    const foldRow = this.folds.length || keepFaults ? FOLD_ROW : 0;
+    this.floor = height - foldRow;
+    this.wanted = above + below + foldRow;
+    const shrink = Math.min(1, (this.floor * mostForBars) / Math.max(1, above + below));
     this.top = above * shrink;
-    this.bottom = height - below * shrink;
+    this.bottom = this.floor - below * shrink;
     this.space = SPACE * shrink;
   }
 
@@ -69,6 +73,26 @@ export class Layout {
   *bars(measure) {
     yield* this.leaders(measure);
     yield* this.faults(measure);
+  }
+
+  /** @param {Measure} measure */
+  *foldMarks(measure) {
+    const { time, top, floor } = this;
+    const y = (floor + this.height) / 2 - 1;
+    if (this.folds.length) yield label("folded", time.first - 8, y, "quiet", "right", SMALL);
+    /** @type {[middle: number, half: number][]} */
+    const taken = [];
+    for (const [start, end] of this.folds.toSorted((one, other) => one[0] - one[1] - (other[0] - other[1]))) {
+      const [left, right] = [time.clipped(start), time.clipped(end)];
+      yield area(rectangle(left, top, right, floor), "faint", 0.16);
+      for (const x of [left, right]) yield line([[x, top], [x, floor]], "faint", 0.6, true);
+      const text = foldText(Math.min(end, time.high) - Math.max(start, time.low));
+      const half = measure(text, SMALL) / 2 + 2;
+      const x = Math.max((left + right) / 2, time.first + half - 4);
+      if (!taken.every(([other, otherHalf]) => Math.abs(x - other) >= half + otherHalf)) continue;
+      taken.push([x, half]);
+      yield label(text, x, y, "quiet", "center", SMALL);
+    }
   }
 
   /** @param {Measure} measure */
@@ -82,7 +106,7 @@ export class Layout {
 
   /** @param {Measure} measure */
   *faults(measure) {
-    const rows = rowEdges(this.faultRows.length, this.bottom + this.space / 2, this.height - this.space / 2, ROW);
+    const rows = rowEdges(this.faultRows.length, this.bottom + this.space / 2, this.floor - this.space / 2, ROW);
     if (!this.named) yield* this.laneName("faults", rows);
     for (const [number, bars] of this.faultRows.entries()) {
       const [top, bottom] = rows[number];
@@ -152,6 +176,12 @@ export class Layout {
     const x = this.time.first - 19 - measure(index.high.toFixed(0), FONT);
     if (name) yield label(name, x, (index.first + index.last) / 2, "quiet", "upright");
   }
+}
+
+/** @param {number} seconds */
+function foldText(seconds) {
+  if (seconds >= 999.5) return `${(seconds / 60).toFixed(0)} min`;
+  return seconds >= 9.95 ? `${seconds.toFixed(0)} s` : durationText(seconds);
 }
 
 /** @type {(bars: Bar[], time: Scale) => Bar[][]} */

@@ -1,7 +1,8 @@
 // The shapes of which the figure of a run consists, its scales, and how a canvas paints them.
 // See groupkit/timeline/figure/shapes.py.
 
-import { drawCircle } from "./drawing.js";
+import { clamp, drawCircle } from "./drawing.js";
+import { UNFOLDED } from "./folds.js";
 import { DARK, LIGHT } from "./palette.js";
 
 /** @typedef {[x: number, y: number]} Point */
@@ -36,7 +37,7 @@ export const fitting = (texts, width, measure, size = FONT) => texts.find((text)
 /** @param {number | null} term */
 export const colourOfTerm = (term) => `term${term ? ((term - 1) % LIGHT.terms.length) + 1 : 0}`;
 
-// Maps the values from `low` to `high` to the pixels from `first` to `last`.
+// Maps the values from `low` to `high` to the pixels from `first` to `last`, along `folds`.
 export class Scale {
   /**
    * @param {number} low
@@ -44,34 +45,57 @@ export class Scale {
    * @param {number} first
    * @param {number} last
    */
-  constructor(low, high, first, last) {
+  constructor(low, high, first, last, folds = UNFOLDED) {
     this.low = low;
     this.high = high;
     this.first = first;
     this.last = last;
-    this.unit = (high - low) / Math.max(1, Math.abs(last - first)); // the difference of two values one pixel apart
+    this.folds = folds;
+    this.origin = folds.place(low);
+    this.length = folds.place(high) - this.origin;
+    this.unit = this.length / Math.max(1, Math.abs(last - first)); // the difference of two values one pixel apart
   }
 
   /** @param {number} value */
   pixel(value) {
-    return this.first + ((value - this.low) / (this.high - this.low)) * (this.last - this.first);
+    return this.first + ((this.folds.place(value) - this.origin) / this.length) * (this.last - this.first);
   }
 
   /** @param {number} value */
   clipped(value) {
-    return this.pixel(Math.min(Math.max(value, this.low), this.high));
+    return this.pixel(clamp(value, this.low, this.high));
   }
 
-  /**
-   * Round values from 0 on that are at least `apart` pixels apart, and differ by at least `least`.
-   * @param {number} apart
-   */
-  ticks(apart, least = 0) {
-    const rough = Math.max(least, apart * this.unit);
-    const power = 10 ** Math.floor(Math.log10(rough));
-    const step = power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10);
-    return range(Math.ceil(Math.max(0, this.low) / step - 1e-9), Math.floor(this.high / step + 1e-9) + 1).map((number) => number * step);
+  /** @type {(low: number, high: number) => number} */
+  apart(low, high) {
+    return (this.folds.place(high) - this.folds.place(low)) / this.unit;
   }
+
+  /** @type {(apart: number, room: number, least?: number) => number[]} */
+  ticks(apart, room, least = 0) {
+    const edges = [this.low, ...this.folds.values.map((edge) => clamp(edge, this.low, this.high)), this.high];
+    const parts = edges.slice(1).map((high, number) => {
+      const [low, folded] = [edges[number], number % 2];
+      const pixels = this.apart(low, high);
+      if (high <= low || (folded && pixels <= 2 * apart)) return [];
+      return roundValues(Math.max(0, low), high, Math.max(least, apart * (folded ? (high - low) / pixels : this.unit)), least);
+    });
+    /** @type {number[]} */
+    const ticks = [];
+    for (const tick of [...parts.filter((part) => part.length).map((part) => part[part.length >> 1]), ...parts.flat()]) {
+      if (ticks.every((other) => Math.abs(this.apart(tick, other)) >= room - 1e-6)) ticks.push(tick);
+    }
+    return ticks.sort((a, b) => a - b);
+  }
+}
+
+/** @type {(low: number, high: number, rough: number, least: number) => number[]} */
+function roundValues(low, high, rough, least) {
+  const power = 10 ** Math.floor(Math.log10(rough));
+  const step = power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10);
+  const values = range(Math.ceil(low / step - 1e-9), Math.floor(high / step + 1e-9) + 1).map((number) => number * step);
+  const middles = [power, power / 10].filter((one) => one >= least).map((one) => Math.round((low + high) / 2 / one) * one);
+  return values.length ? values : middles.filter((middle) => low <= middle && middle <= high).slice(0, 1);
 }
 
 /** @type {(first: number, end: number) => number[]} the whole numbers from `first` on that are below `end` */
@@ -79,12 +103,12 @@ export const range = (first, end) => Array.from({ length: Math.max(0, end - firs
 
 /** @type {(time: Scale, measure: Measure) => number[]} */
 export function timeTicks(time, measure) {
-  const widest = Math.max(0, ...time.ticks(48).map((tick) => measure(timeText(tick), FONT)));
-  return time.ticks(Math.max(48, widest + 20, Math.abs(time.last - time.first) / 11));
+  const widest = Math.max(0, ...time.ticks(48, 48).map((tick) => measure(timeText(tick), FONT)));
+  return time.ticks(Math.max(48, widest + 20, Math.abs(time.last - time.first) / 11), widest + 8);
 }
 
 /** @param {Scale} index */
-export const indexTicks = (index) => index.ticks(Math.max(20, Math.abs(index.last - index.first) / 6), 1);
+export const indexTicks = (index) => index.ticks(Math.max(20, Math.abs(index.last - index.first) / 6), 16, 1);
 
 /** @param {number} time */
 export const timeText = (time) => `${time.toFixed(9).replace(/\.?0+$/, "")} s`;

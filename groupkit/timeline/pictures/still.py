@@ -11,8 +11,10 @@ from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.folds import READABLE, UNFOLDED, fitted, index_folds
 from groupkit.timeline.figure.layout import TICKS, Layout
 from groupkit.timeline.figure.shapes import FONT, Label, Line, Scale, Shape
+from groupkit.timeline.figure.story import changes_of, election_time
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.still_ring import HEIGHT, RING, ring_elements
 from groupkit.timeline.protocols import recorded
@@ -106,16 +108,21 @@ def _figure(timeline: Recording, left: int, since: float) -> Iterator[Shape]:
     if content.commits is None:
         label_width = max((measure(short_name(peer), FONT) for peer in timeline.peers[:MOST_LANES]), default=0.0)
     else:
-        low, high = index_range(content.commits, start, end)
+        _, high = index_range(content.commits, start, end)
         label_width = measure(f"{high:.0f}", FONT)
-    time = Scale(start, end, left + max(56, label_width + 32), WIDTH - max(40, 1.2 * label_width + 12))
-    layout = Layout(content, time, HEIGHT - TOP - TICKS)
+    first, last = left + max(56, label_width + 32), WIDTH - max(40, 1.2 * label_width + 12)
+    folds, election = UNFOLDED, election_time(timeline.meta)
+    if (content.leaders or content.commits) and election / (end - start) * (last - first) < READABLE:
+        folds = fitted(changes_of(timeline, content), start, end, last - first, election)
+    layout = Layout(content, Scale(start, end, first, last, folds), HEIGHT - TOP - TICKS)
+    yield from layout.fold_marks(measure)
     yield from layout.bars(measure)
     yield from layout.time_axis(measure)
     if content.commits is None:
         yield from _messages(timeline, layout)
     else:
-        index = Scale(low, high, layout.bottom, layout.top)
+        folds = index_folds(folds, content.commits.group)
+        index = Scale(*index_range(content.commits, start, end, folds), layout.bottom, layout.top, folds)
         yield from layout.commits(index, measure)
         yield from layout.index_axis(index, measure)
 

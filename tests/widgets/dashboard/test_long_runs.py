@@ -7,6 +7,7 @@ from itertools import count
 import groupkit
 from groupkit import Cluster, Counter
 from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.figure.story import start_of_newest
 from groupkit.timeline.pictures.still import still
 from groupkit_widgets import Controls, Dashboard
 from groupkit_widgets.dashboard import live_widget
@@ -37,7 +38,9 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
                     cluster.add_peer()
                 cluster.recorder.trim()
                 now, history = cluster.clock.now, periods_of(cluster.recorder)
-                assert dashboard._still()[1] == still(cluster.timeline.until(now), ring=True, since=now - 60)
+                copy = cluster.timeline.until(now)
+                since = min(now - 60, start_of_newest(copy, 24))
+                assert dashboard._still()[1] == still(copy, ring=True, since=since)
                 recent = [one for one in history.by_number if one.end is None or one.end >= now - 20]
                 assert list(history.since(now - 20).values()) == recent
             assert cluster.recorder.dropped_rows

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.figure.story import start_of_newest
 from groupkit.timeline.pictures import still
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.recording import rules_note
@@ -15,7 +16,8 @@ if TYPE_CHECKING:
     from groupkit import Network
     from groupkit.timeline.analysis.state import PeerState
 
-SECONDS_SHOWN = 60.0  # the plot shows the newest virtual seconds
+SECONDS_SHOWN = 60.0  # the plot shows at least the newest virtual seconds
+CHANGES_SHOWN = 24  # and so many changes
 MOST_PEERS = 26  # in the text
 
 
@@ -23,7 +25,8 @@ def picture(network: Network, parts: tuple[str, ...]) -> str:
     """Returns an SVG with the ring if ``parts`` has the topology, and with the plot if it has another part."""
     ring = "topology" in parts
     timeline = network.timeline
-    return still.still(timeline, ring=ring, plot=not ring or len(parts) > 1, since=timeline.end - SECONDS_SHOWN)
+    since = min(timeline.end - SECONDS_SHOWN, start_of_newest(timeline, CHANGES_SHOWN))
+    return still.still(timeline, ring=ring, plot=not ring or len(parts) > 1, since=since)
 
 
 def text(network: Network) -> str:
