@@ -62,5 +62,7 @@ class Flow:
         if max(rates[0], rates[-1]) <= FACTOR * min(rates[0], rates[-1]):
             return []
         first, mean = self._blocks[0], rate(self._blocks[0], step)
-        bend = max(range(first, step), key=lambda n: abs(indexes[n] - indexes[first] - mean * (times[n] - times[first])))
+        bend = max(
+            range(first, step), key=lambda n: abs(indexes[n] - indexes[first] - mean * (times[n] - times[first]))
+        )
         return [times[bend]]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
@@ -23,7 +22,7 @@ def election_time(meta: dict[str, Any]) -> float:
 
 
 def changes_of(run: Recording, content: Content) -> list[float]:
-    """Returns the times at which a bar of ``content`` begins or ends, an index falls, or the flow of commits changes."""
+    """Returns when a bar of ``content`` begins or ends, an index falls, or the flow of commits changes."""
     edges = [time for bar in [*(content.leaders or ()), *content.faults] for time in (bar.start, bar.end)]
     falls = [fall.time for fall in content.commits.falls] if content.commits else []
     return [*edges, *falls, *story_of(run.recorder).flow.changes(run.end)]
