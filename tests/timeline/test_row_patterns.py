@@ -267,6 +267,8 @@ def check_readers(timeline: Timeline) -> None:
     for row in state.rows(timeline.end):
         check_shape(row)
     last_roles = {peer: role for _, _, peer, role, _, _ in schema.rows_of_kind(rows, "state")}
+    for _, _, peer in schema.rows_of_kind(rows, "leave"):
+        del last_roles[peer]
     assert {name: peer.role for name, peer in state.peers.items() if peer.role} == last_roles
 
     sent = [kind for _, kind, *_ in whole_run(timeline)["rows"]]

@@ -54,7 +54,8 @@ def not_yet_followed(network: Network) -> str:
 
 def _no_progress(hosts: Sequence[RaftHost]) -> str:
     """Returns the text of ``why_no_progress`` for one group."""
-    lone_leaders = [host for host in hosts if host.awake and host.node.role == LEADER and not _can_lead(host, hosts)]
+    leaders = [host for host in hosts if host.awake and host.node.role == LEADER]
+    lone_leaders = [host for host in leaders if not has_majority(host, hosts)]
     if not lone_leaders:
         why = no_majority(hosts, NO_LEADER)
         return why and why + _waiting_writes(hosts)
@@ -62,9 +63,24 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
     if why := no_majority(hosts, NO_COMMIT):
         return f"{leader.id} leads without a majority; {why}{_waiting_writes(hosts)}"
     outcome = "it can commit no command"  # the others can elect a leader, or have one
-    why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
+    if leader.node.config.bonded:
+        why = f"{outcome} until it loses its bonds with the peers that do not follow it"
+    elif _can_lead(leader, hosts):
+        why = f"other peers are in a later term: {outcome}"
+    else:
+        why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
     followers = [host for host in hosts if host.node.leader == leader.id]
     return f"{leader.id} leads without a majority; {why}{_waiting_writes(followers)}"
+
+
+def has_majority(leader: RaftHost, hosts: Sequence[RaftHost]) -> bool:
+    """Whether a leader reaches a majority that is in no later term. Under bonded quorum, its bonded peers count."""
+    node = leader.node
+    willing = [host for host in hosts if host.node.term <= node.term]
+    if not node.config.bonded:
+        return _can_lead(leader, willing)
+    voters = {leader.id, *filter(node.votes, node.peers)}
+    return 2 * len(_reached(leader, willing) & voters) > len(voters)
 
 
 def _waiting_writes(hosts: Sequence[RaftHost]) -> str:
@@ -176,16 +192,16 @@ def lost_majority(host: RaftHost) -> str:
 
 def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     """Whether ``host`` could get a majority of the votes, if its log allows it."""
-    node = host.node
-    if not host.awake or node.passive:
-        return False
-    reached = {host.id}
-    for other in hosts:
-        if other is host or not other.awake or other.node.passive:
-            continue
-        if host.world.joined(host.id, other.id):
-            reached.add(other.id)
-    return all(2 * len(reached.intersection(voters)) > len(voters) for voters in (node.voters, node.before) if voters)
+    reached, sets = _reached(host, hosts), filter(None, (host.node.voters, host.node.before))
+    return bool(reached) and all(2 * len(reached.intersection(voters)) > len(voters) for voters in sets)
+
+
+def _reached(host: RaftHost, hosts: Sequence[RaftHost]) -> set[str]:
+    """Returns the peers that could give ``host`` their vote, itself included; none if it cannot be elected."""
+    if not host.awake or host.node.passive:
+        return set()
+    able = [other.id for other in hosts if other is not host and other.awake and not other.node.passive]
+    return {host.id, *(name for name in able if host.world.joined(host.id, name))}
 
 
 def _too_few_running(processes: Sequence[Process], needed: int, noun: str, outcome: str) -> str:

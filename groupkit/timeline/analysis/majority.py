@@ -1,20 +1,74 @@
-"""When a recorded Raft group lost its majority, and when it regained it.
+"""Whether a peer of a recorded run has a majority, and when its group lost the majority and regained it.
 
-A group has a majority while some running peer has whole links with a majority of the voters that it believes in. This
-follows from the rows about faults and voters, so nothing more is recorded, and old files have it too.
+A peer has a majority while it can exchange messages with more than half of the voters that it believes in. Under
+bonded quorum these are the peers to which it has a bond. This follows from the rows about peers, links and voters, so
+nothing more is recorded, and old files have it too.
+
+``quorum`` is the only rule for recordings. ``cluster/waits/obstacles.py`` has it for a running cluster, and a test
+compares them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.timeline.analysis.links import Links
+from groupkit.timeline.analysis.state import RunState
+from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import sentence, with_majority
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
     from groupkit.timeline.recording import Recording
+
+CAUSES: Final = frozenset({"fault", "join", "leave", "voters"})  # the kinds of rows whose sentence can name a change
+
+
+class Quorum(NamedTuple):
+    """Of ``voters`` peers with a vote, ``connected`` run and can exchange messages with one peer."""
+
+    connected: int
+    voters: int
+
+    @property
+    def share(self) -> float:
+        """The part of the voters that is connected."""
+        return self.connected / max(1, self.voters)
+
+    @property
+    def is_majority(self) -> bool:
+        """Whether more than half of the voters are connected."""
+        return 2 * self.connected > self.voters
+
+
+def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bool) -> Quorum:
+    """Returns how many of its voters the peer ``name`` reaches; during a joint change, of the set that lacks more.
+
+    ``as_leader``: peers in a later term do not count, since they refuse its entries.
+    """
+    peers, links, own = state.peers, state.links, state.peers[name]
+    reached = {
+        other
+        for other, peer in peers.items()
+        if peer.role not in ("", "down")
+        and "freeze" not in peer.faults
+        and not (as_leader and (peer.term or 0) > (own.term or 0))
+        and links.carries((name, other))
+        and links.carries((other, name))
+    }
+    if name not in reached:
+        reached.clear()
+    quorums = [Quorum(len(reached.intersection(voters)), len(voters)) for voters in _voter_sets(state, name, meta)]
+    return min(quorums, key=lambda one: one.share)
+
+
+def _voter_sets(state: RunState, name: str, meta: Mapping[str, Any]) -> list[Sequence[str]]:
+    """Returns the sets of which a peer needs a majority. Without named voters or bonds, all peers have a vote."""
+    own = state.peers[name]
+    if named := [voters for voters in own.voters or [meta.get("voters")] if voters]:
+        return list(named)
+    counted = {name, *own.bonds} if meta.get("quorum") == "bonded" else state.peers
+    return [[other for other, peer in state.peers.items() if other in counted and peer.role not in ("", "observer")]]
 
 
 class MajorityChange(NamedTuple):
@@ -41,59 +95,32 @@ def majority_changes(run: Recording) -> Iterator[MajorityChange]:
     """Yields each loss and each return of the majority, from the first majority on. It needs named voters."""
     if not run.meta.get("voters"):
         return
-    group = _Connectivity(run)
     had_majority: bool | None = None
-    for position, row in enumerate(run.recorder.rows):
-        if group.take(row):
-            connected, voters = group.best_quorum()
-            has_majority = 2 * connected > voters
-            if had_majority is not None and has_majority != had_majority:
-                yield MajorityChange(position, not has_majority, connected, voters)
-            if has_majority or had_majority is not None:
-                had_majority = has_majority
+    for position, state in _after_each_cause(run.recorder.rows, RunState(run.peers)):
+        best = _best_quorum(state, run.meta)
+        if had_majority is not None and best.is_majority != had_majority:
+            yield MajorityChange(position, not best.is_majority, *best)
+        if best.is_majority or had_majority is not None:
+            had_majority = best.is_majority
 
 
-class _Connectivity:
-    """A reader for the peers that run, the voters that each of them counts, and the links that are cut."""
-
-    def __init__(self, run: Recording) -> None:
-        self._first_voters: Sequence[str] = run.meta["voters"]
-        self._links = Links(run.peers)
-        self._members = set(run.peers if run.dropped.rows else ())  # the rows of their joining may be dropped
-        self._stopped: set[str] = set()
-        self._voter_sets: dict[str, list[Sequence[str]]] = {}  # by peer; two during a joint change
-
-    def take(self, row: Row) -> bool:
-        """Applies the next row. Returns whether the majority may have changed."""
-        match row:
-            case (_, "join", peer, *_):
-                self._members.add(peer)
-            case (_, "leave", peer, *_):
-                self._members.discard(peer)
-            case (_, "voters", peer, new_voters, old_voters):
-                self._voter_sets[peer] = [voters for voters in (new_voters, old_voters) if voters]
-            case (_, "fault", peer, "kill" | "freeze", _):
-                self._stopped.add(peer)
-            case (_, "fault", peer, "restart" | "thaw", _):
-                self._stopped.discard(peer)
-            case _:
-                return self._links.take(row)
-        return True
-
-    def best_quorum(self) -> tuple[int, int]:
-        """Returns how many of its voters the best-connected peer reaches, and how many voters it has."""
-        running, cut = self._members - self._stopped, self._links.cut
-        best = 0, len(self._first_voters)
-        for peer in sorted(running):
-            reached = {other for other in running if (peer, other) not in cut and (other, peer) not in cut}
-            sets = self._voter_sets.get(peer) or [self._first_voters]
-            quorum = min([(len(reached.intersection(voters)), len(voters)) for voters in sets], key=_fraction)
-            best = max(best, quorum, key=_fraction)
-            if _fraction(best) == 1:
-                break
-        return best
+def _after_each_cause(rows: Sequence[Row], state: RunState) -> Iterator[tuple[int, RunState]]:
+    """Yields the position of each cause, with the state before the next one: the row "down" follows a kill."""
+    cause = 0
+    for position, row in enumerate(rows):
+        if row[KIND] in CAUSES:
+            yield cause, state
+            cause = position
+        if row[KIND] in CAUSES or row[KIND] == "state":
+            state.take(row)
+    yield cause, state
 
 
-def _fraction(quorum: tuple[int, int]) -> float:
-    connected, voters = quorum
-    return connected / voters
+def _best_quorum(state: RunState, meta: Mapping[str, Any]) -> Quorum:
+    """Returns the quorum of the peer that is best connected."""
+    best = Quorum(0, len(meta["voters"]))
+    for name in state.peers:
+        best = max(best, quorum(state, name, meta, as_leader=False), key=lambda one: one.share)
+        if best.share == 1:
+            break
+    return best

@@ -14,15 +14,16 @@ A period keeps its number, and is never removed. So a live widget needs only the
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections.abc import Callable, Iterator, Sequence
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.incremental import ReaderCache
-from groupkit.timeline.analysis.links import UNKNOWN, Links
+from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.state import shown_role
-from groupkit.timeline.figure.bars import GAP, STILL_NO_LEADER, Sign, Signs
+from groupkit.timeline.figure.bars import GAP, MARKED_KINDS, STILL_NO_LEADER, Sign, Signs, mark_of
+from groupkit.timeline.figure.writes import Writes
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND, TIME
 from groupkit.timeline.verbs import PeerFaults, faults_after, labels_of
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
 LEADER: Final = "leader"  # a peer led. Details: its term
 NO_LEADER: Final = "nobody"  # there was no leader
 DOWN: Final = "down"  # a peer was down
+ABSENT: Final = "absent"  # a peer had not joined the group yet, or had left it
 FAULTY: Final = "faulty"  # a peer was frozen, or had a faulty disk or clock. Details: the labels by verb
 FAILED: Final = "failed"  # an election had no winner. Details: its term
 CUT: Final = "cut"  # at least one link was cut
@@ -136,15 +138,16 @@ class Candidacy:
 class Periods:
     """A reader that finds the periods of a run. ``periods_of`` keeps one for each recorder."""
 
-    def __init__(
-        self, peers: Sequence[str] = (), start: float = 0.0, built: Latencies = UNKNOWN, voters: Sequence[str] = ()
-    ) -> None:
+    def __init__(self, meta: Mapping[str, Any] | None = None, start: float = 0.0) -> None:
+        meta = meta or {}
+        peers, built = [str(peer) for peer in meta.get("peers", ())], Latencies.of_run(meta)
+        self._start = start
         self.by_number: list[Finding] = []
         self.changes: list[int] = []  # the number of a period, each time that it begins, ends or is withdrawn
         self.candidacies: list[Candidacy] = []
         self.leaders: set[str] = set()  # all that have led
         self.terms: set[int] = set()  # all that had a leader
-        self._changed_at = [start]  # the time of each of ``changes``
+        self._changed_at: list[float] = []  # the time of each of ``changes``
         self._links = Links(peers, built)
         self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the period
         self._leader_count = 0  # how many peers lead now
@@ -157,10 +160,16 @@ class Periods:
         self._won: dict[int, float] = {}  # term -> when it was won
         self._committed: dict[str, int] = {}  # by peer
         self._faults: dict[str, PeerFaults] = {}
-        self._signs = Signs(peers, built, voters)
+        self._signs = Signs(meta)
+        self._writes = Writes(meta, self._show_writes)
+        self._bar_of_writes: dict[str, int] = {}  # look -> the number of its newest bar
+        self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)
         first_sign = STILL_NO_LEADER if start else self._signs.now[GAP]
         self._begin(BAR, GAP, start, *first_sign)
+        for peer in peers if meta.get("quorum") else ():  # users' nodes are all there from the beginning
+            self._begin(ABSENT, peer, start)
+        self._note_time(start)
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -168,12 +177,24 @@ class Periods:
         handler = _HANDLERS.get(kind)
         if handler is not None:
             handler(self, row)
-        if kind in Signs.KINDS:
+        if kind in self._signs.kinds:
             before = self._signs.now
             self._signs.take(row)
             self._change_bars(before, row[TIME])
+        if kind in MARKED_KINDS:
+            self._mark(row)
         if len(self.changes) > len(self._changed_at):
-            self._changed_at += [row[TIME]] * (len(self.changes) - len(self._changed_at))
+            self._note_time(row[TIME])
+
+    def reach(self, time: float) -> None:
+        """Notes that the run has come to ``time``, after its last row."""
+        self._writes.reach(time)
+        self._note_time(time)
+
+    def _note_time(self, time: float) -> None:
+        self._changed_at += [time] * (len(self.changes) - len(self._changed_at))
+
+    # -- the bars of the figure
 
     def _change_bars(self, before: dict[str, Sign], time: float) -> None:
         """Ends the bars whose sign has changed or is gone, and begins the new ones."""
@@ -183,10 +204,44 @@ class Periods:
         for subject, sign in self._signs.now.items():
             self._begin(BAR, subject, time, *sign)
 
-    # -- leaders, and peers that are down
+    def _mark(self, row: Row) -> None:
+        """Adds the mark of a row. The first peers get none, nor do voters that a new leader commits again."""
+        time, kind, sign = row[TIME], row[KIND], mark_of(row)
+        if sign is None or sign == self._voters or (kind == "join" and time == self._start):
+            return
+        if kind == "changed":
+            self._voters = sign
+        self._add(Finding(BAR, kind, time, time, *sign))
+
+    def _take_command(self, row: Row) -> None:
+        self._writes.take(row)
+
+    def _show_writes(self, start: float, end: float | None, sign: Sign) -> None:
+        """Adds a bar of the lane of writes, or changes the one that has this start."""
+        number = self._bar_of_writes.get(sign.look)
+        if number is None or self.by_number[number].start != start:
+            number = self._bar_of_writes[sign.look] = len(self.by_number)
+            self._add(Finding(BAR, sign.look, start, end, *sign))
+        bar = self.by_number[number]
+        if (bar.end, bar.details) != (end, sign):
+            bar.end, bar.details = end, tuple(sign)
+            self.changes.append(number)
+        if end is None:
+            self._lasting[BAR, sign.look] = number
+        else:
+            self._lasting.pop((BAR, sign.look), None)
+
+    # -- leaders, and peers that are down or absent
+
+    def _take_leave(self, row: Row) -> None:
+        time, _, peer = row
+        self._take_state((time, "state", peer, "", None, None))
+        self._committed.pop(peer, None)
+        self._begin(ABSENT, peer, time)
 
     def _take_state(self, row: Row) -> None:
         time, _, peer, role, term, leader = row
+        self._end(ABSENT, peer, time)
         follows = leader not in (None, peer) and role != "down"
         self._follow(peer, (str(leader), term or 0) if follows else None)
         leads = shown_role(peer, role, leader) == "leader"
@@ -283,19 +338,17 @@ class Periods:
 
     def _withdraw(self, winner: Candidacy) -> None:
         """Withdraws the failures of other candidates in the election that ``winner`` has won now."""
-        for number in range(len(self.by_number) - 1, -1, -1):
+        for number in self.changes[bisect_right(self._changed_at, winner.stood) :]:
             period = self.by_number[number]
-            added_at = period.end if period.kind == FAILED and period.end is not None else period.start
-            if added_at <= winner.stood:
-                return
-            if period.kind == FAILED and period.details == (winner.term,):
-                period.start = added_at
+            if period.kind == FAILED and period.details == (winner.term,) and (period.end or 0.0) > winner.stood:
+                period.start = period.end or 0.0
                 self.changes.append(number)
 
     # -- faults and committed indexes
 
     def _take_fault(self, row: Row) -> None:
         time, _, peer, verb, args = row
+        self._writes.interrupt(time)
         if self._links.take(row):
             if self._links.cut:
                 self._begin(CUT, None, time)
@@ -391,20 +444,19 @@ class Periods:
         return [candidacy.as_election(end) for candidacy in self.candidacies]
 
 
-def _new_periods(recorder: Recorder) -> Periods:
-    peers = [str(peer) for peer in recorder.meta.get("peers", ())]
-    voters = [str(peer) for peer in recorder.meta.get("voters") or ()]
-    return Periods(peers, Recording(recorder).start, Latencies.of_run(recorder.meta), voters)
-
-
 def periods_of(recorder: Recorder) -> Periods:
     """Returns the periods of a run up to now. Only the rows since the last call are read."""
-    return _PERIODS.of(recorder)
+    periods = _PERIODS.of(recorder)
+    periods.reach(recorder.now())
+    return periods
 
 
-_PERIODS: Final = ReaderCache(_new_periods)
+_PERIODS: Final = ReaderCache(lambda recorder: Periods(recorder.meta, Recording(recorder).start))
 _HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind of row
     "state": Periods._take_state,
+    "leave": Periods._take_leave,
+    "command": Periods._take_command,
+    "call": Periods._take_command,
     "election": Periods._take_election,
     "vote": Periods._take_vote,
     "defeated": Periods._take_defeated,

@@ -20,18 +20,23 @@ class Present:
         self.state = RunState(run.peers)
         self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
         self.group = Steps([run.start], [0])
+        self._left: set[str] = set()
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         self.state.take(row)
+        if row[KIND] == "leave":
+            self._left.add(row[PEER])
+        elif row[KIND] == "join":
+            self._left.discard(row[PEER])
         if row[KIND] in INDEX_KINDS and row[PEER] in self.committed:
             time, peer = row[TIME], row[PEER]
             self.committed[peer].put(time, int(self.state.peers[peer].committed))
             self.group.put(time, int(self.state.group.index))
 
     def peers(self) -> dict[str, PeerState]:
-        """Returns a copy of the state of each peer, with the role that pictures show."""
-        peers = {name: copy(peer) for name, peer in self.state.peers.items()}
+        """Returns a copy of the state of each peer that has not left, with the role that pictures show."""
+        peers = {name: copy(peer) for name, peer in self.state.peers.items() if name not in self._left}
         for name, peer in peers.items():
             peer.role = shown_role(name, peer.role, peer.leader)
         return peers

@@ -59,8 +59,8 @@ def role_spans(rows: Iterable[Row], end: float) -> list[RoleSpan]:
     """Returns every period of one role in one term, by its start. The periods of a peer touch and never overlap."""
     current: dict[str, tuple[str, int, float]] = {}  # peer -> role, term, since when
     spans: list[RoleSpan] = []
-    for time, _, peer, role, recorded_term, _ in rows_of_kind(rows, "state"):
-        term = recorded_term or 0
+    for time, kind, peer, *details in (row for row in rows if row[KIND] in ("state", "leave")):
+        role, term = ("", 0) if kind == "leave" else (details[0], details[1] or 0)
         if peer in current:
             old_role, old_term, start = current[peer]
             if (old_role, old_term) == (role, term):  # only its leader has changed
@@ -69,7 +69,7 @@ def role_spans(rows: Iterable[Row], end: float) -> list[RoleSpan]:
         current[peer] = (role, term, time)
     spans += [RoleSpan(peer, role, term, start, end, True) for peer, (role, term, start) in current.items()]
     spans.sort(key=lambda span: span.start)  # stable, so the periods of one moment keep their order
-    return spans
+    return [span for span in spans if span.role]  # a peer that has left has none
 
 
 def voter_spans(rows: Iterable[Row], first_voters: Sequence[str], end: float) -> list[VoterSpan]:

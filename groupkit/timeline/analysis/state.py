@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 
-INDEX_KINDS: Final = frozenset({"committed", "state"})  # of the rows that can change a committed index
+INDEX_KINDS: Final = frozenset({"committed", "state", "leave"})  # of the rows that can change a committed index
 
 
 class RunState:
@@ -150,6 +150,8 @@ class GroupIndex:
                 self._running.pop(peer, None)
             else:
                 self._down.discard(peer)
+        elif kind == "leave":
+            self._running.pop(row[PEER], None)
 
 
 class PeerState:
@@ -158,7 +160,7 @@ class PeerState:
     __slots__ = ("bonds", "committed", "faults", "leader", "log", "online", "role", "term", "values", "voters")
 
     def __init__(self) -> None:
-        self.role = ""  # "" before the first row about it
+        self.role = ""  # "" before the first row about it, and after it has left the group
         self.term: int | None = 0  # None if its protocol has no terms
         self.leader: str | None = None
         self.committed = 0  # stays while the peer is down, and begins at 0 after a restart
@@ -184,6 +186,9 @@ class PeerState:
             if self.role == "down" and role != "down":
                 self.committed = 0
             self.role, self.term, self.leader = role, term, leader
+        elif kind == "leave":
+            self.role, self.leader, self.voters = "", None, None
+            self.bonds.clear()
         elif kind == "applied":  # a snapshot has replaced the entries, which may have been of another history
             self.log.put(1, (), self.log.term, self.log.last)
         elif kind == "bond":

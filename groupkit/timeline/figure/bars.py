@@ -1,19 +1,20 @@
-"""The bars of the figure at one moment: who leads, and which faults last. All their labels are written here."""
+"""The bars of the figure at one moment: who leads, which faults last, and what is marked, with their labels."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.links import Links, Pair
+from groupkit.timeline.analysis.majority import quorum
 from groupkit.timeline.analysis.state import RunState, shown_role
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.verbs import LINK_SETTINGS, labels_of
 
 if TYPE_CHECKING:
-    from groupkit.sim.places import Latencies
     from groupkit.sim.recorder import Row
 
 # The looks of bars.
@@ -22,6 +23,10 @@ MINORITY: Final = "minority"  # it leads, but has no majority
 GAP: Final = "gap"  # no peer leads
 DOWN: Final = "down"
 FAULT: Final = "fault"  # any other fault
+WAIT: Final = "wait"  # writes wait; see writes.py
+FAILED: Final = "failed"  # writes fail
+MARK: Final = "mark"  # a moment, such as that of a join
+VIOLATION: Final = "violation"  # the moment at which a safety property did not hold
 
 DURATION: Final = "{duration}"  # in the label of a gap; the layout replaces it
 LISTED: Final = 5  # names or links in a label, at most
@@ -45,21 +50,19 @@ class Signs:
     """A reader for the bars that hold at one moment. ``now`` has the ``Sign`` of each, by its subject.
 
     A subject is one leadership, or one kind of fault. So all peers that are down share a bar, and a new one begins when
-    they change.
-
-    ``voters``: those that the configuration names. Without them a majority is one of all peers.
+    they change. ``meta`` is that of the run.
     """
 
-    KINDS: Final = frozenset({"state", "fault", "voters"})  # of the rows that can change a sign
-
-    def __init__(self, peers: Iterable[str], built: Latencies, voters: Sequence[str]) -> None:
-        self._state = RunState(peers, built)
-        self._voters = voters
+    def __init__(self, meta: Mapping[str, Any]) -> None:
+        bonds = ["bond"] if meta.get("quorum") == "bonded" else []
+        self.kinds = frozenset({"state", "fault", "voters", "leave", *bonds})  # of the rows that can change a sign
+        self._state = RunState(map(str, meta.get("peers", ())), Latencies.of_run(meta))
+        self._meta = meta
         self._faults: dict[str, Sign] = {}
         self.now: dict[str, Sign] = {GAP: NO_LEADER}
 
     def take(self, row: Row) -> None:
-        """Applies the next row, whose kind must be in ``KINDS``."""
+        """Applies the next row, whose kind must be in ``kinds``."""
         self._state.take(row)
         if row[KIND] == "fault":
             self._faults = dict(_fault_signs(self._state))
@@ -71,24 +74,8 @@ class Signs:
     def _leaders(self) -> Iterator[tuple[str, Sign]]:
         for name, peer in self._state.peers.items():
             if shown_role(name, peer.role, peer.leader) == "leader":
-                yield f"{LEADS} {peer.term} {name}", _leader_sign(name, peer.term, self._has_majority(name))
-
-    def _has_majority(self, leader: str) -> bool:
-        """Whether the leader can exchange messages with a majority of its voters that are in no later term."""
-        peers, links = self._state.peers, self._state.links
-        term = peers[leader].term or 0
-        reached = {
-            name
-            for name, peer in peers.items()
-            if peer.role not in ("", "down")
-            and "freeze" not in peer.faults
-            and (peer.term or 0) <= term
-            and links.carries((leader, name))
-            and links.carries((name, leader))
-        }
-        non_observers = [name for name, peer in peers.items() if peer.role not in ("", "observer")]
-        electorates = filter(None, peers[leader].voters or [self._voters or non_observers])  # two during a joint change
-        return leader in reached and all(2 * len(reached.intersection(voters)) > len(voters) for voters in electorates)
+                majority = quorum(self._state, name, self._meta, as_leader=True).is_majority
+                yield f"{LEADS} {peer.term} {name}", _leader_sign(name, peer.term, majority)
 
 
 def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
@@ -98,6 +85,26 @@ def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
         return Sign(LEADS, term, (leads, *brief))
     explained = f"{leads} without a majority", f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
     return Sign(MINORITY, term, (*explained, *brief))
+
+
+# Marks
+
+MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation"})
+
+
+def mark_of(row: Row) -> Sign | None:
+    """Returns the mark for a row of one of ``MARKED_KINDS``. A joint change gets one when it is complete."""
+    match row:
+        case (_, "join", peer, _):
+            return Sign(MARK, None, (f"{peer} joins", f"{short_name(peer)} joins"))
+        case (_, "leave", peer):
+            return Sign(MARK, None, (f"{peer} leaves", f"{short_name(peer)} leaves"))
+        case (_, "changed", _, voters, ()):
+            names = short_names([short_name(name) for name in sorted(voters)])
+            return Sign(MARK, None, (f"voters: {names}", counted(len(voters), "voter")))
+        case (_, "violation", _, property, *_):
+            return Sign(VIOLATION, None, (f"{property} violated", "violation"))
+    return None
 
 
 # Faults

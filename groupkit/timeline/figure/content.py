@@ -2,16 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
 
-from groupkit.timeline.analysis.periods import BAR, REVERTED, periods_of
+from groupkit.timeline.analysis.periods import ABSENT, BAR, REVERTED, periods_of
 from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.steps import Steps
-from groupkit.timeline.figure.bars import DOWN, FAULT
+from groupkit.timeline.figure.bars import DOWN, FAILED, FAULT, GAP, LEADS, MARK, MINORITY, VIOLATION, WAIT
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
+
+LANES: Final = {  # the look of a bar -> the field of ``Content`` that has it
+    **dict.fromkeys((LEADS, MINORITY, GAP), "leaders"),
+    **dict.fromkeys((DOWN, FAULT), "faults"),
+    **dict.fromkeys((WAIT, FAILED), "writes"),
+    **dict.fromkeys((MARK, VIOLATION), "marks"),
+}
+INSTANT: Final = (DOWN, FAILED, MARK, VIOLATION)  # shown even without a length, such as a restart at once
+MOST_POINTS: Final = 2000  # of the committed index of a fork's original
+OLD_TIMES: Final = (
+    "The recorded calls keep their old times; only cluster.client() reacts to this fork",
+    "Calls keep their old times; use cluster.client()",
+    "Calls keep their old times",
+)
 
 
 class Bar(NamedTuple):
@@ -41,46 +56,111 @@ class Fall(NamedTuple):
     after: int
 
 
+class Absence(NamedTuple):
+    """A period in which a peer had not joined the group yet, or had left it."""
+
+    peer: str
+    start: float
+    end: float
+
+
 class Commits(NamedTuple):
-    """The middle lane: the committed index of the group, and of each peer. ``original``: that of another run."""
+    """The middle lane: the committed index of the group, and of each peer.
+
+    ``original``: that of the run that was forked. It ends at its last point.
+    """
 
     group: Steps
     peers: Mapping[str, Steps]
     restarts: Sequence[Restart]
     falls: Sequence[Fall]
     original: Steps | None = None
+    absences: Sequence[Absence] = ()
 
 
 class Content(NamedTuple):
-    """The three lanes, up to the time ``now``. A lane is None if the protocol has no such thing."""
+    """The lanes, up to the time ``now``. A lane is None if the protocol has no such thing.
+
+    A mark is a bar without a length. ``original`` has the leaders and faults of the run that was forked. ``notes`` are
+    the wordings of a warning about the whole figure, the longest first.
+    """
 
     leaders: Sequence[Bar] | None
     commits: Commits | None
     faults: Sequence[Bar]
     now: float
+    writes: Sequence[Bar] = ()
+    marks: Sequence[Bar] = ()
+    original: Sequence[Bar] = ()
+    notes: Sequence[str] = ()
+
+    def bars(self) -> list[Bar]:
+        """Returns the bars of all lanes."""
+        return [*(self.leaders or ()), *self.faults, *self.writes, *self.marks, *self.original]
 
 
 def content_of(run: Recording, start: float, end: float) -> Content:
     """Returns what happened from ``start`` to ``end`` (virtual seconds). A bar that reaches beyond them is not cut."""
-    has = attributes_of(run.recorder)
+    has, fork = attributes_of(run.recorder), fork_facts(run.meta)
     periods = [period for period in periods_of(run.recorder).since(start).values() if period.start <= end]
-    leaders: list[Bar] = []
-    faults: list[Bar] = []
-    restarts, falls = [], []
+    lanes: dict[str, list[Bar]] = {lane: [] for lane in LANES.values()}
+    restarts, falls, absences = [], [], []
     for period in periods:
         name = str(period.peer)
         if period.kind == BAR:
             bar = Bar(name, period.start, run.end if period.end is None else period.end, *period.details)
-            if bar.end > bar.start or bar.look == DOWN or period.end is None:  # a restart at once is shown, too
-                lane = faults if bar.look in (DOWN, FAULT) else leaders
-                lane.append(bar)
+            if bar.end > bar.start or bar.look in INSTANT or period.end is None:
+                lanes[LANES[bar.look]].append(bar)
         elif period.kind == PEER_DOWN and period.end is not None:
             restarts.append(Restart(period.end, name))
         elif period.kind == REVERTED:
             falls.append(Fall(period.start, name, *period.details))
-    commits = None
+        elif period.kind == ABSENT and period.end != period.start:
+            absences.append(Absence(name, period.start, math.inf if period.end is None else period.end))
+    now, commits = min(end, run.end), None
     if "committed" in has:
         present = present_of(run.recorder)
         peers = {peer: line.between(start, end) for peer, line in present.committed.items()}
-        commits = Commits(present.group.between(start, end), peers, sorted(restarts), falls)
-    return Content(leaders if "leader" in has else None, commits, faults, min(end, run.end))
+        original = Steps(*map(list, zip(*fork["committed"]))) if fork["committed"] else None
+        commits = Commits(present.group.between(start, end), peers, sorted(restarts), falls, original, absences)
+    return Content(
+        lanes["leaders"] if "leader" in has else None,
+        commits,
+        lanes["faults"],
+        now,
+        lanes["writes"],
+        lanes["marks"] + _between(fork["marks"], start, now),
+        _between(fork["bars"], start, end),
+        fork["notes"],
+    )
+
+
+def _between(bars: Iterable[Sequence[Any]], start: float, end: float) -> list[Bar]:
+    return [bar for bar in map(Bar._make, bars) if bar.start <= end and bar.end >= start]
+
+
+# Forks
+
+
+def original_of(run: Recording) -> dict[str, Any]:
+    """Returns what a fork of this run keeps in ``meta["original"]``, as JSON data: bars, and points (time, index)."""
+    content = content_of(run, run.start, run.end)
+    bars = [[*bar._replace(labels=list(bar.labels))] for bar in (*(content.leaders or ()), *content.faults)]
+    points = []
+    if content.commits is not None:
+        times, indexes = content.commits.group
+        points = [[time, index] for time, index in zip(times, indexes)][:: len(times) // MOST_POINTS + 1]
+        points.append([run.end, indexes[-1]])
+    return {"bars": bars, "committed": points}
+
+
+def fork_facts(meta: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns what the figure of a fork shows beside the run itself, as JSON data. For other runs all is empty."""
+    original, end = meta.get("original", {}), meta.get("calls_end")
+    labels = ["the recorded calls end", "calls end"]
+    return {
+        "bars": original.get("bars", []),
+        "committed": original.get("committed", []),
+        "marks": [] if end is None else [["calls", end, end, MARK, None, labels]],
+        "notes": list(OLD_TIMES) if meta.get("old_times") else [],
+    }

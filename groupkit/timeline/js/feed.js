@@ -19,7 +19,7 @@ export class FeedPanel {
     Object.assign(this, { store, requestDraw });
     this.peer = h("select", { "aria-label": "Which peer", onchange: () => this.filter() }, h("option", { value: "" }, "all peers"));
     this.kind = h("select", { "aria-label": "What kind", onchange: () => this.filter() }, h("option", { value: "all" }));
-    this.list = h("ol", { class: "gk-sentences", role: "log", tabindex: "0",
+    this.list = h("ol", { class: "gk-sentences", "aria-live": "polite", tabindex: "0",
       "aria-label": "Events; up and down go through them, right shows the reason, Enter shows that time" });
     this.element = h("div", { class: "gk-panel gk-feed-panel" },
       h("div", { class: "gk-title" }, "What happened", this.peer, this.kind), this.list);

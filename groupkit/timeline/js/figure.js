@@ -21,16 +21,24 @@ const MOST_BARS = 160; // pixels of a figure that has only bars
  * @param {number} now
  * @returns {Content}
  */
-export function contentOf({ history, latest, original }, now) {
+export function contentOf({ history, latest, original, meta }, now) {
   /** @type {Bar[]} */
   const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now) }));
-  const { group, steps: peers, restarts, falls } = history;
-  return {
-    leaders: latest.hasLeaders() ? bars.filter((bar) => !isFault(bar)) : null,
-    commits: peers.size ? { group, peers, restarts, falls, original } : null,
+  const { group, steps: peers, restarts, falls, absences } = history;
+  const { fork = { bars: [], marks: [], notes: [] } } = meta;
+  const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
+  /** @type {(fields: any[]) => Bar} */
+  const barOf = ([subject, start, end, look, term, labels]) => ({ subject, start, end, look, term, labels });
+  return /** @type {Content} */ ({
+    leaders: latest.hasLeaders() ? lane("leads", "minority", "gap") : null,
+    commits: peers.size ? { group, peers, restarts, falls, original, absences } : null,
     faults: bars.filter(isFault),
+    writes: lane("wait", "failed"),
+    marks: [...lane("mark", "violation"), ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now)],
+    original: fork.bars.map(barOf),
+    notes: fork.notes,
     now,
-  };
+  });
 }
 
 // All three lanes. Of a protocol that commits nothing, it shows only the bars.

@@ -51,10 +51,15 @@ export class History {
     return this.listOf("leader", (_, term) => ({ term }));
   }
 
-  // Those of the figure. One without a length is shown only for a peer that restarted at once.
+  // Those of the figure. Only some looks are shown without a length: see INSTANT in figure/content.py.
   get bars() {
     const bars = this.listOf("bar", ({ peer }, look, term, labels) => ({ subject: peer, look, term, labels }));
-    return bars.filter(({ start, end, look }) => start < end || look === "down");
+    return bars.filter(({ start, end, look }) => start < end || ["down", "failed", "mark", "violation"].includes(look));
+  }
+
+  // A peer has not joined the group yet, or has left it.
+  get absences() {
+    return this.listOf("absent").filter(({ start, end }) => start < end);
   }
 
   get restarts() {

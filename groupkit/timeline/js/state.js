@@ -31,7 +31,7 @@ export class ClusterState {
   // The leader of the highest term that a majority of the live peers follows, as in cluster.leader(). Where peers do not
   // name whom they follow, it needs no majority.
   leader() {
-    const live = [...this.peers.values()].filter((peer) => peer.role !== "down");
+    const live = [...this.peers.values()].filter((peer) => peer.role !== "down" && peer.role !== "left");
     const followers = new Map();
     for (const { leader, term } of live) {
       if (leader) followers.set(`${term}>${leader}`, (followers.get(`${term}>${leader}`) ?? 0) + 1);
@@ -61,10 +61,10 @@ export class ClusterState {
     return leader ? `♛ ${text}` : `♛ ${text}, without a majority`;
   }
 
-  // "a leads term 3"
+  // "a leads term 3", and the same for each other peer that leads
   leaderSentence() {
-    const leader = this.leader();
-    if (leader) return leadsText(leader.name, leader.term);
+    const leaders = [...this.peers.values()].filter((peer) => peer.role === "leader");
+    if (leaders.length) return leaders.map(({ name, term }) => leadsText(name, term)).join(" and ");
     return this.hasLeaders() ? "no leader" : "";
   }
 
@@ -95,7 +95,7 @@ const APPLY_ROW = {
     Object.assign(peer, { role, term, leader });
     if (role !== "candidate") peer.ballot = null;
     if (role !== "leader") peer.progress = null;
-    if (role === "leader" || role === "down" || role === "observer") peer.timer = null;
+    if (["leader", "down", "observer", "left"].includes(role)) peer.timer = null;
     if (role !== "down") return;
     peer.machine = [];
     if (hasValue(peer.committed)) peer.committed = 0;

@@ -32,6 +32,7 @@ from groupkit.timeline.analysis.ballots import with_ballots
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_timeouts, newest_timers_from, with_timers
+from groupkit.timeline.figure.content import fork_facts
 from groupkit.timeline.pictures import still
 from groupkit.timeline.pictures.feed import FeedWriter
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
@@ -50,7 +51,7 @@ SENTENCES = 6_000
 ENTRIES_SHOWN = 60  # of one row, the newest ones
 # The kinds of recorded rows that change a picture.
 PICTURED_KINDS = frozenset(
-    {"state", "applied", "log", "committed", "bond", "fault", "stall", "violation", "values", "voters"}
+    {"state", "applied", "log", "committed", "bond", "fault", "stall", "violation", "values", "voters", "leave"}
 )
 _WRITTEN = PICTURED_KINDS | {"timer", "ballot"}
 
@@ -107,7 +108,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
     """Returns the facts about a run that pictures need. Those that its protocol does not have are empty.
 
     ``has``: which of ``ATTRIBUTES`` its nodes have. ``records`` and ``messages``: its kinds of rows and of messages,
-    see ``protocols.py``. ``off``: the safety rules that are switched off.
+    see ``protocols.py``. ``off``: the safety rules that are switched off. ``fork``: see ``fork_facts``.
     """
     meta, has, protocol = recorder.meta, attributes_of(recorder), recorded(recorder)
     config, built = meta.get("config") or {}, Latencies.of_run(meta)
@@ -119,6 +120,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "menu": [_menu_item(verb, described) for verb, described in protocol.verbs.items() if described.menu],
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(rules_off(meta)),
+        "fork": fork_facts(meta),
         "seed": meta.get("seed"),
         "machine": str(meta.get("machine", "")),
         "latency": list(built.default),
@@ -232,6 +234,8 @@ def row_as_json(row: Row) -> list[Any]:
             return [round(time, 6), "committed", peer, index]
         case (time, "state", peer, role, term, leader):
             return [round(time, 6), "state", peer, shown_role(peer, role, leader), term, leader]
+        case (time, "leave", peer):
+            return [round(time, 6), "state", peer, "left", None, None]
         case (time, "values", peer, values):
             return [round(time, 6), "values", peer, values_as_json(values)]
         case (time, "bond", peer, other_peer, is_up, _):

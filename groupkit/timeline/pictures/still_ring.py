@@ -32,16 +32,17 @@ class RingPosition(NamedTuple):
 def ring_elements(timeline: Recording) -> list[str]:
     """Returns the peers at the end of the run. The colour is the term, a crown marks a leader, a square an observer."""
     present = present_of(timeline.recorder)
-    count = len(present.state.peers)
+    peers = present.peers()
+    count = len(peers)
     ring_radius = 84.0 if count > 1 else 0.0
     peer_radius = max(2.5, min(17.0, ring_radius * math.sin(math.pi / max(2, count)) * 0.6))
     positions = {}
-    for number, name in enumerate(present.state.peers):
+    for number, name in enumerate(peers):
         angle = 2 * math.pi * number / count - math.pi / 2
         x, y = RING / 2 + ring_radius * math.cos(angle), HEIGHT / 2 + ring_radius * math.sin(angle)
         positions[name] = RingPosition(x, y, angle)
     elements = _links(present.state, positions) if count <= MOST_LINKS else []
-    for name, peer in present.peers().items():
+    for name, peer in peers.items():
         elements += _peer(peer, positions[name], peer_radius)
         elements += _label(name, peer, positions[name], peer_radius)
     return elements
@@ -49,7 +50,7 @@ def ring_elements(timeline: Recording) -> list[str]:
 
 def _links(state: RunState, positions: dict[str, RingPosition]) -> list[str]:
     """Returns a line between each two running peers. A link that is cut has a gap."""
-    elements, running = [], [name for name, peer in state.peers.items() if peer.role != "down"]
+    elements, running = [], [name for name in positions if state.peers[name].role != "down"]
     for a, b in combinations(running, 2):
         (ax, ay, _), (bx, by, _) = positions[a], positions[b]
         look = 'class="link"'
