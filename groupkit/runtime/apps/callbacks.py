@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
-from groupkit.runtime.apps.context import current_app
+from groupkit.runtime.apps.context import current_app, unwatched
 
 NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")  # they plan callbacks in the context of an app, too
 # The position of the callback among the arguments of each method.
@@ -27,6 +27,7 @@ def install(loop: asyncio.AbstractEventLoop) -> None:
             setattr(loop, name, partial(_plan, loop, name, vars(loop).get(name), position))
 
 
+@unwatched
 def _plan(
     loop: Any, name: str, replaced: Any, position: int, /, *arguments: Any, context: Context | None = None, **named: Any
 ) -> Any:

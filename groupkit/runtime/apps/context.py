@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from collections.abc import Callable
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from functools import wraps
+from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar
 
 if TYPE_CHECKING:
     from groupkit.runtime.apps.tasks import AppTasks
 
+P = ParamSpec("P")
 T = TypeVar("T")
 current_app: ContextVar[AppTasks | None] = ContextVar("groupkit_app", default=None)  # None in cells and scripts
 
@@ -26,6 +29,23 @@ class ClockWatcher(Protocol):
 
 
 clock_watcher: ContextVar[ClockWatcher] = ContextVar("groupkit_clock_watcher")  # set in the first run of a storm
+
+
+def unwatched(function: Callable[P, T]) -> Callable[P, T]:
+    """Decorates a function that apps call often. The ``clock_watcher`` is slow, and has nothing to find in it."""
+
+    @wraps(function)
+    def call(*arguments: P.args, **named: P.kwargs) -> T:
+        profile = sys.getprofile()
+        if profile is None or getattr(profile, "__self__", False) is not clock_watcher.get(None):
+            return function(*arguments, **named)
+        sys.setprofile(None)
+        try:
+            return function(*arguments, **named)
+        finally:
+            sys.setprofile(profile)
+
+    return call
 
 
 def outside_apps(function: Callable[..., T], /, *arguments: Any, **named: Any) -> T:

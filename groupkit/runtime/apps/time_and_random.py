@@ -50,7 +50,9 @@ class TimeAndRandom:
         outer, step = _current.step, self._begin_step()
         try:
             _current.step = step
-            with clock_watcher.get(_UNWATCHED) if watched else _UNWATCHED:
+            if not watched:
+                return function(*arguments)
+            with clock_watcher.get(_UNWATCHED):
                 return function(*arguments)
         finally:
             _current.step = outer
@@ -177,10 +179,21 @@ _stand_ins: Final = [
 _places: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in _stand_ins]
 
 
+def with_stand_ins(function: Callable[[], None]) -> None:
+    """Calls ``function`` with the stand-ins in place, so that the many steps inside it need not install them."""
+    _install_stand_ins()
+    try:
+        function()
+    finally:
+        _remove_stand_ins()
+
+
 def _install_stand_ins() -> None:
     global _running_steps
     with _lock:
         _running_steps += 1
+        if _running_steps > 1:
+            return
         for namespace, name, stand_in in _places:
             if namespace[name] is stand_in.real or stand_in.adopts(namespace[name]):  # a mock of the user's stays
                 namespace[name] = stand_in

@@ -17,7 +17,7 @@ from contextvars import Context, copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.runtime.apps.context import clock_watcher, current_app, outside_apps
+from groupkit.runtime.apps.context import clock_watcher, current_app, outside_apps, unwatched
 from groupkit.runtime.event_loop import pyodide
 
 if TYPE_CHECKING:
@@ -42,6 +42,7 @@ def _install(loop: asyncio.AbstractEventLoop) -> None:
             setattr(loop, name, partial(_stand_in, loop, name, vars(loop).get(name)))
 
 
+@unwatched
 def _stand_in(loop: object, name: str, replaced: Any, /, *arguments: Any, **named: Any) -> Any:
     """Stands in for the method ``name``. ``replaced`` is the attribute that the loop object had before, if any."""
     app = current_app.get()
