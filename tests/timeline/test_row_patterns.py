@@ -273,7 +273,7 @@ def check_readers(timeline: Timeline) -> None:
 
     sent = [kind for _, kind, *_ in whole_run(timeline)["rows"]]
     for kind in ("state", "log", "committed", "bond", "fault", "violation", "values", "voters"):
-        assert sent.count(kind) == kinds.count(kind), kind
+        assert sent.count(kind) == kinds.count(kind) + (kind == "state") * kinds.count("leave"), kind
     assert "<svg" in html_page.page(timeline) and "<circle" in still.still(timeline, ring=True)
 
     history, committed = operations(rows), frames["commands"].query("outcome == 'committed'")
