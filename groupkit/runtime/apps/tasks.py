@@ -314,6 +314,8 @@ class AppTasks:
         """Reports the unread exceptions, when the app reads nothing more.
 
         A failed ``assert`` fails the app, and if ``strict`` any exception. Otherwise the observer gets the oldest."""
+        for raised in self.unread:  # the app may have handed its task to a ``gather`` after it had raised
+            raised.excuse_if_expected(self.tasks.values())
         unread, self._task_errors = self.unread, []
         failures = [raised for raised in unread if strict or not is_excusable(raised.error)]
         if failures:

@@ -307,6 +307,25 @@ def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():
                 with_app(partial(waits_and_cancels, error), end)
 
 
+@pytest.mark.parametrize("failed_before", [False, True])
+@pytest.mark.parametrize("sibling", [0.1, 3, 1000])
+@pytest.mark.parametrize("use", ["drop", "keep", "wait", "shield"])
+def test_return_exceptions_says_that_exceptions_are_expected_but_no_failed_assert(use, sibling, failed_before):
+    async def body(error, cluster):
+        task = asyncio.create_task(fails(cluster, error))
+        if failed_before:
+            await asyncio.wait([task])
+        child = asyncio.shield(task) if use == "shield" else task
+        gathered = asyncio.gather(child, asyncio.sleep(sibling), return_exceptions=True)
+        if use == "wait":
+            await asyncio.wait([gathered])
+        return None if use == "drop" else gathered
+
+    with_app(partial(body, KeyError))
+    with pytest.raises(AppFailed, match="AssertionError"):
+        with_app(partial(body, AssertionError))
+
+
 def test_a_gather_that_a_timeout_cancels_drops_no_assert():
     async def body(error, cluster):
         with suppress(TimeoutError):
