@@ -9,7 +9,7 @@ from numbers import Integral, Real
 from typing import Any, Protocol
 
 from groupkit.check.short_text import short_repr, short_text, time_text
-from groupkit.check.values import Token, same, token
+from groupkit.check.values import Token, alike, same, token
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +89,7 @@ class Model(Protocol):
     `init`: the state at the start (or a method without arguments that returns it).
     `step(state, input, output) -> (ok, state)`: whether `output` is a correct answer to `input` in `state`, and the
     state afterwards. It depends on its arguments only, and returns a new state instead of changing the one it was
-    given. States may be any plain values, lists and dicts included; equal states must behave the same. For an
+    given. States may be any plain values, lists and dicts included. For an
     operation that never returned, `output` is None and `ok` is ignored.
 
     Three methods are optional:
@@ -130,11 +130,20 @@ def hints_of(model: Model) -> Callable[[Any, Any], OperationHint] | None:
     return None
 
 
+class RegisterSwap(tuple[str, Any, Any]):
+    """The input `("cas", old, new)` of a `groupkit.Register`, for which `True` equals `1`."""
+
+    __slots__ = ()
+
+
 class RegisterModel:
     """The model of a register: one value, `None` at the start (or `init`).
 
     `("read",)` returns the value. `("cas", old, new)` writes `new` if the value is `old`, and returns whether it did.
     The output of `("write", v)` is ignored: it cannot depend on other calls.
+
+    Stores differ in whether a list equals a tuple, so such a `cas` may succeed or fail. In the history of a
+    `groupkit.Register` the same holds for `True` and `1`.
     """
 
     def __init__(self, init: Any = None) -> None:
@@ -150,7 +159,7 @@ class RegisterModel:
             case ("write", value):
                 return True, value
             case ("cas", old, new):
-                swaps = same(state, old)
+                swaps = same(state, old) or (output is not False and alike(state, old, type(input) is RegisterSwap))
                 return same(swaps, output), new if swaps else state
         raise ValueError(f'a register takes ("read",), ("write", v) and ("cas", old, new), not {short_repr(input)}')
 

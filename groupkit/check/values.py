@@ -1,15 +1,17 @@
 """Compares and hashes the values of a history, which may be lists, dicts or any other objects.
 
-`same` says whether an output is correct, and `token` is its hashable form, for hints. `frozen` is stricter: the
-search uses it to recognise a state that it has seen before.
+`same` says whether an output is correct, and `token` is its hashable form, for hints. The search has to recognise a
+state that it has seen before: `frozen` does that for the ready-made models, and `exact` for all others.
 """
 
 from __future__ import annotations
 
+import copyreg
 import pickle
 from collections import deque
 from collections.abc import Hashable
 from dataclasses import fields, is_dataclass
+from functools import cached_property
 from typing import Any
 
 Token = tuple[str, Hashable]  # a hashable stand-in for a state: see `token`
@@ -32,6 +34,32 @@ def same(left: Any, right: Any) -> bool:
         return frozen(left) == frozen(right)
 
 
+def alike(left: Any, right: Any, booleans: bool) -> bool:
+    """Whether two values are the `same` if a list counts as a tuple, and with `booleans` `True` as `1`."""
+    if isinstance(left, list | tuple) and isinstance(right, list | tuple):
+        return len(left) == len(right) and all(alike(*pair, booleans) for pair in zip(left, right))
+    if isinstance(left, dict) and isinstance(right, dict):
+        return left.keys() == right.keys() and all(alike(value, right[name], booleans) for name, value in left.items())
+    is_record = is_dataclass(left) and type(left) is type(right) and not isinstance(left, type)
+    if is_record and all(alike(getattr(left, f.name), getattr(right, f.name), booleans) for f in fields(left)):
+        return True
+    if booleans:
+        left, right = (int(value) if isinstance(value, bool) else value for value in (left, right))
+    return same(left, right)
+
+
+def alike_token(stand_in: Token) -> Hashable:
+    """Returns a stand-in that is equal for the tokens of all values that are `alike`."""
+    kind: str
+    content: Any
+    kind, content = stand_in
+    if kind in ("list", "tuple"):
+        return tuple(map(alike_token, content))
+    if kind == "dict":
+        return frozenset((name, alike_token(part)) for name, part in content)
+    return ("number", content) if kind == "bool" else stand_in
+
+
 def token(value: Any) -> Token | None:
     """Returns a hashable stand-in, equal for two values exactly if they are the `same`. None for other classes."""
     kind = type(value)
@@ -51,8 +79,7 @@ def token(value: Any) -> Token | None:
 def frozen(value: Any) -> Hashable:
     """Returns a hashable stand-in for any value, equal only for equal values of the same type.
 
-    Unlike for `same`, 1, 1.0 and True are three values here: a model may treat them differently, and to take two
-    states for one could make the verdict wrong. The opposite mistake only costs time.
+    Unlike for `same`, 1, 1.0 and True are three values here. The order of a dict or a set does not count.
     """
     kind: Any = type(value)  # mypy takes no type[...] for hashable
     if value is None or kind is str or kind is int or kind is bytes:
@@ -80,6 +107,45 @@ def _frozen_object(value: Any) -> Hashable:
         return _ByIdentity(value)
 
 
+def exact(value: Any) -> Hashable:
+    """Returns a hashable stand-in for any value, equal only for values that a model cannot tell apart.
+
+    So types count, the order of dicts and sets, attributes that `==` ignores, and which parts are one object. To take
+    two states for one could make the verdict wrong. The opposite mistake only costs time.
+    """
+    try:
+        return _exact(value, {})
+    except Exception:  # it cannot be taken apart
+        return _ByIdentity(value)
+
+
+def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
+    """``seen`` has a number for each part that can change, by its id, and keeps that part alive."""
+    kind: Any = type(value)
+    if value is None or kind is str or kind is int or kind is bytes:
+        return value  # type: ignore[no-any-return]
+    if kind is bool or kind is float or kind is complex:
+        return kind, repr(value)
+    if kind is tuple or kind is frozenset:
+        return kind, *[_exact(part, seen) for part in value]
+    if (kind.__eq__ is object.__eq__ and not is_dataclass(kind)) or isinstance(value, type):
+        return _ByIdentity(value)
+    if id(value) in seen:
+        return ("again", seen[id(value)][0])
+    seen[id(value)] = len(seen), value
+    if kind is list or kind is set:
+        return kind, *[_exact(part, seen) for part in value]
+    if kind is dict:
+        return kind, *[_exact(part, seen) for pair in value.items() for part in pair]
+    reduced: Any = copyreg.dispatch_table.get(kind, lambda _: value.__reduce_ex__(4))(value)
+    if isinstance(reduced, str):  # the name of a global
+        return _ByIdentity(value)
+    make, arguments, state, items, pairs = (*reduced, None, None, None)[:5]
+    if type(state) is dict:  # merely to read a cached property sets it
+        state = {name: part for name, part in state.items() if type(getattr(kind, name, None)) is not cached_property}
+    return kind, make, _exact((arguments, state or None, tuple(items or ()), tuple(pairs or ())), seen)
+
+
 def hashable_key(key: Any) -> Hashable:
     """Returns a model's key in a form that a dict takes. Equal keys, such as 1 and 1.0, stay equal."""
     return key if is_hashable(key) else frozen(key)
@@ -95,7 +161,7 @@ def is_hashable(value: object) -> bool:
 
 
 class _ByIdentity:
-    """Stands for a value that can be neither hashed nor pickled. It equals only itself."""
+    """Stands for a value whose content is not known. It equals only itself."""
 
     def __init__(self, value: object) -> None:
         self._value = value  # held, so that its id is not given to another

@@ -9,7 +9,7 @@ from typing import Any
 from groupkit.check.doubts import ModelWarning
 from groupkit.check.models import NO_HINT, Model, Operation, OperationHint, hints_of
 from groupkit.check.short_text import short_repr
-from groupkit.check.values import Token, frozen, is_hashable, token
+from groupkit.check.values import Token, exact, frozen, is_hashable, token
 
 WRONG = -1  # in place of a state: the output of the operation is wrong
 MOST_ANSWERS = 1_000_000  # a larger cache is emptied
@@ -33,6 +33,7 @@ class CachedModel:
         self.reads: list[bool] = []  # by kind: leaves every state as it is
         self.hints: list[OperationHint] = []  # by kind
         self._hint = hints_of(model)
+        self._frozen = exact if self._hint is None else frozen  # only the ready-made models are known to ignore order
         self._tokens: dict[int, Token | None] = {}
         self._is_read: Callable[[Any, Any], bool] | None = getattr(model, "is_read", None)
         init = model.init
@@ -41,7 +42,7 @@ class CachedModel:
     def kind_of(self, operation: Operation) -> int:
         """Returns the number of the operation's kind."""
         returned = operation.ret is not None
-        identity = (returned, frozen(operation.input), frozen(operation.output) if returned else None)
+        identity = (returned, self._frozen(operation.input), self._frozen(operation.output) if returned else None)
         number = self._kind_numbers.setdefault(identity, len(self._examples))
         if number == len(self._examples):
             self._examples.append(operation)
@@ -86,7 +87,7 @@ class CachedModel:
             text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
             warnings.warn(text, ModelWarning, stacklevel=1)
         frozen_state = self._frozen_states[number]
-        if frozen_state is not None and frozen(state) != frozen_state:
+        if frozen_state is not None and self._frozen(state) != frozen_state:
             raise ValueError(
                 f"{self._name()}.step changed the state it was given, for {operation}; "
                 "let it copy the state, change the copy and return that"
@@ -94,13 +95,13 @@ class CachedModel:
         if returned and not ok:
             return WRONG
         result = self._number(new_state)
-        if self.reads[kind] and result != number:
+        if self.reads[kind] and result != number and frozen(new_state) != frozen(state):
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
         return result
 
     def _number(self, state: Any) -> int:
         """Returns the number of a state. A new state gets the next one."""
-        frozen_state = frozen(state)
+        frozen_state = self._frozen(state)
         number = self._state_numbers.setdefault(frozen_state, len(self.states))
         if number == len(self.states):
             self.states.append(state)

@@ -19,6 +19,7 @@ If every value is written once, as in most tests, the search then hardly ever ha
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import accumulate
@@ -28,7 +29,7 @@ from groupkit.check.models import NO_HINT
 from groupkit.check.search.cached_model import CachedModel
 from groupkit.check.search.needed_states import Need, NeededStates, NeededTexts, NeededValues
 from groupkit.check.search.operation_table import OperationTable
-from groupkit.check.values import Token
+from groupkit.check.values import Token, alike_token
 
 
 class Lookahead:
@@ -161,7 +162,7 @@ class Lookahead:
             need = hints[kind].needs
             if need is not None:
                 needs.append((need, table.call_ranks[number]))
-        if None in states:
+        if None in states or self._swaps_alike(states):
             return None
         if all(hints[kind].appends is None for kind in self._kinds):
             self._pending_writers = {}
@@ -176,6 +177,15 @@ class Lookahead:
             return NeededValues(needs, self._writers)
         is_text = all(state is not None and state[0] == "str" for state in states)  # a token begins with its type
         return NeededTexts(needs, self._writers) if is_text else None
+
+    def _swaps_alike(self, states: list[Token | None]) -> bool:
+        """Whether a compare-and-set may succeed in one of these states although its hint names another one."""
+        hints = [self._model.hints[kind] for kind in self._kinds]
+        expected = {hint.needs for hint in hints if hint.needs is not None and hint.gives is not None}
+        if not expected:
+            return False
+        counts = Counter(alike_token(state) for state in set(states) if state is not None)
+        return any(counts[alike_token(state)] > 1 for state in expected)
 
     def _find_dead_writes(self, needed: NeededStates) -> None:
         """Sets `dead_writes`, `ending` and `overwriting`, and turns on the merging of dead states, if that is safe."""
