@@ -15,6 +15,7 @@
 #   exercise.py         ``Exercise`` and ``Section``: the task, and how ``check`` goes through the runs. Start here.
 #   trial.py            ``Trial``: what a run can do
 #   limit.py            stops a run that would never end
+#   repeatable.py       finds solutions whose runs differ
 #   error_texts.py      turns an exception into the text of a mistake
 #   empty_or_copied.py  finds methods that are not written yet, or copied from the textbook
 #   grade.py            ``Grade`` and ``Part``: the result of a check

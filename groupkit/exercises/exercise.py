@@ -7,6 +7,8 @@ through the runs of each part. A run has one of three outcomes:
 - It raises ``NotReached``: the situation that it is about did not arise. It is tried again with other seeds.
 - It ends without a mistake. It is repeated with the next seed, until it has passed as often as there are ``SEEDS``.
 
+A run that does not repeat fails the whole solution, see ``repeatable.py``. Warnings become notes of the grade.
+
 Any other exception is no mistake of the student. ``check`` raises it, and there is no grade.
 """
 
@@ -18,7 +20,7 @@ import os
 import re
 import warnings
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from html import escape
 from inspect import cleandoc, isasyncgenfunction, isawaitable, isgeneratorfunction
 from textwrap import dedent
@@ -26,13 +28,15 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.arguments import whole
 from groupkit.cluster.invariants import checked_invariants
-from groupkit.cluster.network import protocol_of
+from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of
 from groupkit.exercises.grade import Grade, Part
+from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
 from groupkit.exercises.trial import Mistake, NotReached, Trial
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.unchecked import cannot_fail
+from groupkit.nodes.mistakes import likely_mistakes
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.printing import silence
@@ -40,6 +44,7 @@ from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadErrors
 from groupkit.runtime.diagnostics.pending_errors import pending_errors
 from groupkit.runtime.event_loop.runner import run
 from groupkit.textbook import Raft
+from groupkit.timeline.compare import digest
 from groupkit.warning_types import InvariantWarning
 
 SEEDS: Final = (1000, 1001)  # of each run. They are the same for all students, so that equal code gets equal marks
@@ -127,8 +132,9 @@ class Exercise:
         self.names = tuple(names)
         self.own = tuple(own or methods)
         self._invariants = [check for check, _ in checked_invariants(invariants)]
-        for text in cannot_fail(self._invariants, start):
-            warnings.warn(f"in the exercise {name}, {text}", InvariantWarning, stacklevel=2)
+        self._warnings = [f"in the exercise {name}, {text}" for text in cannot_fail(self._invariants, start)]
+        for text in self._warnings:
+            warnings.warn(text, InvariantWarning, stacklevel=2)
         self._trial = trial
         self._parts = parts
         self.attributes = attributes  # that every node must have
@@ -154,8 +160,9 @@ class Exercise:
         self._check_arguments(solution, seed)
         global_state = Outside(solution, variables=False)
         # What nodes print is in the timeline.
-        with silence(), _all_awaited():
+        with silence(), _watching_warnings() as warned:
             parts = run(self._check, solution, seed, seed=0)
+        likely = [text for cls in solution for text in likely_mistakes(cls)]  # whatever the filters of warnings are
         asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
         return Grade(
             self.name,
@@ -164,6 +171,7 @@ class Exercise:
             classes=tuple([cls.__name__ for cls in solution]),
             inherited=self.inherited(solution[0]),
             shared=global_state.changed(),
+            warnings=tuple(dict.fromkeys([*likely, *self._warnings, *warned])),
         )
 
     def inherited(self, solution: type[Node]) -> tuple[str, ...]:
@@ -199,11 +207,15 @@ class Exercise:
 
     async def _check(self, solution: tuple[Any, ...], seed: int) -> tuple[Part, ...]:
         with pending_errors():  # what goes wrong is in the grade
-            unusable = self._why_unusable(solution)
+            with seeded(0):
+                unusable = self._why_unusable(solution)
             if unusable:
                 return self.failed(unusable).parts
             shared: dict[str, Any] = {}
-            return tuple([await self._check_part(part, solution, seed, shared) for part in self._parts])
+            try:
+                return tuple([await self._check_part(part, solution, seed, shared) for part in self._parts])
+            except NotRepeated as error:
+                return self.failed(str(error)).parts
 
     def unwritten(self, solution: type[Node]) -> str:
         """Returns what a class lacks of what the task asks for, as a sentence, or "" if it lacks nothing."""
@@ -244,14 +256,24 @@ class Exercise:
     async def _check_part(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
         """Goes through the runs of one part, up to the first mistake."""
         missed: list[str] = []  # the situations that their runs have not reached with any seed
-        variant = (seed - 1) % 10**6
+        variant, suspected = (seed - 1) % 10**6, suspicion(solution)
+        twins_shared = shared.setdefault("(twins)", {}) if suspected else {}
+
+        def new_trial(run_seed: int, shared: dict[str, Any]) -> Trial:
+            trial = self._trial(solution, run_seed, variant)
+            trial.given, trial.shared = self._invariants, shared
+            return trial
+
         for steps in part.runs:
             reached, situation = 0, ""
             for run_seed in range(SEEDS[0], SEEDS[0] + len(SEEDS) * ATTEMPTS):
-                trial = self._trial(solution, run_seed, variant)
-                trial.given, trial.shared = self._invariants, shared
+                trial = new_trial(run_seed, shared)
                 try:
-                    if mistake := await _mistake_in_run(trial, steps):
+                    if suspected:
+                        mistake = await _mistake_in_twins(trial, new_trial(run_seed, twins_shared), steps, suspected)
+                    else:
+                        mistake = await _mistake_in_run(trial, steps)
+                    if mistake:
                         return Part(part.name, False, _explained(mistake, steps, part), trial.cluster)
                     reached += 1
                 except NotReached as error:
@@ -273,19 +295,23 @@ class Exercise:
 
 
 @contextmanager
-def _all_awaited() -> Iterator[None]:
-    """Raises ``TypeError`` if a coroutine was never awaited, of which Python only warns.
+def _watching_warnings() -> Iterator[list[str]]:
+    """Yields a list that gets the texts of groupkit's warnings, when the block ends. They are also shown as usual.
 
+    Raises ``TypeError`` if a coroutine was never awaited, of which Python only warns.
     ``assert run.until(...)`` without ``await`` is always true, so such a check must give no grade.
     """
+    texts: list[str] = []
     with warnings.catch_warnings(record=True) as caught:
         warnings.filterwarnings("always", "coroutine .* was never awaited")
-        yield
+        yield texts
     for warning in caught:
         if str(warning.message).endswith("was never awaited"):
             raise TypeError(
                 f"{warning.message}: write await in {os.path.basename(warning.filename)}, line {warning.lineno}"
             )
+        if warning.category.__module__.startswith("groupkit."):
+            texts.append(str(warning.message))
         warnings.warn_explicit(warning.message, warning.category, warning.filename, warning.lineno)
 
 
@@ -329,6 +355,22 @@ def _explained(mistake: str, steps: Steps, part: Section) -> str:
     return "\n".join(
         filter(None, [mistake, description and f"The run: {description}", part.source and f"Read {part.source}."])
     )
+
+
+async def _mistake_in_twins(trial: Trial, twin: Trial, steps: Steps, suspected: str) -> str:
+    """Like ``_mistake_in_run``, but makes the run twice. Raises ``NotRepeated`` if ``twin`` goes another way."""
+    with seeded(1), suppress(NotReached):
+        await _mistake_in_run(twin, steps)
+    try:
+        with seeded(2):
+            return await _mistake_in_run(trial, steps)
+    finally:
+        if _digests(trial) != _digests(twin):
+            raise NotRepeated(f"Two runs with the same seed went different ways. {suspected}.")
+
+
+def _digests(trial: Trial) -> list[str]:
+    return [] if trial.cluster is None else [digest(recorder) for recorder in run_of(trial.cluster).recorders.values()]
 
 
 async def _mistake_in_run(trial: Trial, steps: Steps) -> str:

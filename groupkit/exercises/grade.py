@@ -98,6 +98,8 @@ class Grade:
         What the task asks for, and the solution inherits from ``groupkit.textbook.Raft``.
     shared : str
         A variable outside the nodes that they have changed, or "".
+    warnings : tuple of str
+        What seems wrong with the solution or with the exercise, although no run has shown it.
     """
 
     exercise: str
@@ -106,6 +108,7 @@ class Grade:
     classes: tuple[str, ...] = field(default=(), compare=False)
     inherited: tuple[str, ...] = field(default=(), compare=False)
     shared: str = field(default="", compare=False)
+    warnings: tuple[str, ...] = field(default=(), compare=False)
 
     @property
     def score(self) -> float:
@@ -144,6 +147,7 @@ class Grade:
     @property
     def _notes(self) -> list[str]:
         notes = [f"Not reached: {situation}" for part in self.parts if part.passed for situation in part.missed]
+        notes += [f"Warning: {text}" for text in self.warnings]
         if self.shared:
             notes.append(f"Not graded: {self._sharing_text}")
         if self.taken:

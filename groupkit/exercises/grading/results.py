@@ -33,7 +33,8 @@ def as_result(grade: Grade, file: str, notes: Sequence[str] = (), content: Conte
     parts = [{"name": part.name, "passed": part.passed, "text": part.text} for part in grade.parts]
     data = {"exercise": grade.exercise, "passed": bool(grade), "score": grade.score, "parts": parts}
     missed = [f"Not reached: {situation}" for part in grade.parts for situation in part.missed]
-    data.update(file=file, classes=list(grade.classes), notes=[*missed, *notes])
+    warned = [f"Warning: {text}" for text in grade.warnings]
+    data.update(file=file, classes=list(grade.classes), notes=[*missed, *warned, *notes])
     if grade.taken:
         data["taken"] = list(grade.taken)
     return FileResult(0 if grade else FAILED, "\n".join([str(grade), f"File: {file}", *notes]), data, content)

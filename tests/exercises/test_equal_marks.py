@@ -1,0 +1,58 @@
+"""Equal code gets equal marks, and a grade has the warnings about its solution."""
+
+import random
+import secrets
+import time
+from random import uniform
+
+import numpy as np
+import pytest
+
+from groupkit import exercises
+from groupkit.exercises.grading.results import as_result
+
+pytestmark = pytest.mark.filterwarnings("ignore::groupkit.RepeatabilityWarning", "ignore::groupkit.NodeWarning")
+
+
+def jitter():
+    return random.random()
+
+
+def solution(draw):
+    class Mine(exercises.timeout.Start):
+        def election_timeout(self):
+            return 1.5 + self.draw() / 10, 4.0
+
+    Mine.draw = draw
+    return Mine
+
+
+@pytest.mark.parametrize(
+    ("draw", "way_out"),
+    [
+        (lambda self: random.uniform(0, 1), "self.random"),
+        (lambda self: uniform(0, 1), "self.random"),
+        (lambda self: jitter(), "self.random"),
+        (lambda self: random.Random().random(), "self.random"),
+        (lambda self: secrets.randbelow(10**9) / 10**9, "self.random"),
+        (lambda self: np.random.default_rng().random(), "self.random"),
+        (lambda self: time.perf_counter() % 1, "self.now"),
+    ],
+)
+def test_a_solution_whose_runs_differ_always_fails_with_the_way_out(draw, way_out):
+    state = random.getstate()
+    first, second = (exercises.timeout.check(solution(draw)) for _ in range(2))
+    assert first == second and first.points() == 0
+    assert f"use {way_out}" in first.parts[0].text
+    assert random.getstate() == state
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("draw", "note"),
+    [(lambda self: print(time.time()) or 0, "Mine.draw uses time"), (lambda self: id and 0, "write self.id")],
+)
+def test_a_warning_that_no_run_confirms_costs_no_points_and_stands_in_the_notes(draw, note):
+    grade = exercises.timeout.check(solution(draw))
+    assert grade.points() == 1 and note in str(grade)
+    assert note in as_result(grade, "mine.py").grade["notes"][0]
