@@ -48,6 +48,60 @@ def test_attributes_remain_tied(machine):
     run(main)
 
 
+MISSING = object()
+TIES = {  # each takes a machine and its list, and returns what adds to that list
+    "closure": lambda machine, items: lambda item: items.append(item),
+    "default": lambda machine, items: lambda item, into=items: into.append(item),
+    "partial of a method": lambda machine, items: partial(items.append),
+    "method of the list": lambda machine, items: items.append,
+    "partial of the list": lambda machine, items: partial(list.append, items),
+    "closure of the machine": lambda machine, items: lambda item: machine.items.append(item),
+}
+
+
+class Tied(StateMachine):
+    def __init__(self, tie):
+        self.items, self.marks = [], {"none": MISSING}
+        self.add = TIES[tie](self, self.items)
+
+    def apply(self, item, ctx):
+        self.add(item)
+
+    def query(self, query):
+        return list(self.items), self.marks["none"] is MISSING
+
+    def snapshot(self):
+        return list(self.items)
+
+    def restore(self, data):
+        self.items[:] = data
+
+
+@pytest.mark.parametrize("tie", TIES)
+def test_a_function_is_called_again_only_if_a_copy_would_cut_a_tie(tie):
+    made = []
+
+    async def main():
+        async with Cluster(3, machine=lambda: made.append(Tied(tie)) or made[-1], seed=1) as cluster:
+            await restart_all(cluster, range(4))
+            assert [(await peer.group.query(None)).result for peer in cluster] == [([0, 1, 2, 3], True)] * 3
+
+    run(main)
+    assert len(made) == (7 if tie in ("closure", "default", "partial of a method") else 3)
+
+
+def test_a_restart_takes_no_machine_from_a_pool():
+    pool = [Counter() for _ in range(4)]
+
+    async def main():
+        async with Cluster(3, machine=pool.pop, seed=1) as cluster:
+            await restart_all(cluster, [Counter.Increment()] * 4)
+            cluster.add_peer()
+
+    run(main)
+    assert not pool
+
+
 class Named(Counter):
     def __init__(self, name=""):
         self.value, self.name = 0, name
@@ -79,7 +133,7 @@ def test_machines_that_a_function_has_kept_still_show_their_peers():
             await restart_all(cluster, [Counter.Increment()] * 5)
 
     run(main)
-    assert [machine.value for machine in made] == [5] * 8
+    assert [machine.value for machine in made] == [5] * 3
 
 
 class Stock(StateMachine):

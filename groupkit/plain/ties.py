@@ -1,0 +1,59 @@
+"""Finds what ``copy.deepcopy`` loses of an object's attributes: ties between them, and the identity of sentinels."""
+
+from __future__ import annotations
+
+import gc
+import weakref
+from array import array
+from logging import Logger
+from types import BuiltinFunctionType, FunctionType, ModuleType
+from typing import Any
+
+from groupkit.plain.copies import FIXED
+
+
+def sentinels(attributes: dict[str, Any], owner: object) -> dict[int, object]:
+    """Returns each bare ``object()`` in the attributes of ``owner``, by its id. A copy of one would equal nothing."""
+    return {key: part for key, part in _parts(attributes, owner).items() if type(part) is object}
+
+
+def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object) -> bool:
+    """Whether two parts of the ``attributes`` of ``owner`` change together, but their deep ``copies`` do not.
+
+    Arrays that share memory are copied one by one. Closures, weak references and the methods of built-in types are not
+    copied at all, so they still lead to the originals.
+    """
+    originals = _parts(attributes, owner, copied=True)
+    memories = [id(_memory_of(part)) for part in originals.values() if _is_buffer(part)]
+    if len(set(memories)) < len(memories):
+        return True
+    replaced = originals.keys() - _parts(copies, owner, copied=True).keys()
+    return not replaced.isdisjoint(_parts(copies, owner))
+
+
+def _parts(attributes: dict[str, Any], owner: object, copied: bool = False) -> dict[int, Any]:
+    """Returns the objects that the attributes lead to, by id. With ``copied``, only on the ways that a copy takes."""
+    parts: dict[int, Any] = {}
+    waiting = list(attributes.values())
+    while waiting:
+        part = waiting.pop()
+        if type(part) in FIXED or part is owner or id(part) in parts or isinstance(part, type | ModuleType | Logger):
+            continue
+        if isinstance(part, FunctionType):
+            waiting += () if copied else (part.__closure__, part.__defaults__, part.__kwdefaults__)
+        elif isinstance(part, weakref.ref):
+            waiting += () if copied else (part(),)
+        elif not (copied and isinstance(part, BuiltinFunctionType)):
+            waiting += gc.get_referents(part)
+        parts[id(part)] = part
+    return parts
+
+
+def _is_buffer(value: object) -> bool:
+    return hasattr(type(value), "__array_interface__") or isinstance(value, bytearray | array)
+
+
+def _memory_of(buffer: object) -> object:
+    """Returns the object that owns the memory of an array or of a view."""
+    base = buffer.obj if isinstance(buffer, memoryview) else getattr(buffer, "base", None)
+    return buffer if base is None else _memory_of(base)
