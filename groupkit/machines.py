@@ -9,8 +9,8 @@ from typing import Any
 
 from groupkit.arguments import is_number, is_whole
 from groupkit.plain import short_repr
-from groupkit.plain.sameness import same_value
-from groupkit.raft.fingerprints import same as same  # earlier releases have this name here
+from groupkit.plain.sameness import same_value as same_value  # 0.5.0 has this name here
+from groupkit.raft.fingerprints import same as same
 from groupkit.raft.machine import Context, NoOp, StateMachine
 
 
@@ -99,7 +99,7 @@ class Register(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class CompareAndSet:
-        """Command: set the register to ``new`` if it equals ``old``. A list is no tuple, and True is not 1."""
+        """Command: set the register to ``new`` if it equals ``old``. A list counts as a tuple."""
 
         old: Any
         new: Any
@@ -109,6 +109,7 @@ class Register(StateMachine):
         """Query: the value of the register."""
 
     commands = (Write, CompareAndSet)
+    _is_expected = staticmethod(same)  # a replay of a run of 0.5.0 has another comparison
 
     def __init__(self) -> None:
         self.value: Any = None
@@ -119,7 +120,7 @@ class Register(StateMachine):
             self.value = command.value
             return None
         if isinstance(command, Register.CompareAndSet):
-            swapped = _is_expected(self.value, command.old)
+            swapped = self._is_expected(self.value, command.old)
             if swapped:
                 self.value = command.new
             return swapped
@@ -227,17 +228,6 @@ def example_command(machine: type[StateMachine], number: int) -> Any:
     if issubclass(machine, NoOp):
         return f"command {number}"
     raise TypeError(f"groupkit has no example command for {machine.__name__}: give one, client(command=...)")
-
-
-def _is_expected(value: Any, old: Any) -> bool:
-    """Whether a register's value equals the ``old`` of a ``CompareAndSet``, as ``check.RegisterModel`` compares them.
-
-    A copy counts as equal too, even of an object without ``==``: a peer that has restored a snapshot must decide as the
-    others do.
-    """
-    from groupkit.check import values  # the checker would be a tenth of the time to import Cluster
-
-    return values.same(value, old) or same_value(value, old)
 
 
 def _unknown(machine: StateMachine, what: str, value: Any, accepted: str) -> TypeError:

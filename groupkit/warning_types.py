@@ -32,6 +32,10 @@ class NotAwaitedWarning(RuntimeWarning):
     """A future was used as a condition, without ``await``. It is always true."""
 
 
+class OldDiskWarning(UserWarning):
+    """A disk of an earlier version opens, but that version may have read it differently."""
+
+
 class OversightWarning(UserWarning):
     """A test passed, but it never looked at something that went wrong."""
 

@@ -248,7 +248,10 @@ def _for_model(command: Any, output: Any) -> tuple[Any, Any]:
         case Register.Write(value=value):
             return ("write", value), None
         case Register.CompareAndSet(old=old, new=new):
-            return ("cas", old, new), output if isinstance(output, bool) else UNKNOWN  # a subclass may return None
+            from groupkit.check.models import RegisterSwap
+
+            swapped = output if isinstance(output, bool) else UNKNOWN  # a subclass may return None
+            return RegisterSwap(("cas", old, new)), swapped
         case Register.Read():
             return ("read",), output
         case KeyValue.Put(key=key, value=value):

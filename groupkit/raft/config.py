@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import warnings
-from dataclasses import dataclass, field, fields, replace
-from functools import cached_property
-from typing import Any, Final
+from dataclasses import InitVar, dataclass, field, fields, replace
+from functools import cached_property, update_wrapper
+from typing import Any, Final, Self
 
 from groupkit.arguments import SHORTEST, check_switch, choice, is_whole, seconds
 from groupkit.plain import PeerId
@@ -13,6 +13,7 @@ from groupkit.raft.types import Quorum
 from groupkit.warning_types import ConfigWarning
 
 SUSPICIOUS_TIMEOUT: Final = 100  # seconds; from here on, an election timeout was probably meant in milliseconds
+OF_THE_CLUSTER: Final = frozenset({"quorum", "bootstrap_delay"})  # a ``Cluster`` has its own defaults for these
 
 
 @dataclass(frozen=True)
@@ -20,7 +21,7 @@ class ConsensusConfig:
     """The settings that all peers of a group agree on.
 
     Times are in virtual seconds; names and defaults are those of Mosaik. The interval and the timeouts are at least a
-    microsecond.
+    microsecond. A setting that you have not named stays unnamed in a copy, also in one of ``dataclasses.replace``.
 
     Parameters
     ----------
@@ -35,15 +36,14 @@ class ConsensusConfig:
     election_timeout_jitter : float, default 0.5
         Each wait for a leader is up to this much longer, at random.
     bootstrap_delay : float, default 3.0
-        How long a new peer waits before it can start an election. A ``Cluster`` turns the default, 3.0, into 0.
+        How long a new peer waits before it can start an election. In a ``Cluster`` the default is 0.
     forward_timeout : float, default 2.0
         How long a peer waits for an answer before it forwards a command again.
     query_timeout : float, default 2.0
         How long a peer waits for an answer before it sends a strong query again.
     quorum : Quorum or str, optional
         Whose majority counts. By default ``Quorum.MEMBERS`` if ``voters`` are given, and otherwise ``Quorum.BONDED``.
-        A ``Cluster`` replaces that default by its own ``quorum``. ``dataclasses.replace`` passes the default on as if
-        you had named it, so write ``replace(config, quorum=None, ...)``.
+        In a ``Cluster`` the default is the cluster's own ``quorum``.
     voters : sequence of str, optional
         The names of the voters. A peer that is not among them is an observer.
     snapshot_every : int, optional
@@ -55,6 +55,7 @@ class ConsensusConfig:
         For a wrong value. The error names it.
     """
 
+    _unnamed: InitVar[frozenset[str]] = field(default=frozenset(), kw_only=True)  # must come first, see ``__new__``
     heartbeat_interval: float = 0.5
     heartbeat_jitter: float = 0.15
     max_missed_heartbeats: int = 10
@@ -68,7 +69,16 @@ class ConsensusConfig:
     snapshot_every: int | None = None
     quorum_named: bool = field(init=False, repr=False, compare=False, default=False)  # whether ``quorum`` was given
 
-    def __post_init__(self) -> None:
+    def __new__(cls, *values: Any, **settings: Any) -> Self:
+        # ``dataclasses.replace`` passes all settings. Their values cannot show which ones its caller has named, but
+        # their order does: those come first, and then the fields of the original, which begin with ``_unnamed``.
+        self, names = super().__new__(cls), [*cls.__match_args__[: len(values)], *settings]
+        if "_unnamed" in settings:
+            del names[names.index("_unnamed") :]
+        vars(self)["_unnamed"] = settings.get("_unnamed", OF_THE_CLUSTER).difference(names)
+        return self
+
+    def __post_init__(self, unnamed_in_original: frozenset[str]) -> None:
         put = object.__setattr__  # the class is frozen
         for name in ("heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"):
             put(self, name, _interval(getattr(self, name), name))
@@ -93,13 +103,25 @@ class ConsensusConfig:
                 stacklevel=3,
             )
         put(self, "voters", _names(self.voters))
-        put(self, "quorum_named", self.quorum is not None)
-        if self.quorum is None:
+        unnamed = vars(self)["_unnamed"]
+        put(self, "quorum_named", self.quorum is not None and "quorum" not in unnamed & unnamed_in_original)
+        put(self, "_unnamed", unnamed - {"quorum"} if self.quorum_named else unnamed | {"quorum"})
+        if not self.quorum_named:
             put(self, "quorum", Quorum.BONDED if self.voters is None else Quorum.MEMBERS)
         else:
             put(self, "quorum", choice(Quorum, self.quorum))
         if self.voters is not None and self.quorum is Quorum.BONDED:
             raise ValueError("voters are named, yet quorum is 'bonded': leave out one of the two")
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        unnamed = OF_THE_CLUSTER - {"quorum"} if state.get("quorum_named") else OF_THE_CLUSTER
+        vars(self).update({"_unnamed": unnamed, **state})  # pickles of 0.5.0 and earlier lack it
+
+    @property
+    def delay_named(self) -> bool:
+        """Whether ``bootstrap_delay`` was given."""
+        is_default = self.bootstrap_delay == ConsensusConfig.bootstrap_delay
+        return not (is_default and "bootstrap_delay" in vars(self)["_unnamed"])
 
     @cached_property
     def bonded(self) -> bool:
@@ -127,6 +149,8 @@ class ConsensusConfig:
         default, settings = ConsensusConfig().as_dict(), self.as_dict().items()
         return repr(sorted((name, value) for name, value in settings if name in _IN_EVERY_ID or value != default[name]))
 
+
+update_wrapper(ConsensusConfig.__new__, ConsensusConfig.__init__, assigned=())  # so that help shows the settings
 
 _IN_EVERY_ID: Final = frozenset(
     {

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import shutil
 import sqlite3
+import sys
 import tempfile
 import weakref
 import zlib
@@ -208,6 +210,11 @@ class SqliteLog:
         has imported, but nothing like ``os.system`` or ``eval``. That is no protection from a stranger's file.
         ``trusted=False`` opens only data and objects of your own classes; ``trusted=True`` opens any pickle.
 
+    Attributes
+    ----------
+    release : str or None
+        The version of groupkit that has made the file. None for 0.5.0 and earlier.
+
     Raises
     ------
     DamagedLog
@@ -237,6 +244,8 @@ class SqliteLog:
         weakref.finalize(self, self._db.close)  # or Python 3.13 warns when a cluster is dropped without close()
         hard = self._db.execute("SELECT * FROM hard").fetchone()
         self._term, self._vote, self._owner, self._last, self._lives, _ = hard
+        (release,) = self._db.execute("PRAGMA user_version").fetchone()
+        self.release = f"{release // 10**6}.{release // 1000 % 1000}.{release % 1000}" if release else None
         self._identity = _identity(self.path)
         _in_use[self._identity] = self
 
@@ -333,6 +342,11 @@ class SqliteLog:
         if _in_use.get(self._identity) is self:
             del _in_use[self._identity]
 
+    @property
+    def owner(self) -> str | None:
+        """The peer and the group that have claimed the file, or None."""
+        return self._owner  # type: ignore[no-any-return]
+
     def __repr__(self) -> str:
         return f"SqliteLog({str(self.path)!r})"
 
@@ -350,6 +364,8 @@ class SqliteLog:
             db.execute("BEGIN EXCLUSIVE")  # takes the lock now, and keeps it
             if db.execute("PRAGMA application_id").fetchone()[0] != APPLICATION:
                 db.execute(f"PRAGMA application_id = {APPLICATION}")
+                major, minor, patch = map(int, re.findall(r"\d+", sys.modules["groupkit"].__version__)[:3])
+                db.execute(f"PRAGMA user_version = {major * 10**6 + minor * 1000 + patch}")
                 for statement in SCHEMA.split(";"):
                     db.execute(statement)
                 row = (0, None, None, 0, 0)

@@ -378,6 +378,8 @@ class _FileReader:
         try:
             end, events = value_checks.seconds(data["end"]), value_checks.integer(data["events"])
             self.recorder = Recorder(lambda: end, schema.meta(data["meta"]), events=lambda: events)
+            if version == 6:  # only 0.5.0 wrote it, see ``cluster/protocols/old_versions.py``
+                self.recorder.meta["strict_swaps"] = True
             self.recorder.dropped_rows = value_checks.whole(data["dropped_rows"])
             self.recorder.dropped_messages = value_checks.whole(data["dropped_messages"])
             self.end_time, self.peers = end, frozenset(self.recorder.meta.get("peers", ()))

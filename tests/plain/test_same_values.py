@@ -13,6 +13,7 @@ import numpy as np
 import pytest
 
 from groupkit import Cluster, Node, PeerId, Register, check, run
+from groupkit.check.models import RegisterSwap
 from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.script import Code
 from groupkit.plain import stable_repr
@@ -140,7 +141,7 @@ def test_a_register_swaps_exactly_where_its_model_does():
         register = Register()
         register.value = held
         swapped = register.apply(Register.CompareAndSet(expected, "new"), None)
-        assert check.RegisterModel().step(held, ("cas", expected, "new"), swapped)[0], (held, expected)
+        assert check.RegisterModel().step(held, RegisterSwap(("cas", expected, "new")), swapped)[0], (held, expected)
 
 
 def python(*arguments, hash_seed="0", cwd=ROOT):

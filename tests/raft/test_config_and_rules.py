@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
+import inspect
 import math
+import pickle
+from random import Random
 from typing import Any
 
 import pytest
 
-from groupkit import ConsensusConfig, Quorum, Rules, reluctant
+from groupkit import Cluster, ConsensusConfig, Quorum, Rules, reluctant, run
 
 TIMES = ["heartbeat_interval", "heartbeat_jitter", "election_timeout", "election_timeout_jitter", "bootstrap_delay",
          "forward_timeout", "query_timeout"]  # fmt: skip
@@ -99,3 +103,33 @@ def test_reluctant_takes_a_factor_from_1(bad: Any) -> None:
     with pytest.raises((ValueError, TypeError), match="1 or more"):
         reluctant(bad)
     assert repr(reluctant(3)) == "reluctant(3)"
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_cluster_takes_from_a_config_what_was_named_in_it_or_in_its_originals(seed: int) -> None:
+    random = Random(seed)
+    values = {"quorum": [Quorum.BONDED, "bonded", "members", None], "bootstrap_delay": [3, 3.0, 0, 1]}
+    values["election_timeout"] = [1.0, 2.0]
+
+    def some() -> dict[str, Any]:
+        return {name: random.choice(values[name]) for name in random.sample(list(values), random.randrange(3))}
+
+    config = ConsensusConfig(**(named := some()))
+    for _ in range(random.randrange(4)):
+        config = random.choice([copy.copy, copy.deepcopy, lambda value: pickle.loads(pickle.dumps(value))])(config)
+        config = dataclasses.replace(config, **(changes := some()))
+        named |= changes
+    assert config == ConsensusConfig(**named)
+
+    async def main() -> ConsensusConfig:
+        return Cluster(3, config=config)["a"].group.config()
+
+    used = run(main)
+    assert used.bonded == (named.get("quorum") in (Quorum.BONDED, "bonded"))
+    assert used.bootstrap_delay == named.get("bootstrap_delay", 0)
+
+
+def test_a_config_shows_its_settings_and_defaults() -> None:
+    assert ConsensusConfig().quorum is Quorum.BONDED
+    assert ConsensusConfig(0.5, 0.15, 10, 2.0, 0.5, 3.0).delay_named
+    assert inspect.signature(ConsensusConfig).parameters["bootstrap_delay"].default == 3.0

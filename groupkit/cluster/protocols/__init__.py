@@ -7,4 +7,5 @@ Where a call makes no sense for a protocol, its method raises a ``TypeError``. S
 - ``raft_cluster.py``: ``RaftCluster``, its subclass for the single group of a ``Cluster``.
 - ``nodes.py``: ``NodeProtocol``, for a ``Cluster`` of users' nodes.
 - ``node_views.py``: read-only views of nodes, for ``peer.node`` and for invariants.
+- ``old_versions.py``: keeps the disks and runs of earlier versions true.
 """

@@ -13,6 +13,7 @@ from groupkit.cluster.client_history import RaftHistory, operations
 from groupkit.cluster.groups.builder import GroupBuilder
 from groupkit.cluster.groups.group import Group
 from groupkit.cluster.groups.member import Member
+from groupkit.cluster.protocols import old_versions
 from groupkit.cluster.protocols.node_views import RAFT_ATTRIBUTES
 from groupkit.cluster.waits.changes import PeerChanges
 from groupkit.plain.objects import copy_to_read
@@ -89,7 +90,8 @@ class RaftProtocol:
         self._check_unshared(machine, storage)
         disk = MemoryLog() if storage is None else storage
         spec = Spec(id, key, config, rules, Replica(machine, make), disk, authorize)
-        disk.claim(f"{name} in group {id.short()}")
+        disk.claim(disk_owner(name, id))
+        old_versions.warn_of_unclear_swap(disk, spec.replica)
         recorder = run.recorder_for(spec.group, lambda: _recorder_meta(run, spec), unpack=opened)
         process = run.world.processes[name]
         host = RaftHost(run.world, process, spec, recorder, self.watchdog_of(spec))
@@ -179,6 +181,11 @@ class RaftProtocol:
         return self._answers
 
 
+def disk_owner(peer: str, id: GroupId) -> str:
+    """Returns the text with which a peer of a group claims its disk."""
+    return f"{peer} in group {id.short()}"
+
+
 def _recorder_meta(run: Run, spec: Spec) -> dict[str, Any]:
     """Returns the ``meta`` of a recorder: how the group was made, as JSON data."""
     return {
@@ -190,5 +197,6 @@ def _recorder_meta(run: Run, spec: Spec) -> dict[str, Any]:
         "voters": [str(voter) for voter in spec.config.voters or ()],
         "machine": type(spec.replica.machine).__name__,
         "group": str(spec.group),
+        **old_versions.comparison_of(spec.replica.machine),
         **run.world.built.as_meta(),
     }

@@ -18,8 +18,9 @@ from groupkit.cluster import html_tables
 from groupkit.cluster.groups.builder import group_id
 from groupkit.cluster.groups.group import record_step
 from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
+from groupkit.cluster.protocols import old_versions
 from groupkit.cluster.protocols.node_views import RaftNode
-from groupkit.cluster.protocols.raft import RaftProtocol
+from groupkit.cluster.protocols.raft import RaftProtocol, disk_owner
 from groupkit.cluster.run import record_offline
 from groupkit.cluster.waits import obstacles
 from groupkit.nodes.node import Nodes
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
 
 MachineFactory = Callable[[], StateMachine]
 StorageFactory = Callable[[str], LogStorage]
+DEFAULT_CONFIG = ConsensusConfig()
 STORAGE_USAGE = "storage takes a function of a peer's name that gives its disk, such as lambda name: MemoryLog()"
 
 
@@ -50,7 +52,7 @@ class RaftCluster(RaftProtocol):
     """
 
     __slots__ = (
-        "_config", "_hosts", "_ids", "_key", "_machines", "_rules", "_storage", "_voters_from_disks", "machine", "names"
+        "_as_given", "_config", "_hosts", "_ids", "_key", "_machines", "_rules", "_storage", "machine", "names"
     )  # fmt: skip
 
     def __init__(
@@ -64,7 +66,7 @@ class RaftCluster(RaftProtocol):
         self._machines = {name: self._new_machine() for name in self.names}
         voters = [name for name in self.names if not self._machines[name].leadership.observer]
         self._config = _checked_config(config, choice(Quorum, quorum), self.names, voters)
-        self._voters_from_disks = config is None or config.voters is None  # unless the user has named them
+        self._as_given: ConsensusConfig | None = config
         if rules is not None and not isinstance(rules, Rules):
             raise TypeError(f"rules takes Rules(...), not {rules!r}")
         self._rules = rules or ALL_RULES
@@ -80,8 +82,7 @@ class RaftCluster(RaftProtocol):
             if self._storage is not None:
                 for name in self.names:
                     disks[name] = self._new_disk(name)
-                if self._voters_from_disks:
-                    self._config = _with_voters_of(list(disks.values()), self._config)
+                self._config = self._config_for(disks)
             hosts = [self._join(name, self._machines[name], disks.get(name)) for name in self.names]
         except BaseException:
             for name in disks.keys() - self._hosts.keys():
@@ -93,10 +94,26 @@ class RaftCluster(RaftProtocol):
         for recorder in self.run.recorders.values():  # a run can be replayed if all its disks were empty
             recorder.meta["cluster"] = not any(host.failed or host.node.term or host.node.log.last for host in hosts)
 
+    def _config_for(self, disks: dict[str, LogStorage]) -> ConsensusConfig:
+        """Returns the configuration, with the quorum and voters of the disks' group unless the user has named them."""
+        given, config = self._as_given, self._config
+        if given is not None and given.voters is not None:
+            return config
+        if given is not None and not given.quorum_named and not config.bonded:
+            bonded = replace(config, quorum=Quorum.BONDED, voters=None)
+            if old_versions.stays_bonded(disks, lambda name: disk_owner(name, self._id(bonded, self._machines[name]))):
+                return bonded
+        return _with_voters_of(list(disks.values()), config)
+
+    def _id(self, config: ConsensusConfig, machine: StateMachine) -> GroupId:
+        if config.bootstrap_delay == ConsensusConfig.bootstrap_delay:  # up to 0.5.0 it counted as 0, as disks remember
+            config = replace(config, bootstrap_delay=0.0)
+        return group_id(self._key, config, self._rules, machine)
+
     def _join(self, name: str, machine: StateMachine, disk: LogStorage | None) -> RaftHost:
         key, id = self._key, self._ids.get(machine.signature)
         if id is None:
-            id = self._ids[machine.signature] = group_id(key, self._config, self._rules, machine)
+            id = self._ids[machine.signature] = self._id(self._config, machine)
         host = self.join(name, id, key, self._config, self._rules, machine, disk, make=self.machine)
         self._hosts[name] = host
         return host
@@ -275,19 +292,18 @@ def _checked_config(config: Any, quorum: Quorum, names: list[str], voters: list[
     """Returns the argument ``config`` with the defaults of a cluster filled in."""
     if config is not None and not isinstance(config, ConsensusConfig):
         raise TypeError(f"config takes a ConsensusConfig, not {config!r}")
-    # Equal configurations can differ in this, so the cache needs it as an argument of its own.
-    quorum_named = config is not None and config.quorum_named
-    return _with_defaults(config or ConsensusConfig(), quorum_named, quorum, tuple(names), tuple(voters))
+    config = config or DEFAULT_CONFIG
+    if config.quorum_named and config.bonded:
+        quorum = Quorum.BONDED
+    delay = config.bootstrap_delay if config.delay_named else 0.0
+    return _with_defaults(config, quorum, delay, tuple(names), tuple(voters))
 
 
 @lru_cache(maxsize=16)  # many clusters of one kind are made one after another
 def _with_defaults(
-    config: ConsensusConfig, quorum_named: bool, quorum: Quorum, names: tuple[str, ...], voters: tuple[str, ...]
+    config: ConsensusConfig, quorum: Quorum, delay: float, names: tuple[str, ...], voters: tuple[str, ...]
 ) -> ConsensusConfig:
-    """Returns ``config`` with its quorum, its voters, and with 0 in place of the default bootstrap delay."""
-    if quorum_named and config.bonded:
-        quorum = Quorum.BONDED
-    delay = 0.0 if config.bootstrap_delay == ConsensusConfig.bootstrap_delay else config.bootstrap_delay
+    """Returns ``config`` with this quorum and bootstrap delay, and with its voters."""
     if quorum is Quorum.BONDED:
         if config.voters is not None:
             raise ValueError("voters are named, yet quorum is 'bonded': leave out one of the two")
@@ -337,7 +353,7 @@ def arguments_of(timeline: Timeline, peers: list[str], machine: Any, node: Any) 
         )
     return {
         "peers": peers,
-        "machine": make,
+        "machine": old_versions.as_recorded(make, timeline.recorder),
         "config": ConsensusConfig(**meta["config"]),
         "quorum": meta["quorum"],
         "rules": Rules(**meta["rules"]),

@@ -1,0 +1,125 @@
+"""Keeps the disks and runs of earlier versions true where a cluster has changed since.
+
+- Only in 0.5.0 did ``Register.CompareAndSet`` tell a list from a tuple, and True from 1. Its runs replay with that
+  comparison. A disk of that time does not say which version wrote it, so it gets a warning if that matters.
+- Up to 0.5.0 a configuration from ``dataclasses.replace`` made a cluster bonded. Its disks still belong to that group.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from groupkit.machines import Register, same
+from groupkit.plain import opened, short_repr
+from groupkit.plain.sameness import same_value
+from groupkit.raft.storage import LogStorage, SqliteLog
+from groupkit.warning_types import OldDiskWarning
+
+if TYPE_CHECKING:
+    from groupkit.raft.machine import Replica, StateMachine
+    from groupkit.sim.recorder import Recorder
+
+STRICT: Final = "strict_swaps"  # the key in a run's ``meta`` that says whether its registers compare as in 0.5.0
+
+
+def _same_strictly(value: Any, old: Any) -> bool:
+    """The comparison of 0.5.0."""
+    from groupkit.check import values  # the checker would be a tenth of the time to import Cluster
+
+    return values.same(value, old) or same_value(value, old)
+
+
+def comparison_of(machine: StateMachine) -> dict[str, bool]:
+    """Returns what the ``meta`` of a run with this machine says about its comparison."""
+    return {STRICT: machine._is_expected is _same_strictly} if isinstance(machine, Register) else {}
+
+
+def as_recorded(make: Callable[[], StateMachine], recorder: Recorder) -> Callable[[], StateMachine]:
+    """Returns what makes the machines for a replay: ``make``, but with the comparison of the recorded run."""
+    is_strict = recorder.meta[STRICT] if STRICT in recorder.meta else _shows_strict_swap(recorder)
+    if not is_strict:
+        return make
+    if isinstance(make, type):
+        return cast("type[StateMachine]", _strict_class(make))
+
+    def make_strict() -> StateMachine:
+        machine = make()
+        kind: Any = type(machine)
+        if _strict_class(kind) is not kind:
+            machine.__class__ = _strict_class(kind)
+        return machine
+
+    return make_strict
+
+
+@cache
+def _strict_class(cls: Any) -> Any:
+    """Returns a subclass of a register, under its name, that compares as 0.5.0 did. Other classes stay."""
+    if not issubclass(cls, Register) or cls._is_expected is _same_strictly:
+        return cls
+    return type(cls.__name__, (cls,), {"signature": cls.signature, "_is_expected": staticmethod(_same_strictly)})
+
+
+def _shows_strict_swap(recorder: Recorder) -> bool:
+    """Whether a ``CompareAndSet`` has failed only by the comparison of 0.5.0. A pickle has results, but no version."""
+    submitted: dict[int, Iterable[Any]] = {}
+    applied: dict[int, tuple[Any, Any]] = {}  # by index: the command and its result
+    for row in recorder.rows if recorder.results else ():
+        match row:
+            case (_, "command", _, number, "submitted", (_, commands)):
+                submitted[number] = commands
+            case (_, "command", _, number, "committed", (_, first_index, _)):
+                applied.update(enumerate(zip(submitted.get(number, ()), recorder.results.get(number, ())), first_index))
+    unclear = _first_unclear_swap(None, [(index, command) for index, (command, _) in sorted(applied.items())])
+    return unclear is not None and applied[unclear[0]][1] is False
+
+
+def _first_unclear_swap(value: Any, commands: Iterable[tuple[int, Any]]) -> tuple[int, Any, Any] | None:
+    """Returns the first of these numbered commands whose outcome was another in 0.5.0: index, command, value before."""
+    for index, packed in commands:
+        match command := opened(packed):
+            case Register.Write():
+                value = command.value
+            case Register.CompareAndSet() if same(value, command.old):
+                if not _same_strictly(value, command.old):
+                    return index, command, value
+                value = command.new
+    return None
+
+
+def warn_of_unclear_swap(disk: LogStorage, replica: Replica) -> None:
+    """Warns if the log on the disk of a register gave another value in 0.5.0, which may have written it."""
+    machine, unclear = replica.machine, None
+    if not (isinstance(machine, Register) and isinstance(disk, SqliteLog) and disk.release is None):
+        return
+    with suppress(Exception):  # a disk that cannot be read stops its peer as it starts
+        _, _, base, entries, snapshot = disk.read()
+        value = getattr(machine, "value", None)
+        if snapshot is not None and snapshot.data is not None:
+            state = replica.states.load(snapshot.data, machine)
+            value = state.get("value", state) if isinstance(state, dict) else state
+        unclear = _first_unclear_swap(value, enumerate([command for _, command, _ in entries], base + 1))
+    if unclear is not None:
+        index, command, value = unclear
+        text = (
+            f"entry {index} of {disk.path} is {short_repr(command)}, and the value before it is {short_repr(value)}. "
+            "It swaps, but in groupkit 0.5.0 it did not: if that version wrote the disk, write the right value again"
+        )
+        warnings.warn(text, OldDiskWarning, stacklevel=1)
+
+
+def stays_bonded(disks: Mapping[str, LogStorage], owner: Callable[[str], str]) -> bool:
+    """Whether a disk of 0.5.0 or earlier has the ``owner(peer)`` of a bonded group. If so, it warns."""
+    for name, disk in disks.items():
+        if isinstance(disk, SqliteLog) and disk.release is None and disk.owner == owner(name):
+            text = (
+                f"{disk.path} was written with quorum 'bonded', which dataclasses.replace passed on up to groupkit "
+                "0.5.0, so this cluster is bonded too: write quorum='bonded', or begin with new disks"
+            )
+            warnings.warn(text, OldDiskWarning, stacklevel=1)
+            return True
+    return False

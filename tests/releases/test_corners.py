@@ -1,0 +1,52 @@
+"""Disks and runs whose meaning differs between releases. ``tests/data/write_corners.py`` wrote them."""
+
+import shutil
+
+import pytest
+
+import groupkit
+from groupkit import OldDiskWarning, Register, SqliteLog, Timeline, fork, replay, run
+from groupkit.check import RegisterModel, linearizable
+from tests.data.write_corners import cluster_on, main
+from tests.releases.test_stored_runs import DATA, opened
+
+
+class Mine(Register):
+    signature = "Register"
+
+
+async def value_on(folder, name):
+    async with cluster_on(folder, name) as cluster:
+        return (await cluster["a"].group.query(Register.Read())).result
+
+
+@pytest.mark.parametrize("machine", [None, Mine, lambda: Register()])
+@pytest.mark.parametrize("name", ["swap.jsonl.gz", "swap.pickle.gz"])
+@pytest.mark.parametrize(("release", "value"), [("0.4.0", ("ann", "bob")), ("0.5.0", ["ann"])])
+def test_a_run_replays_with_the_comparison_of_its_release(release, value, name, machine, tmp_path):
+    async def again():
+        timeline = opened(f"corners-{release}", name)
+        for repeat in (replay, fork, replay):
+            cluster = repeat(timeline, machine=machine)
+            assert cluster["a"].node.machine.value == value
+            assert linearizable(cluster.history(), RegisterModel())
+            cluster.timeline.save(tmp_path / "run")
+            timeline = Timeline.load(tmp_path / "run") if repeat is fork else cluster.timeline
+
+    run(again)
+
+
+@pytest.mark.parametrize("release", ["0.4.0", "0.5.0"])
+def test_an_old_disk_opens_and_warns_where_releases_differ(release, tmp_path):
+    folder = shutil.copytree(DATA / f"corners-{release}", tmp_path / "copy")
+    with pytest.warns(OldDiskWarning, match=r"entry 2 of .*swap\.db is Register\.CompareAndSet.* it is \['ann'\]"):
+        assert run(value_on, folder, "swap") == ("ann", "bob")
+    with pytest.warns(OldDiskWarning, match="write quorum='bonded'"):
+        assert run(value_on, folder, "replaced") == ["ann"]
+    assert run(value_on, folder, "delay") == ["ann"]
+
+
+def test_a_new_disk_records_its_release_and_needs_no_warning(tmp_path):
+    run(main, tmp_path)
+    assert run(value_on, tmp_path, "swap") == ("ann", "bob")
+    assert SqliteLog(tmp_path / "swap.db").release == groupkit.__version__
