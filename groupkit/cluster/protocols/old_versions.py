@@ -65,29 +65,38 @@ def _strict_class(cls: Any) -> Any:
 
 
 def _shows_strict_swap(recorder: Recorder) -> bool:
-    """Whether a ``CompareAndSet`` has failed only by the comparison of 0.5.0. A pickle has results, but no version."""
+    """Whether an answer in a run fits only the comparison of 0.5.0. A pickled run does not name its version."""
     submitted: dict[int, Iterable[Any]] = {}
-    applied: dict[int, tuple[Any, Any]] = {}  # by index: the command and its result
-    for row in recorder.rows if recorder.results else ():
+    value = strict_value = None
+    for row in recorder.rows:
         match row:
             case (_, "command", _, number, "submitted", (_, commands)):
                 submitted[number] = commands
-            case (_, "command", _, number, "committed", (_, first_index, _)):
-                applied.update(enumerate(zip(submitted.get(number, ()), recorder.results.get(number, ())), first_index))
-    unclear = _first_unclear_swap(None, [(index, command) for index, (command, _) in sorted(applied.items())])
-    return unclear is not None and applied[unclear[0]][1] is False
+            case (_, "command", _, number, "committed", _):
+                for command in submitted.pop(number, ()):
+                    value, strict_value = _after(value, command, same), _after(strict_value, command, _same_strictly)
+            case (_, "answer", _, _, answer) if value is not strict_value and not same_value(value, strict_value):
+                return same_value(opened(answer), strict_value)
+    return False
+
+
+def _after(value: Any, packed: Any, compare: Callable[[Any, Any], bool]) -> Any:
+    """Returns the value of a register after a command."""
+    match command := opened(packed):
+        case Register.Write():
+            return command.value
+        case Register.CompareAndSet() if compare(value, command.old):
+            return command.new
+    return value
 
 
 def _first_unclear_swap(value: Any, commands: Iterable[tuple[int, Any]]) -> tuple[int, Any, Any] | None:
     """Returns the first of these numbered commands whose outcome was another in 0.5.0: index, command, value before."""
-    for index, packed in commands:
-        match command := opened(packed):
-            case Register.Write():
-                value = command.value
-            case Register.CompareAndSet() if same(value, command.old):
-                if not _same_strictly(value, command.old):
-                    return index, command, value
-                value = command.new
+    for index, command in commands:
+        after = _after(value, command, same)
+        if not same_value(after, _after(value, command, _same_strictly)):
+            return index, opened(command), value
+        value = after
     return None
 
 
