@@ -619,6 +619,7 @@ class Network(HelpfulHandle):
             Whether to include weak queries, which need not be linearizable.
         """
         check_switch(weak, "weak")
+        self._pump.reactions.look()
         return self._protocol.history(weak=weak)
 
     def view(self, *, wires: bool = True) -> dict[str, Any]:

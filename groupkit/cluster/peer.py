@@ -40,11 +40,13 @@ class Peer(HelpfulHandle):
     @property
     def alive(self) -> bool:
         """Whether the peer is up. A frozen peer is alive. False after the network was closed."""
+        self._run.pump.reactions.look()
         return not self._run.ended and self._run.world.processes[self.id].alive
 
     @property
     def frozen(self) -> bool:
         """Whether the peer is frozen, see ``Network.freeze``."""
+        self._run.pump.reactions.look()
         return self._run.world.processes[self.id].frozen
 
     @property
@@ -54,6 +56,7 @@ class Peer(HelpfulHandle):
         With groupkit's Raft it has ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``. With a
         protocol of your own it has the attributes of your node.
         """
+        self._run.pump.reactions.look()
         text, attributes, cls = self._protocol.node(self.id)
         return ReadOnly(text, attributes, cls)
 
@@ -108,12 +111,13 @@ class Peer(HelpfulHandle):
         return hash(self.id)
 
     def __repr__(self) -> str:
+        process = self._run.world.processes[self.id]
         if self._run.ended:
             state = self._run.ended
-        elif self.frozen:
+        elif process.frozen:
             state = "frozen"
         else:
-            state = "alive" if self.alive else "down"
+            state = "alive" if process.alive else "down"
         return f"<Peer {self.id}, {state}>"
 
 

@@ -5,6 +5,7 @@ Start with ``pump.py``, then read ``ready.py`` and ``futures.py``.
 - ``pump.py``: runs the events of a world from the event loop, and converts between wall time and virtual time.
 - ``ready.py``: decides whether a task can still run. Virtual time passes only when none can.
 - ``futures.py``: ``Wait``, the future that groupkit's calls return.
+- ``reactions.py``: finds out which calls may have reacted to the simulation, for forks.
 - ``subscriptions.py``: the futures and iterators that wait for one kind of change.
 - ``clock.py``: the public ``Clock``: pace, pause, ``sleep``, ``advance`` and ``step``.
 - ``watchers.py``: follows a value of a running simulation.

@@ -12,7 +12,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.runtime.futures import Wait
+from groupkit.runtime.futures import RevealingWait, Wait
+from groupkit.runtime.reactions import CONDITION
 
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
@@ -167,6 +168,7 @@ class Stream:
         while not self._values:
             if self._error is not None:
                 raise self._error
-            self._wait = Wait(self._pump, self._what)
+            self._wait = RevealingWait(self._pump, self._what, CONDITION)
             await self._wait
+        self._pump.reactions.look(CONDITION)
         return self._values.popleft()

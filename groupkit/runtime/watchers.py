@@ -101,6 +101,7 @@ class Latest(Handle, Generic[T]):
 
     def get(self) -> T:
         """Returns the present value; after the end, the last one."""
+        self._source.pump.reactions.look()
         if not self.ended.done():
             self._last = self._source.read()
         return self._last

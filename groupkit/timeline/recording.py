@@ -9,6 +9,10 @@ from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.schema import SENT_AT, TIME
 
 EXCERPT = "excerpt"  # in ``meta``: true if the beginning was left out on purpose, by ``Timeline.last``
+OLD_TIMES = (  # what a fork says if ``meta["old_times"]`` is true
+    "The recorded calls keep their old times, but the code that made them may have reacted to answers or to the group. "
+    "So counts and latencies can be wrong here: write with cluster.client(), which reacts in every fork."
+)
 
 
 class Dropped(NamedTuple):
@@ -61,6 +65,11 @@ class Recording:
     def origin(self) -> str:
         """How this run differs from the one that it was forked or replayed from; empty for an ordinary run."""
         return " ".join(self.meta.get("origin", ()))
+
+    @property
+    def caveat(self) -> str:
+        """The part of ``origin`` that says why the results of this fork may be wrong; empty if there is none."""
+        return OLD_TIMES if self.meta.get("old_times") else ""
 
     @property
     def note(self) -> str:

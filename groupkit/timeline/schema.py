@@ -298,6 +298,11 @@ def _check_rules(value: Any) -> None:
         flag(is_on)
 
 
+def _check_settings(value: Any) -> None:
+    _check_config(table(value)["config"])
+    _check_rules(value["rules"])
+
+
 META: Final[dict[str, Check]] = {
     "seed": integer,
     "peers": names,
@@ -313,6 +318,12 @@ META: Final[dict[str, Check]] = {
     "cluster": flag,
     "apps": several(text),
     "origin": several(text),
+    "reactions": lambda found: [seconds(time) for time in table(found).values()],  # see runtime/reactions.py
+    # Of a fork:
+    "changed": flag,  # whether it may differ from its recording
+    "old_times": flag,  # whether its recorded requests may have reacted to what is different here
+    "calls_end": seconds,  # the time of the last recorded request, or of the last stop of a client
+    "first_settings": _check_settings,  # "config" and "rules" of the first recording, if they differ
     "attributes": several(text),
     "protocol": text,
     "groups": lambda groups: [names(group) for group in table(groups).values()],

@@ -171,7 +171,7 @@ class Timeline(Recording):
             look like steps.
         every : float, optional
             Seconds between the rows, in place of a row for each change. ``every=1.0`` gives the values at each full
-            second, so ``.diff()`` is the change in each second.
+            second, so ``.max(axis=1).cummax().diff()`` has the commits in each second.
 
         Returns
         -------
@@ -376,9 +376,20 @@ class Timeline(Recording):
         Parameters
         ----------
         path : str or path-like
-            The file to write. ``groupkit/timeline/files.py`` describes the format.
+            The file to write, such as "run.jsonl.gz". ``groupkit/timeline/files.py`` describes the format. For a name
+            that ends in ".html", it writes the page of ``to_html`` instead.
         """
-        files.save(self.recorder, path)
+        suffix = os.path.splitext(os.fsdecode(path))[1].lower()
+        if suffix in (".html", ".htm"):
+            self.to_html(path)
+        elif suffix in (".png", ".svg", ".pdf", ".jpg", ".jpeg", ".csv"):
+            way = "commands().to_csv" if suffix == ".csv" else "plot().figure.savefig"
+            raise ValueError(
+                f"save() writes no {suffix} file: use timeline.{way}({os.fspath(path)!r}), or a name such as "
+                '"run.jsonl.gz" for the whole run'
+            )
+        else:
+            files.save(self.recorder, path)
 
     def to_html(self, path: str | os.PathLike[str], *, at: float | None = None) -> None:
         """Writes one HTML page that plays the run in any browser, without a kernel or a network.

@@ -24,8 +24,9 @@ from groupkit.raft.protocol import LEADER, LOG
 from groupkit.raft.requests import ClientSubmission
 from groupkit.raft.types import Consistency, Cursor, GroupId, Index, IndexRange, Term
 from groupkit.runtime.apps.context import app_has_ended
-from groupkit.runtime.futures import Wait, set_timeout
+from groupkit.runtime.futures import RevealingWait, Wait, set_timeout
 from groupkit.runtime.handles import Handle
+from groupkit.runtime.reactions import ANSWER
 from groupkit.timeline.sentences import reason_text
 
 if TYPE_CHECKING:
@@ -61,9 +62,14 @@ class Group(Handle):
         self._member = member
         self._host = member.host
 
+    def _look(self) -> RaftHost:
+        """Returns the host, and notes for forks that the caller looks at it."""
+        self._member.run.pump.reactions.look()
+        return self._host
+
     @property
     def _down(self) -> bool:
-        return not self._host.process.alive or bool(self._member.ended)
+        return not self._look().process.alive or bool(self._member.ended)
 
     # -- the current state; these methods never wait
 
@@ -100,7 +106,7 @@ class Group(Handle):
 
     def term(self) -> Term:
         """Returns the newest term that this peer has seen. While the peer is down, that is the term on its disk."""
-        return Term(self._host.node.term)
+        return Term(self._look().node.term)
 
     def committed(self) -> Index:
         """Returns the last index that this peer knows to be committed, and has applied; 0 while it is down."""
@@ -108,11 +114,12 @@ class Group(Handle):
 
     def log_position(self) -> Cursor:
         """Returns the term and the index of the last entry in this peer's log, committed or not."""
-        log = self._host.node.log
+        log = self._look().node.log
         return Cursor(log.last_term, log.last)
 
     def bonds(self) -> Bonds:
         """Returns the connections of this peer with the other peers, as a view that stays up to date."""
+        self._look()
         return Bonds(self)
 
     def config(self) -> ConsensusConfig:
@@ -288,7 +295,7 @@ class Group(Handle):
         """Returns the peers whose votes count, as this peer sees it: the newest set in its log, committed or not."""
         if self.config().bonded:
             raise voters.bonded_quorum_error("voters()")
-        return self._host.node.voters
+        return self._look().node.voters
 
     def add_voter(self, peer: Any, *, timeout: float | None = None) -> Wait[None]:
         """Give a peer of the group a vote. The future is done when this peer knows that the change is committed.
@@ -405,7 +412,7 @@ class Group(Handle):
         if host.left:
             member.check_call(verb)
         pump.check_caller(verb)
-        wait: Wait[Any] = Wait(pump, _call_text(verb, host.id))
+        wait: Wait[Any] = RevealingWait(pump, _call_text(verb, host.id), ANSWER)
         wait.obstacle = member.obstacle
         if app_has_ended():  # the calls of an app on a killed peer have no effect
             return wait

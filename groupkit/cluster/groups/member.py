@@ -12,7 +12,8 @@ from groupkit.cluster.waits.changes import PeerChanges, changes_of
 from groupkit.cluster.waits.missed_changes import ChangeKind, MissedChangeSearch
 from groupkit.cluster.waits.obstacles import NO_COMMIT
 from groupkit.raft.protocol import LEADER
-from groupkit.runtime.futures import Wait
+from groupkit.runtime.futures import RevealingWait, Wait
+from groupkit.runtime.reactions import ANSWER
 from groupkit.sim.faults import name_of
 
 if TYPE_CHECKING:
@@ -52,7 +53,7 @@ class Member:
 
     def wait(self, what: str, outcome: str = NO_COMMIT) -> Wait[Any]:
         """Returns a new future for the request ``what``. For ``outcome``, see ``obstacles.for_group``."""
-        wait: Wait[Any] = Wait(self.run.pump, what)
+        wait: Wait[Any] = RevealingWait(self.run.pump, what, ANSWER)
         wait.obstacle = partial(self.obstacle, outcome)
         return wait
 

@@ -26,8 +26,9 @@ from groupkit.nodes.node import Names, Node, Nodes
 from groupkit.nodes.requests import check_key
 from groupkit.plain import attributes, checked, opened, plain_copy, short_repr
 from groupkit.raft.machine import NoOp
-from groupkit.runtime.futures import Wait, set_timeout
+from groupkit.runtime.futures import RevealingWait, Wait, set_timeout
 from groupkit.runtime.notebook.interrupts import stop_button_for
+from groupkit.runtime.reactions import ANSWER
 from groupkit.sim import faults
 from groupkit.timeline.sentences import reason_text
 from groupkit.timeline.short_texts import value_text
@@ -130,7 +131,7 @@ class NodeProtocol:
         self.client_peers(peer)
 
         run.journal_request("request", peer, plain_copy(value), key, timeout=after)
-        wait: Wait[Any] = Wait(run.pump, what)
+        wait: Wait[Any] = RevealingWait(run.pump, what, ANSWER)
         wait.obstacle = lambda: "" if run.changes_later() else obstacles.peer_stopped(host.process)
         if not host.process.alive:
             record_offline(host, (recorded,))

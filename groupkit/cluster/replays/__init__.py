@@ -4,4 +4,5 @@
 - ``fork.py``: ``fork`` does the same with other calls, random numbers or rules.
 - ``playback.py``: makes the recorded calls between the events, for both.
 - ``omissions.py``: finds the calls that ``fork(without=...)`` leaves out.
+- ``origin.py``: the sentences that say how a fork differs from its recording, and where it may be wrong.
 """

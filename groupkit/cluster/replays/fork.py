@@ -20,7 +20,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from groupkit.cluster.actions import peer_call
 from groupkit.cluster.replays import omissions
 from groupkit.cluster.replays.omissions import Omissions
-from groupkit.cluster.replays.playback import TIMEOUT_VERBS, Call, Playback, add_origin, calls_of, check_repeatable
+from groupkit.cluster.replays.origin import HEADING, add_origin, headings, other_settings
+from groupkit.cluster.replays.playback import Call, Playback, calls_of, check_repeatable, last_request
 from groupkit.cluster.replays.replay import (
     ReplayDiverged,
     apps_sentence,
@@ -30,7 +31,7 @@ from groupkit.cluster.replays.replay import (
     forget_known_errors,
     rebuild_cluster,
 )
-from groupkit.codegen.source_writer import written
+from groupkit.cluster.run import TIMEOUT_VERBS
 from groupkit.plain.revival import revived
 from groupkit.sim.world import SAME, Seeds
 from groupkit.timeline.compare import plainly_equal
@@ -72,9 +73,9 @@ def fork(
     Its clock is paused at ``at``. When you resume or advance it, the recorded faults and commands still come, each at
     its recorded time. Without any change, the fork repeats the recording exactly.
 
-    The fork repeats the recorded calls, not the code that made them. So apps do not run again, and a fault that hit the
-    leader hits the same peer, whether it leads or not. ``timeline.origin`` of the fork says what was changed, and names
-    the calls that have become impossible.
+    The fork repeats the recorded calls, not the code that made them. So your own loops and apps do not react, but
+    a ``cluster.client()`` does. A fault that hit the leader hits the same peer, whether it leads or not.
+    ``timeline.origin`` of the fork says what was changed, and where the recorded calls no longer fit.
 
     Parameters
     ----------
@@ -129,21 +130,28 @@ def fork(
     if at is not None:
         at = checked_time(timeline, at, "at")
     settings = {name: value for name, value in {"rules": rules, "config": config}.items() if value is not None}
-    recorded = calls_of(timeline.recorder.inputs)
+    past = calls_of(timeline.recorder.inputs)
+    recorded = [*past, *map(Call._make, timeline.recorder.upcoming)]  # a fork has calls that are still to come
     left_out = _omissions(timeline, recorded, without, at)
     if at is not None:
         start = at
     else:
         start = min(0.0 if settings else timeline.end, left_out.first)
     calls = [call for place, call in enumerate(recorded) if place not in left_out.places]
+    made = sum(place not in left_out.places for place in range(len(past)))
     check_repeatable(calls)
     # A fault from ``network.at`` is left out together with that call, which moves the numbers of later messages.
     same_past = not settings and all(recorded[place].time >= start - SAME for place in left_out.places)
 
     cluster = rebuild_cluster(timeline, machine, node, invariants, pace, **settings)
     try:
-        playback = Playback(cluster, timeline.recorder, calls)
+        playback = Playback(cluster, timeline.recorder, calls[:made])
         playback.changed = not same_past
+        code = _other_code(timeline, cluster)
+        differs_from = min(left_out.differs_from, start if seed is not None or code else math.inf)
+        if other_settings(timeline.meta, cluster.recorder.meta):
+            differs_from = 0.0
+            cluster.recorder.meta["changed"] = True  # already before the start
         if at is not None or settings:
             playback.play_before(start)
         elif left_out.text:  # to the exact place of the first omitted fault
@@ -167,9 +175,16 @@ def fork(
         playback.make("skip_random_faults", *left_out.random_times)
     if left_out.all_random:
         playback.make("stop_random_faults")
-    playback.changed |= seed is not None or bool(left_out.text)
-    for sentence in _origin_sentences(timeline, calls, start, left_out, seed, settings):
-        add_origin(cluster.recorder, sentence)
+    playback.extend(calls[made:])
+    continues_change = made < len(calls) and bool(timeline.meta.get("changed"))
+    playback.changed |= seed is not None or bool(left_out.text) or continues_change
+    _write_origin(timeline, cluster.recorder, start, left_out, seed, code)
+    _note_calls(timeline, cluster.recorder, calls)
+    if continues_change:
+        cluster.recorder.meta["changed"] = True
+    if timeline.caveat:
+        playback.notes.say_old_times()
+    playback.notes.differs_from(differs_from)
     return cluster
 
 
@@ -227,29 +242,50 @@ def _compare_quickly(recording: Recorder, cluster: Cluster, until: float) -> Non
         check_same_run(recording, cluster, until)
 
 
-def _origin_sentences(
-    timeline: Timeline, calls: list[Call], start: float, left_out: Omissions, seed: int | None, settings: dict[str, Any]
-) -> list[str]:
-    """Returns the sentences for ``timeline.origin``, which say how the fork differs from its recording."""
-    changes = []
+def _write_origin(
+    timeline: Timeline, recorder: Recorder, start: float, left_out: Omissions, seed: int | None, code: str
+) -> None:
+    """Begin ``timeline.origin`` of a fork with how it differs from its recording. ``code`` names other code."""
+    meta, changes = recorder.meta, []
     if left_out.text:
         changes.append(f"without {left_out.text}")
     if seed is not None:
         changes.append(f"with seed {seed}")
-    if "rules" in settings:
-        changes.append(f"with {written(settings['rules'])} from the start")
-    if "config" in settings:
-        changes.append("with another config from the start")
-    sentences = [", ".join([f"A fork at {start:.4g} s", *(changes or ["with nothing changed"])]) + "."]
+    if code:
+        changes.append(f"with the code of {code}")
+    if settings := other_settings(meta.get("first_settings", timeline.meta), meta):
+        meta.setdefault("first_settings", {key: timeline.meta[key] for key in ("config", "rules")})
+        changes.append(f"with {' and '.join(settings)} from the start")
+    earlier = headings(timeline.recorder, settings=False)
+    meta["origin"] = [*earlier, ", ".join([f"{HEADING}{start:.4g} s", *changes]) + ".", *meta.get("origin", ())]
+    if left_out.unmatched:
+        text = f"No fault is left out, since without= has no row. The verbs of this run are {left_out.unmatched}."
+        add_origin(recorder, text, log=True)
     if seed is not None:
-        sentences.append("Timers that were set by then stay as they are.")
+        add_origin(recorder, "Timers that were set by then stay as they are.")
     if left_out.effects:
-        sentences.append(f"No call has caused {left_out.effects}, so that may come again.")
+        add_origin(recorder, f"No call has caused {left_out.effects}, so that may come again.")
+
+
+def _note_calls(timeline: Timeline, recorder: Recorder, calls: list[Call]) -> None:
+    """Note where the recorded ``calls`` of a fork end, and what they lack."""
+    if end := last_request(calls, "stop_client"):
+        recorder.meta["calls_end"] = end
     if timeline.meta.get("apps"):
-        sentences.append(f"{apps_sentence(timeline)}: the recorded calls come until {timeline.end:.4g} s.")
+        add_origin(
+            recorder, f"{apps_sentence(timeline)}: the recorded calls come until {max(end, timeline.end):.4g} s."
+        )
     if any(call.verb in TIMEOUT_VERBS for call in calls) and not any(map(_has_timeout, calls)):
-        sentences.append("This recording lacks the timeouts of its clients: after a change, they wait without a limit.")
-    return sentences
+        add_origin(
+            recorder, "This recording lacks the timeouts of its clients: after a change, they wait without a limit."
+        )
+
+
+def _other_code(timeline: Timeline, cluster: Cluster) -> str:
+    """Returns the name of the fork's machine or protocol if that is not the recorded one; otherwise ""."""
+    key, recorded = "protocol" if "protocol" in timeline.meta else "machine", timeline.recorder.machine
+    name: str = cluster.recorder.meta[key]
+    return name if name != timeline.meta[key] or recorded not in (None, cluster.machine) else ""
 
 
 def _has_timeout(call: Call) -> bool:

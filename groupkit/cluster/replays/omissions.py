@@ -38,16 +38,20 @@ class Omissions:
     places: set[int] = field(default_factory=set)  # positions in the list of recorded calls
     random_times: list[float] = field(default_factory=list)  # the times at which random faults do nothing
     all_random: bool = False  # whether random faults end, without repairing anything
-    first: float = math.inf  # the time of the first fault that is left out
+    first: float = math.inf  # the time of the first fault that is left out, or from which all are
+    differs_from: float = math.inf  # the time from which the run may be another one
     text: str = ""  # names the faults that are left out
     effects: str = ""  # names the given faults that no call has caused, and that may come again
+    unmatched: str = ""  # the verbs of the run's faults, if a frame was given that has none of them
 
 
 def all_faults(calls: Sequence[Call], since: float) -> Omissions:
     """Returns the omissions for every fault and every repair from the time ``since`` on."""
     fault_verbs = {*VERBS, "stop_random_faults", "skip_random_faults"}
     places = {place for place, call in enumerate(calls) if call.action.verb in fault_verbs and call.due >= since - SAME}
-    return Omissions(places, all_random=True, first=since, text="the later faults")
+    has_random = any(call.action.verb == "random_faults" and call.due < since for call in calls)
+    differs_from = since if has_random else min((calls[place].due for place in places), default=math.inf)
+    return Omissions(places, all_random=True, first=since, differs_from=differs_from, text="the later faults")
 
 
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
@@ -78,8 +82,10 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
             f"{_listed(effects)} cannot be left out: it was no call, but followed from an earlier fault, from the end "
             "of random faults, or from an exception. Leave out the row of its cause"
         )
-    omissions.first = min((fault.start for fault in left_out), default=math.inf)
+    omissions.first = omissions.differs_from = min((fault.start for fault in left_out), default=math.inf)
     omissions.text, omissions.effects = _listed(left_out), _listed(effects)
+    if not selected and not isinstance(rows, list):
+        omissions.unmatched = ", ".join(map(repr, sorted({fault.verb for fault in recorded} - {"stall"})))
     return omissions
 
 

@@ -15,7 +15,6 @@ Several events can have the same time. Within such a moment, the order follows t
 
 from __future__ import annotations
 
-import logging
 import math
 import weakref
 from bisect import bisect_left, bisect_right
@@ -24,14 +23,14 @@ from collections.abc import Callable, Iterable
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit import printing
 from groupkit.cluster.actions import do
 from groupkit.cluster.as_python import as_python
 from groupkit.cluster.client import Client
 from groupkit.cluster.errors import ChangeFailed, GroupTerminated
 from groupkit.cluster.groups.member import Member
 from groupkit.cluster.network import nodes_of, raft_of, run_of
-from groupkit.cluster.run import VERBS
+from groupkit.cluster.replays.origin import ForkNotes, reactions_of
+from groupkit.cluster.run import REQUEST_VERBS, TIMEOUT_VERBS, VERBS
 from groupkit.plain.revival import revived
 from groupkit.runtime.futures import on_new_wait
 from groupkit.sim import links
@@ -43,14 +42,10 @@ if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.sim.recorder import Input, Recorder
 
-REQUEST_VERBS: Final = frozenset({"submit", "query", "administer", "request"})  # of a client to one peer
-TIMEOUT_VERBS: Final = frozenset({"withdraw", "give_up"})  # the timeout of a request has run out
 FORK_VERBS: Final = frozenset({"reseed", "skip_random_faults", "stop_random_faults"})
 OTHER_VERBS: Final = frozenset({"add_peer", "leave", "at", "offline", "undrop", "client", "stop_client"})
 KNOWN_VERBS: Final = frozenset({*VERBS, *REQUEST_VERBS, *TIMEOUT_VERBS, *FORK_VERBS, *OTHER_VERBS})
 IMPOSSIBLE_CALL_ERRORS: Final = (UnknownPeer, links.NotInFlight, ChangeFailed, GroupTerminated, ValueError)
-MOST_NAMED: Final = 5  # the most impossible calls that a fork names
-_log = logging.getLogger("groupkit")
 
 
 class CallAction(NamedTuple):
@@ -90,6 +85,12 @@ def calls_of(inputs: Iterable[Input]) -> list[Call]:
     return [Call(events, time, verb, tuple(arguments)) for events, time, verb, *arguments in inputs]
 
 
+def last_request(calls: Iterable[Call], *also: str) -> float:
+    """Returns the time of the last request, or of the last call with one of the verbs ``also``; 0 without any."""
+    verbs = {*REQUEST_VERBS, "offline", *also}
+    return max((call.time for call in calls if call.verb in verbs), default=0.0)
+
+
 def check_repeatable(calls: Iterable[Call]) -> None:
     """Raises ``ValueError`` if one of the calls cannot be made again."""
     for call in calls:
@@ -104,13 +105,6 @@ def check_repeatable(calls: Iterable[Call]) -> None:
             )
 
 
-def add_origin(recorder: Recorder, sentence: str) -> None:
-    """Add a sentence to ``timeline.origin`` of this run, unless it is there already."""
-    sentences = recorder.meta.get("origin", [])
-    if sentence not in sentences:
-        recorder.meta["origin"] = [*sentences, sentence]
-
-
 class Playback:
     """Makes ``calls`` in ``cluster``, each at its time. ``recording`` is the run that they come from."""
 
@@ -120,13 +114,22 @@ class Playback:
         self._run = run_of(cluster)
         self._world = self._run.world
         self._recording, self._recorder = recording, cluster.recorder
-        self._calls = deque(calls)  # those still to make
+        self._calls: deque[Call] = deque()  # those still to make
+        self._recorder.upcoming = self._calls
         self._last = Call(0, -math.inf, "", ())  # the call that was made last
         self._in_step = True  # so far each call had its recorded number of events before it
         self._input_count = 0  # how many calls the new run had recorded after the last ``make``
-        self._named: set[str] = set()  # the impossible calls that were reported
+        self._reactions = self._run.pump.reactions
+        self.extend(calls)
+        self._reactions.found.update(reactions_of(recording, last_request(self._calls)))
+        self.notes = self._run.notes = ForkNotes(recording, self._recorder, self._reactions)
+
+    def extend(self, calls: Iterable[Call]) -> None:
+        """Add calls behind those that are still to make."""
+        self._calls += calls
         self._world.playback = self if self._calls else None
-        self._run.last_client = max((call.arguments[0] for call in self._calls if call.verb == "client"), default=0)
+        clients = [call.arguments[0] for call in self._calls if call.verb == "client"]
+        self._run.last_client = max([self._run.last_client, *clients])
 
     # -- called by the world
 
@@ -228,7 +231,7 @@ class Playback:
             return
         # No code awaits the futures of these calls, so they must not receive an error that is meant for the user.
         undelivered, pump.undelivered_error = pump.undelivered_error, None
-        token = on_new_wait.set(None)
+        token, self._reactions.repeating = on_new_wait.set(None), True
         try:
             if verb == "offline":
                 self._do_action(cluster, *arguments, was_down=True)
@@ -245,6 +248,7 @@ class Playback:
                 self._do_action(cluster, verb, *arguments)
         finally:
             on_new_wait.reset(token)
+            self._reactions.repeating = False
             pump.undelivered_error = undelivered or pump.undelivered_error
         self._input_count = len(self._recorder.inputs)
 
@@ -260,19 +264,19 @@ class Playback:
         try:
             do(cluster, verb, *self._with_new_message_number(verb, arguments))
         except IMPOSSIBLE_CALL_ERRORS as error:
-            self._report_impossible(f"{as_python(verb, *arguments)} has become impossible", str(error))
+            self.notes.impossible(f"{as_python(verb, *arguments)} has become impossible", str(error))
             return
         if verb in REQUEST_VERBS and not was_down:
             _, _, recorded_as, *_ = self._recorder.inputs[-1]
             if recorded_as == "offline":
-                self._report_impossible(f"Recorded calls to {arguments[0]} fail", "it is down")
+                self.notes.impossible(f"Recorded calls to {arguments[0]} fail", "it is down")
 
     def _start_client(self, cluster: Cluster, number: int, every: float, peer: str | None, *rest: Any) -> None:
         """Start a recorded client under its old ``number``, by which a later call stops it."""
         if peer is None or peer in cluster:
             Client(self._run, cluster._protocol, number, every, peer, *rest)
         else:
-            self._report_impossible(f"cluster.client(peer={peer!r}) has become impossible", "there is no such peer")
+            self.notes.impossible(f"cluster.client(peer={peer!r}) has become impossible", "there is no such peer")
 
     def _give_up(self, cluster: Cluster, verb: str, arguments: tuple[Any, ...]) -> None:
         """Repeat the timeout of a request. The request has set it already, so it only has to run out now."""
@@ -308,18 +312,6 @@ class Playback:
                 if old_number == number and old[old_number] == new[new_number]:
                     return new_number, *rest
         raise links.NotInFlight("that message was not sent in this run")
-
-    def _report_impossible(self, what: str, why: str) -> None:
-        """Add an impossible call to ``timeline.origin`` and log it, each only once and at most ``MOST_NAMED``."""
-        if what in self._named or len(self._named) > MOST_NAMED:
-            return
-        self._named.add(what)
-        text = f"{what} at {self._world.now:.3f} s: {why}."
-        if len(self._named) > MOST_NAMED:
-            text = f"More calls have become impossible from {self._world.now:.3f} s on."
-        add_origin(self._recorder, text)
-        if not printing.silenced():
-            _log.warning("in the fork: %s", text)
 
 
 def _sent_at(recorder: Recorder, time: float) -> dict[int, tuple[str, str, str]]:

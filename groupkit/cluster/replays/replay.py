@@ -15,7 +15,8 @@ from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariants import copied_invariants
 from groupkit.cluster.network import run_of
 from groupkit.cluster.protocols import nodes, raft_cluster
-from groupkit.cluster.replays.playback import Playback, add_origin, calls_of, check_repeatable
+from groupkit.cluster.replays.origin import add_origin, headings
+from groupkit.cluster.replays.playback import Playback, calls_of, check_repeatable
 from groupkit.runtime.clock import checked_pace
 from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations
 from groupkit.runtime.event_loop.defaults import default_pace
@@ -96,9 +97,19 @@ def replay(
     cluster = rebuild_cluster(timeline, machine, node, invariants, pace)
     events = recording.events() if until is None else -1  # -1: not known, as in a run that was cut short
     Playback(cluster, recording, calls).play_all(stop, events if events >= 0 else None)
+    run = run_of(cluster)
+    run.notes = None  # no recorded call is left that a change could make wrong
+    if stop < timeline.end:
+        run.pump.reactions.found.update({kind: min(time, stop) for kind, time in run.pump.reactions.found.items()})
     forget_known_errors(cluster)
     check_same_run(recording, cluster, stop)
-    if left_out := len(recording.inputs) - len(calls):
+    meta = cluster.recorder.meta
+    meta.update({key: timeline.meta[key] for key in ("origin", "changed", "old_times") if key in timeline.meta})
+    if "calls_end" in timeline.meta and timeline.meta["calls_end"] <= stop:
+        meta["calls_end"] = timeline.meta["calls_end"]
+    if stop < timeline.end and timeline.origin:  # the other sentences may be about later times
+        meta["origin"] = [*headings(recording), *filter(None, [timeline.caveat])]
+    if left_out := len(recording.inputs) + len(list(recording.upcoming)) - len(calls):
         if left_out == 1:
             later = "1 later call of the recording is"
         else:
@@ -154,7 +165,7 @@ def rebuild_cluster(
     cluster = Cluster(**arguments, **links, seed=meta["seed"], pace=math.inf, invariants=checks)
     cluster.clock.pause()
     run_of(cluster).pump.set_pace(pace)
-    cluster.recorder.meta.update({key: meta[key] for key in ("apps", "origin") if key in meta})
+    cluster.recorder.meta.update({key: meta[key] for key in ("apps", "first_settings") if key in meta})
     return cluster
 
 

@@ -10,7 +10,8 @@ from groupkit.arguments import seconds
 from groupkit.cluster.waits.between_cells import LeaderWait
 from groupkit.cluster.waits.missed_changes import LEADER_OF_CLUSTER, LEADER_OF_PEER, ChangeWait, MissedChangeSearch
 from groupkit.runtime.apps.context import current_app
-from groupkit.runtime.futures import Wait, set_timeout
+from groupkit.runtime.futures import RevealingWait, Wait, set_timeout
+from groupkit.runtime.reactions import CONDITION
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
@@ -33,7 +34,7 @@ def future(
     after = None if timeout is None else seconds(timeout, "timeout")
     wait: Wait[Any]
     if search is None or current_app.get() is not None:
-        wait = Wait(run.pump, what)
+        wait = RevealingWait(run.pump, what, CONDITION)
     else:
         wait_class = LeaderWait if search.change in (LEADER_OF_PEER, LEADER_OF_CLUSTER) else ChangeWait
         wait = wait_class(what, search)

@@ -19,7 +19,8 @@ from weakref import WeakKeyDictionary
 
 from groupkit.cluster.waits import obstacles
 from groupkit.raft.host import RaftHost
-from groupkit.runtime.futures import Wait
+from groupkit.runtime.futures import RevealingWait
+from groupkit.runtime.reactions import CONDITION
 from groupkit.timeline.sentences import sentence
 
 if TYPE_CHECKING:
@@ -211,14 +212,14 @@ class MissedChangeSearch:
                 yield rows[place]
 
 
-class ChangeWait(Wait[T]):
+class ChangeWait(RevealingWait[T]):
     """The future of a wait that can be called too late for its change."""
 
     __slots__ = ("search",)
 
     def __init__(self, what: str, search: MissedChangeSearch) -> None:
         self.search = search
-        super().__init__(search.run.pump, what)
+        super().__init__(search.run.pump, what, CONDITION)
 
     def resolve(self, value: T) -> None:
         """Set the result, unless it is done already."""

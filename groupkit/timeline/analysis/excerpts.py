@@ -7,6 +7,7 @@ with the run.
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from operator import itemgetter
 from typing import Final
@@ -25,9 +26,14 @@ def until(recorder: Recorder, time: float) -> Recorder:
     """Returns what ``recorder`` held up to and at ``time``. Messages that were on their way then still are."""
     end = min(time, recorder.now())
     later_peers = [args[0] for _, called, verb, *args in recorder.inputs if verb == "add_peer" and called > end]
-    meta = recorder.meta
+    meta = dict(recorder.meta)
     if later_peers:
-        meta = {**meta, "peers": [peer for peer in meta["peers"] if peer not in later_peers]}
+        meta["peers"] = [peer for peer in meta["peers"] if peer not in later_peers]
+    if "reactions" in meta:
+        latest = math.inf if end == recorder.now() else end
+        meta["reactions"] = {calls: min(when, latest) for calls, when in meta["reactions"].items()}
+    if end < recorder.now() and meta.get("calls_end", 0.0) > end:
+        del meta["calls_end"]
     excerpt = Recorder(
         lambda: end, meta, keep_rows=recorder.keep_rows, keep_messages=recorder.keep_messages, events=_unknown_events
     )
@@ -41,6 +47,7 @@ def until(recorder: Recorder, time: float) -> Recorder:
         if peer not in later_peers:
             excerpt.waits[peer] = Waits(factor, times[: 2 * bisect_right(times[::2], end)])
     excerpt.inputs = [call for call in recorder.inputs if call[CALLED_AT] <= end]
+    excerpt.upcoming = list(recorder.upcoming) if end == recorder.now() else ()
     excerpt.dropped_rows, excerpt.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
     return excerpt
 

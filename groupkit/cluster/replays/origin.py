@@ -1,0 +1,145 @@
+"""Writes ``timeline.origin``: how a fork differs from its recording, and where it may be wrong.
+
+The origin begins with a *heading* for each fork that has led to this run, such as "A fork at 6 s, without the kill of d
+at 6 s." The other sentences are about this run alone, so a fork of it does not inherit them.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+import re
+from bisect import bisect_left, bisect_right
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit import printing
+from groupkit.codegen.source_writer import written
+from groupkit.raft.config import ConsensusConfig, Rules
+from groupkit.sim.world import SAME
+from groupkit.timeline.recording import OLD_TIMES
+from groupkit.timeline.schema import TIME
+
+if TYPE_CHECKING:
+    from groupkit.runtime.reactions import Reactions
+    from groupkit.sim.recorder import Recorder
+
+HEADING: Final = "A fork at "
+SETTINGS: Final = re.compile(r", with (?!seed |the code of ).* from the start")  # the last part of a heading
+AFTER_WAITS: Final = "Later calls keep their old times, although they had followed a wait for the group."
+AIMED: Final = frozenset({"kill", "freeze", "isolate"})  # the faults that users aim at the leader
+MOST_NAMED: Final = 5  # the most calls that an origin names
+_log = logging.getLogger("groupkit")
+
+
+def add_origin(recorder: Recorder, sentence: str, *, log: bool = False) -> None:
+    """Add a sentence to ``timeline.origin`` of this run, unless it is there already. ``log`` also shows it at once."""
+    sentences = recorder.meta.get("origin", [])
+    if sentence not in sentences:
+        recorder.meta["origin"] = [*sentences, sentence]
+        if log and not printing.silenced():
+            _log.warning("in the fork: %s", sentence)
+
+
+def headings(recording: Recorder, *, settings: bool = True) -> list[str]:
+    """Returns the headings of the forks that have led to a recording. Without ``settings``, they name none."""
+    found = [sentence for sentence in recording.meta.get("origin", ()) if sentence.startswith(HEADING)]
+    return found if settings else [SETTINGS.sub("", heading) for heading in found if _has_other_change(heading)]
+
+
+def _has_other_change(heading: str) -> bool:
+    return "," in SETTINGS.sub("", heading) or not SETTINGS.search(heading)
+
+
+def other_settings(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
+    """Returns the rules and settings of Raft that differ between two ``meta``, each as Python."""
+    if "config" not in after:  # a protocol of the user's own
+        return []
+    old_rules, rules = Rules(**before["rules"]), Rules(**after["rules"])
+    texts = [f"{name}=True" for name in old_rules.off() if name not in rules.off()]
+    if turned_off := [name for name in rules.off() if name not in old_rules.off()]:
+        texts.append(written(Rules().without(*turned_off)))
+    old_config = ConsensusConfig(**before["config"]).as_dict()
+    config = ConsensusConfig(**after["config"]).as_dict()
+    return texts + [f"{name}={value!r}" for name, value in config.items() if value != old_config[name]]
+
+
+def reactions_of(recording: Recorder, last_request: float) -> dict[str, float]:
+    """Returns until when the calls of a recording may have reacted, see ``Reactions.found``.
+
+    Versions before 0.6 did not record it. There, any request up to the time ``last_request`` may have."""
+    found = {"requests": last_request, "faults": 0.0, **recording.meta.get("reactions", {})}
+    if found.get("waiting"):
+        found["requests"] = max(found["requests"], recording.now())
+    return {**found, "waiting": 0}
+
+
+class ForkNotes:
+    """Adds to the origin of the run of ``recorder`` while it goes on. That run repeats the calls of ``recording``."""
+
+    def __init__(self, recording: Recorder, recorder: Recorder, reactions: Reactions) -> None:
+        self._recording, self._recorder = recording, recorder
+        self._reactions = reactions
+        self._reacted = dict(reactions.found)  # of the recorded calls alone
+        self._named: set[str] = set()
+
+    def user_call(self) -> None:
+        """Note that the user changes the run by a call now."""
+        self.differs_from(self._reactions.moment())
+
+    def differs_from(self, time: float) -> None:
+        """Note that the run may differ from its recording from ``time`` on. Say so if later calls had reacted."""
+        if time == math.inf:
+            return
+        meta = self._recorder.meta
+        meta["changed"] = True
+        if self._reacted["requests"] > time + SAME:
+            self.say_old_times()
+        elif self._reacted["faults"] > time + SAME and not meta.get("old_times"):
+            add_origin(self._recorder, AFTER_WAITS)
+
+    def say_old_times(self) -> None:
+        """Say that the recorded requests may not be those that their code would make here."""
+        meta = self._recorder.meta
+        if not meta.get("old_times"):
+            meta["old_times"] = True
+            meta["origin"] = [sentence for sentence in meta.get("origin", ()) if sentence != AFTER_WAITS]
+            add_origin(self._recorder, OLD_TIMES, log=True)
+
+    def fault(self, verb: str, arguments: Any) -> None:
+        """Note a fault that comes now. Say so if it hit the leader in the recording, and does not here."""
+        if verb in AIMED and self._recorder.meta.get("changed"):
+            peer, now = arguments[0], self._recorder.now()
+            if _hit_leader(self._recording, verb, peer, now) and not _leads(self._recorder, peer, None):
+                text = f"The {verb} of {peer} at {now:.4g} s hit the leader in the recording, but no longer does."
+                self._name(text, text, f"More faults miss the leader from {now:.4g} s on.", log=False)
+
+    def impossible(self, what: str, why: str) -> None:
+        """Say and log that a recorded call has become impossible now."""
+        now = self._recorder.now()
+        self._name(what, f"{what} at {now:.3f} s: {why}.", f"More calls have become impossible from {now:.3f} s on.")
+
+    def _name(self, what: str, text: str, more: str, *, log: bool = True) -> None:
+        """Add ``text`` once for each ``what``. After ``MOST_NAMED`` of them, add ``more``, and then nothing."""
+        if what not in self._named and len(self._named) <= MOST_NAMED:
+            self._named.add(what)
+            add_origin(self._recorder, more if len(self._named) > MOST_NAMED else text, log=log)
+
+
+def _hit_leader(recorder: Recorder, verb: str, peer: str, time: float) -> bool:
+    """Whether a run has this fault at ``time``, and its peer led just before."""
+    rows, time_of = recorder.rows, itemgetter(TIME)
+    for place in range(bisect_left(rows, time - SAME, key=time_of), bisect_right(rows, time + SAME, key=time_of)):
+        match rows[place]:
+            case (_, "fault", hit, recorded, _) if (recorded, hit) == (verb, peer):
+                return _leads(recorder, peer, place)
+    return False
+
+
+def _leads(recorder: Recorder, peer: str, before: int | None) -> bool:
+    """Whether ``peer`` leads just before the row with the position ``before``; for None, after the last row."""
+    for place in reversed(range(len(recorder.rows) if before is None else before)):
+        match recorder.rows[place]:
+            case (_, "state", name, role, _, _) if name == peer:
+                return bool(role == "leader")
+    return False

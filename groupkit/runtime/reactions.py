@@ -1,0 +1,95 @@
+"""Finds out until when the calls from outside may have reacted to the simulation, so that a fork can say so.
+
+A fork repeats calls, not the code that made them. That is exact if the code has learned nothing from the simulation
+since the change of the fork. Code learns in three ways: by an ``ANSWER`` to its request, by a ``CONDITION`` that it
+waits for, and by a ``LOOK`` such as ``cluster.leader()``. Any later call may depend on what it has learned.
+
+Code may also react by making no call: it waits for ever, or finds no leader. So a way of learning that has been used
+between two requests counts from then on, even if no call follows.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from groupkit.sim.world import World
+
+ANSWER: Final = "answer"
+CONDITION: Final = "condition"
+LOOK: Final = "look"
+AFTER_FAULT: Final = 3e-9  # s: added to the time of what is learned after a fault of the same moment
+
+
+class Reactions:
+    """What the code outside one world has learned, and which of its calls have followed.
+
+    ``found`` is the ``meta["reactions"]`` of the recording. Its ``requests`` is the latest time of learning that
+    requests may depend on, and ``faults`` the latest end of a wait before any other call. ``waiting`` counts the waits
+    that may hold back a request now.
+    """
+
+    __slots__ = ("_fault_at", "_learned", "_requested", "_steering", "_used", "_waited", "_world", "found", "repeating")
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self.found: dict[str, float] = {"requests": 0.0, "faults": 0.0, "waiting": 0}
+        self.repeating = False  # True while a replay or a fork makes a recorded call
+        self._learned = self._waited = 0.0  # when the code has last learned anything, and when by a wait
+        self._fault_at = -math.inf
+        self._requested = False  # whether there was a request yet
+        self._used: set[str] = set()  # the ways of learning since the first request
+        self._steering: set[str] = set()  # those that a request has followed
+
+    def moment(self) -> float:
+        """Returns the time, or a little more after a fault of this moment."""
+        now = self._world.now
+        return now + AFTER_FAULT if now - self._fault_at < AFTER_FAULT else now
+
+    def look(self, way: str = LOOK) -> None:
+        """Note that the caller learns something now, unless it runs inside an event or repeats a call."""
+        if not (self._world.busy or self.repeating):
+            self._learn(way)
+
+    def begin_wait(self, way: str) -> bool:
+        """Note that code begins to wait. Returns what ``end_wait`` needs."""
+        steers = way in self._steering
+        self.found["waiting"] += steers
+        return steers
+
+    def end_wait(self, way: str, steers: bool) -> None:
+        """Note that a wait has ended, with a result or without."""
+        self.found["waiting"] -= steers
+        self._learn(way)
+
+    def _learn(self, way: str) -> None:
+        self._learned = self.moment()
+        if way != LOOK:
+            self._waited = self._learned
+        if way in self._steering:
+            self._depend("requests", self._learned)
+        elif self._requested:
+            self._used.add(way)
+
+    def request(self) -> None:
+        """Note that a client makes a request now."""
+        if not self.repeating:
+            self._depend("requests", self._learned)
+            self._steering |= self._used
+            self._requested = True
+
+    def other_call(self) -> None:
+        """Note any other call. A look before it, as in ``kill(cluster.leader())``, is taken to be for that call."""
+        if not self.repeating:
+            self._depend("faults", self._waited)
+            self._used &= {ANSWER}
+        self.fault()
+
+    def fault(self) -> None:
+        """Note that a fault comes now."""
+        self._fault_at = self._world.now
+
+    def _depend(self, calls: str, time: float) -> None:
+        if time > self.found[calls]:
+            self.found[calls] = time
