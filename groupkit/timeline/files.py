@@ -11,6 +11,7 @@ the number of events until then. The last two say how much the recorder had drop
 | line | meaning |
 |---|---|
 | ``["input", events, time, verb, arguments]`` | a call from outside, after so many events |
+| ``["upcoming", events, time, verb, arguments]`` | a call that is still to come in a fork |
 | ``["entries", [[term, command, identity], …]]`` | log entries, written once; counted from 0 in the whole file |
 | ``["row", time, kind, peer, …]`` | a recorded row; the one of a log has the numbers of its entries |
 | ``["says", kind, term, {field: value}, text]`` | the content of a message, written once; counted from 0 |
@@ -54,7 +55,7 @@ from operator import is_
 from typing import IO, Any, NoReturn
 
 from groupkit.plain import decode, encode
-from groupkit.sim.recorder import Recorder, Row, SavedMessage, Sent, Waits
+from groupkit.sim.recorder import Recorder, Row, SavedMessage, Sent, Upcoming, Waits
 from groupkit.timeline import schema, value_checks
 from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.compare import digest, in_pieces
@@ -97,6 +98,8 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     yield _line(header)
     for events, time, verb, *arguments in recorder.inputs:
         yield _line(["input", events, time, verb, encode(tuple(arguments))])
+    for events, time, verb, values in recorder.upcoming:
+        yield _line(["upcoming", events, time, verb, encode(values)])
     yield from _row_lines(recorder.rows)
     yield from _message_lines(recorder.messages)
     for number, (fate, time) in sorted(recorder.fates.items()):
@@ -274,6 +277,7 @@ class _FileReader:
         self.line = 0  # the number of the line that is being read
         self.version = VERSION
         self.contents: list[SavedMessage] = []  # of the "says" lines
+        self.upcoming: list[Upcoming] = []
         self.log_entries: list[Any] = []  # of the "entries" lines
         self.shared: dict[range, tuple[Any, ...]] = {}  # the entries of a row, which the rows of other peers reuse
         self.room = room  # bytes that the text may take, and so may the tuples in ``shared``
@@ -314,6 +318,7 @@ class _FileReader:
         """Reads all lines, compares the checksum, and returns the run."""
         readers: dict[str, Callable[..., None]] = {
             "input": self.read_input,
+            "upcoming": self.read_upcoming,
             "entries": self.read_entries,
             "row": self.read_row,
             "says": self.read_content,
@@ -407,6 +412,12 @@ class _FileReader:
         self.recorder.inputs.append(
             (value_checks.whole(events), value_checks.seconds(time), value_checks.text(verb), *values)
         )
+
+    def read_upcoming(self, *call: Any) -> None:
+        self.read_input(*call)
+        events, time, verb, *arguments = self.recorder.inputs.pop()
+        self.upcoming.append((events, time, verb, tuple(arguments)))
+        self.recorder.upcoming = self.upcoming
 
     def read_entries(self, entries: Any) -> None:
         self.log_entries.extend(value_checks.entries(entries))
