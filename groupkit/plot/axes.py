@@ -28,10 +28,18 @@ def theme_of(ax: Axes) -> Theme:
     return theme(dark=brightness < 0.5)
 
 
+def title_support(ax: Axes, height: float = 0.1) -> Axes:
+    """Adds an empty inset above ``ax``, of ``height`` as a share of theirs. matplotlib puts titles above insets."""
+    inset = ax.inset_axes((0, 1, 1, height))
+    inset.xaxis.set_visible(False)  # in a style without ticks, such as seaborn's, the title would go above its numbers
+    inset.set(in_layout=False, navigate=False, visible=False)
+    return inset
+
+
 def left_title(ax: Axes, text: str, above: float = 0) -> None:
     """Adds a title on the left, ``above`` points over the axes. A later ``ax.set_title()`` goes above it."""
     height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
-    ax.inset_axes((0, 1, 1, (above + GAP) / max(1.0, height))).set_axis_off()  # matplotlib puts titles above insets
+    title_support(ax, (above + GAP) / max(1.0, height))
     title = ax.set_title(literal(text), loc="left", fontsize=10, verticalalignment="top")
     title.__class__ = _LeftTitle
 

@@ -1,15 +1,18 @@
 """Paints the lanes of ``timeline/figure/`` with matplotlib.
 
-The axes that users get are the middle lane, with times as x and indexes as y, so ``ax.axvline`` and ``sharey`` work as
-usual. They shrink inside their place to leave room for the lanes above and below, and their time axis moves down.
+The axes that users get are the middle lane. Its x is the time and its y the index, and the line of the group is an
+ordinary ``Line2D``. Folds are the scale of an axis (``scales.py``), so they apply to all that users add.
 
-Which label fits is known only when the figure has its final size. So one artist, ``Lanes``, makes the shapes again
-each time that matplotlib draws it.
+Which label fits is known only when the figure has its final size. So one artist for each run, ``Lanes``, makes the
+other shapes each time that matplotlib draws it, from the limits and scales that the axes have then.
+
+``Room`` shrinks the axes inside their place, to leave room for the lanes above and below. Twins shrink with them. The
+lanes of a second run in the same axes stand between those of the first and the middle lane.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import groupby
 from typing import Any, Protocol
@@ -21,15 +24,21 @@ from matplotlib.backend_bases import RendererBase
 from matplotlib.collections import LineCollection, PolyCollection
 from matplotlib.colors import to_rgba
 from matplotlib.font_manager import FontProperties
-from matplotlib.patches import Circle
+from matplotlib.lines import Line2D
+from matplotlib.patches import Circle, Patch
 from matplotlib.text import Text
 from matplotlib.textpath import text_to_path
 from matplotlib.ticker import FuncFormatter, Locator
 from matplotlib.transforms import Affine2D, Bbox, ScaledTranslation, Transform
 
-from groupkit.plot.axes import literal, theme_of
+from groupkit.plot.axes import literal, theme_of, title_support
+from groupkit.plot.scales import FoldedScale, TickedScale, scale_of
+from groupkit.timeline.analysis.steps import Steps
+from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, MINORITY
+from groupkit.timeline.figure.commit_lane import GROUP_LINE
 from groupkit.timeline.figure.content import Content
-from groupkit.timeline.figure.layout import NAMES, Layout
+from groupkit.timeline.figure.folds import UNFOLDED, Folds, common, fitted, index_folds
+from groupkit.timeline.figure.layout import LOOKS, NAMES, Layout
 from groupkit.timeline.figure.shapes import (
     BOLD,
     FONT,
@@ -45,20 +54,27 @@ from groupkit.timeline.figure.shapes import (
     time_text,
     time_ticks,
 )
+from groupkit.timeline.figure.view import View
 
 PIXELS = 96  # to an inch
 CAPTION = 20.0  # pixels above the lanes, if there is one
+LEGEND = {LEADS: "leader of a term", MINORITY: "leader without a majority", DOWN: "peer down", FAULT: "other fault"}
 
 
 class Middle(Protocol):
-    """The content of the middle lane. ``limits``: of its y axis. ``beside``: the widest text at its right end."""
+    """The content of the middle lane. ``line``: its main line, if any. ``beside``: the widest text at its right end."""
 
-    limits: tuple[float, float]
     beside: str
+
+    @property
+    def line(self) -> Steps | None: ...
 
     @property
     def names(self) -> Sequence[str]:
         """The possible labels of the y axis, from the longest to the shortest."""
+
+    def limits(self, sharing: Sequence[Middle], folds: Folds) -> tuple[float, float]:
+        """Returns the bottom and the top of a y axis with these ``folds``, for all the middle lanes ``sharing`` it."""
 
     def ticks(self, y: Scale) -> Sequence[float]:
         """Returns the values that have a label on the y axis."""
@@ -70,39 +86,114 @@ class Middle(Protocol):
         """Returns all shapes in the lane."""
 
 
+class Room:
+    """The locator of axes with lanes, and of their twins. After ``ax.clear()`` they get their whole place back."""
+
+    def __init__(self, ax: Axes) -> None:
+        self._ax = ax
+        self._outer: Any = ax.get_axes_locator()  # an inset has one
+        self._added: list[Lanes] = []
+
+    def add(self, lanes: Lanes) -> None:
+        """Adds the lanes of a run."""
+        self._added = [*self.runs, lanes]
+        for ax in self.twins:
+            ax.set_axes_locator(self)
+
+    @property
+    def runs(self) -> list[Lanes]:
+        """The lanes of each run, from the outside to the inside."""
+        return [lanes for lanes in self._added if lanes in lanes.ax.artists]
+
+    @property
+    def twins(self) -> list[Axes]:
+        """The axes, and those over them."""
+        return _twins(self._ax)
+
+    def whole(self, _: object = None, renderer: RendererBase | None = None) -> Bbox:
+        """Returns the place of all lanes, in parts of the figure."""
+        return self._outer(self._ax, renderer) if self._outer else self._ax.get_position(original=True)
+
+    @property
+    def box(self) -> Bbox:
+        """The place of all lanes, in dots."""
+        return self.whole().transformed(self._ax.figure.transSubfigure)
+
+    def layouts(self) -> list[Layout]:
+        """Returns the layout of each run for the present size. Runs side by side get middle lanes of one height."""
+        first, *later = self.runs
+        level = self.box.intervaly.round().tolist()
+        beside = [lanes for ax in self._ax.figure.axes for lanes in _lanes_in(ax)[:1] if lanes.room is not self]
+        row = [first, *(lanes for lanes in beside if lanes.room.box.intervaly.round().tolist() == level)]
+        height = self.box.height / first.dots - CAPTION * any(lanes.captions for lanes in [*row, *later])
+        layouts = [Layout(lanes.content, lanes.time, height) for lanes in row]
+        layouts[0].align_with(layouts)
+        del layouts[1:]
+        for lanes in later:
+            outer = layouts[-1]  # it has the row of the folds
+            layouts.append(Layout(lanes.content, lanes.time, outer.bottom - outer.top + outer.height - outer.floor))
+        return layouts
+
+    def __call__(self, ax: Any, renderer: RendererBase) -> Bbox:
+        """Moves the time axis below all lanes. Returns the place of the middle lane, in parts of the figure."""
+        runs = self.runs
+        if not runs:
+            return self.whole(ax, renderer)
+        for lanes in runs:
+            lanes.keep_limits_valid()
+        layouts, box, dots = self.layouts(), self.box, runs[0].dots
+        height = layouts[-1].bottom - layouts[-1].top
+        above = sum(layout.top for layout in layouts)
+        below = layouts[0].height - above - height
+        for twin in self.twins:
+            twin.set_axes_locator(self)
+            side, pixels = ("top", above) if twin.xaxis.get_label_position() == "top" else ("bottom", below)
+            if twin.xaxis.get_visible() and twin.spines[side].get_position() != ("outward", runs[0].points(pixels)):
+                twin.spines[side].set_position(("outward", runs[0].points(pixels)))
+        for lanes in runs:
+            lanes.name_y_axis(height)
+        middle = Bbox.from_bounds(box.x0, box.y0 + below * dots, box.width, height * dots)
+        return middle.transformed(self._ax.figure.transSubfigure.inverted())
+
+    def get_subplotspec(self) -> Any:
+        """Returns the place of the axes in their grid, which ``tight_layout`` asks for."""
+        return self._ax.get_subplotspec()
+
+
 class Lanes(Artist):
-    """The figure of a run in ``ax``, from ``start`` to ``end``. ``captions``: the first one that fits stands above."""
+    """The figure of a run in ``ax``. ``captions``: the first one that fits stands above.
+
+    ``fold``: whether the axes are folded; with None they stay as they are.
+    """
 
     zorder = 1  # below what users add
 
     def __init__(
-        self, ax: Axes, content: Content, middle: Middle, start: float, end: float, captions: Sequence[str]
+        self, ax: Axes, content: Content, middle: Middle, view: View, captions: Sequence[str], fold: bool | None
     ) -> None:
         super().__init__()
-        self.ax, self.content, self.middle, self.captions = ax, content, middle, captions
+        self.ax, self.content, self.middle, self.view, self.captions = ax, content, middle, view, captions
+        rooms = (room for twin in _twins(ax) if isinstance(room := twin.get_axes_locator(), Room))
+        self.room: Room = next(rooms, Room(ax))
         self._colours = palette(theme_of(ax))
         self._font = FontProperties()
         self._pixel = pixel_size()
         self._parts: list[Artist] = []
         self._name = ""  # the label of the y axis
-        self._set_limits((start, end))
+        self._marks = _Marks()
         self._style_axes()
-        self.set_clip_on(False)
-        ax.add_artist(self)
-        ax.set_axes_locator(_MiddleLane(self))
-        above = ax.inset_axes((0, 1, 1, 0.1))  # matplotlib puts a title above insets
-        above.set_axes_locator(self._above)
-        above.set(in_layout=False, navigate=False, visible=False)
+        if earlier := len(self.room.runs):  # the line and the names of the lanes have a colour of their own
+            self._colours |= dict.fromkeys(("ink", "quiet"), f"C{earlier - 1}")
+        for artist in (self, self._marks):
+            artist.set_clip_on(False)
+            ax.add_artist(artist)
+        self.room.add(self)
+        self._set_time(fold)
+        self._add_line()
+        self._add_legend()
+        title_support(ax).set_axes_locator(self.room.whole)
 
-    def _set_limits(self, times: tuple[float, float]) -> None:
-        """Sets the limits of the axes. Axes that are shared with other runs get limits that hold all of them."""
-        ax, limits = self.ax, self.middle.limits
-        if any(map(_lanes_in, ax.get_shared_x_axes().get_siblings(ax))):
-            times = min(*times, *ax.get_xlim()), max(*times, *ax.get_xlim())
-        bottom, top = limits  # a lane of rows counts downwards, and keeps its own limits
-        if any(map(_lanes_in, ax.get_shared_y_axes().get_siblings(ax))) and bottom < top:
-            limits = min(*limits, *ax.get_ylim()), max(*limits, *ax.get_ylim())
-        ax.set(xlim=times, ylim=limits)
+    # -- the axes
 
     def _style_axes(self) -> None:
         ax = self.ax
@@ -113,10 +204,73 @@ class Lanes(Artist):
         ax.tick_params(axis="x", length=self.points(3), pad=self.points(3))
         ax.tick_params(axis="y", length=0, pad=self.points(8))
         ax.yaxis.label.set(color=self._colours["quiet"], fontsize=self.points(FONT))
-        ax.xaxis.set_major_locator(_Ticks(self.time_ticks))
-        ax.yaxis.set_major_locator(_Ticks(self.middle_ticks))
-        ax.xaxis.set_major_formatter(FuncFormatter(_time_text))
-        ax.yaxis.set_major_formatter(FuncFormatter(self._tick_text))
+
+    def _set_time(self, fold: bool | None) -> None:
+        """Sets the limits and the folds of the time axis, for all runs that share it."""
+        ax = self.ax
+        sharing = [lanes for other in ax.get_shared_x_axes().get_siblings(ax) for lanes in _lanes_in(other)]
+        times = [self.view.start, self.view.end, *(ax.get_xlim() if len(sharing) > 1 else ())]
+        start, end, was_folded = min(times), max(times), ax.get_xscale() == FoldedScale.name
+        if fold or was_folded:
+            changes = [time for lanes in sharing for time in (*lanes.view.changes, lanes.view.start, lanes.view.end)]
+            election = max(lanes.view.election for lanes in sharing)
+            folds = fitted(changes, start, end, self.room.box.width / self.dots, election)
+            _set_folds(ax.set_xscale, UNFOLDED if fold is False else folds)
+        ax.set_xlim(start, end)
+        ax.update_datalim([(time, 1) for time in self.view.changes if time > start], updatey=False)
+        if ax.get_xscale() in ("linear", FoldedScale.name):
+            ax.xaxis.set_major_locator(_Ticks(self.time_ticks))
+            ax.xaxis.set_major_formatter(FuncFormatter(_time_text))
+        for lanes in sharing if fold or was_folded else [self]:
+            lanes.set_y_axis()
+
+    def set_y_axis(self) -> None:
+        """Sets the limits and the folds of the y axis, for all runs that share it."""
+        ax = self.ax
+        sharing = [lanes for other in ax.get_shared_y_axes().get_siblings(ax) for lanes in _lanes_in(other)]
+        folds = common([index_folds(one.time.folds, one.middle.line) for one in sharing if one.middle.line])
+        if folds.folds or ax.get_yscale() == FoldedScale.name:
+            _set_folds(ax.set_yscale, folds)
+        ax.set_ylim(self.middle.limits([lanes.middle for lanes in sharing], folds))
+        if ax.get_yscale() in ("linear", FoldedScale.name):
+            ax.yaxis.set_major_locator(_Ticks(self.middle_ticks))
+            ax.yaxis.set_major_formatter(FuncFormatter(self._tick_text))
+
+    def keep_limits_valid(self) -> None:
+        """Moves a limit that the scale of its axis cannot show, such as 0 on a log scale."""
+        for axis, set_bound in ((self.ax.xaxis, self.ax.set_xbound), (self.ax.yaxis, self.ax.set_ybound)):
+            low, high = sorted(axis.get_view_interval())
+            if (valid := tuple(axis.limit_range_for_scale(low, high))) != (low, high):
+                set_bound(*valid)
+
+    def name_y_axis(self, height: float) -> None:
+        """Gives the y axis the name that fits into ``height`` pixels, unless it has the user's."""
+        if self.ax.get_ylabel() == self._name:
+            self._name = fitting(self.middle.names, height, self.measure)
+            self.ax.yaxis.label.set_text(self._name)
+
+    def _add_line(self) -> None:
+        """Adds the line of the group. One line alone needs no entry in a user's legend; those of several runs do."""
+        self.line: Line2D | None = None
+        if self.middle.line is not None:
+            times, values = self.middle.line
+            self.line = Line2D([*times, max(times[-1], self.content.now)], [*values, values[-1]], label="_nolegend_")
+            self.line.set(color=self._colours["ink"], linewidth=self.points(GROUP_LINE), linestyle="-", marker="")
+            self.line.set(drawstyle="steps-post", solid_joinstyle="round", solid_capstyle="butt", zorder=1.6)
+            self.ax.add_line(self.line)
+        lines = [lanes.line for lanes in self.room.runs if lanes.line is not None]
+        for number, line in enumerate(lines if len(lines) > 1 else (), 1):
+            if line.get_label() == "_nolegend_":
+                line.set_label(f"run {number}")
+
+    def _add_legend(self) -> None:
+        """Adds a legend that is hidden, since the lanes have labels. Programs move, show or remove it."""
+        if self.ax.get_legend() is None:
+            entries: list[Artist] = [Line2D([], [], color=self._colours["ink"], label="committed")] * bool(self.line)
+            for look, text in LEGEND.items():
+                fill, opacity, *_ = LOOKS[look]
+                entries.append(Patch(facecolor=self._colours[fill or "term1"], alpha=opacity, label=text))
+            self.ax.legend(handles=entries, loc="upper left", fontsize=self.points(FONT)).set_visible(False)
 
     # -- sizes, in the pixels of the shapes
 
@@ -125,7 +279,7 @@ class Lanes(Artist):
         return pixels * self._pixel * 72
 
     @property
-    def _dots(self) -> float:
+    def dots(self) -> float:
         """The number of dots of the picture in one pixel of the shapes."""
         return self._pixel * float(self.ax.figure.dpi)
 
@@ -134,83 +288,66 @@ class Lanes(Artist):
         return _width(text, self._font) * size
 
     @property
-    def _place(self) -> Bbox:
-        """The room of all lanes, in dots."""
-        return self.ax.get_position(original=True).transformed(self.ax.figure.transSubfigure)
-
-    @property
-    def _time(self) -> Scale:
-        start, end = self.ax.get_xbound()
-        return Scale(start, end, 0.0, self._place.width / self._dots)
-
-    def _layout(self) -> Layout:
-        """Returns the layout for the present size. Runs side by side get their middle lanes at the same height."""
-        level = self._place.intervaly.round().tolist()
-        row = [lanes for lanes in map(_lanes_in, self.ax.figure.axes) if lanes]
-        row = [lanes for lanes in row if lanes._place.intervaly.round().tolist() == level]
-        height = self._place.height / self._dots - CAPTION * any(lanes.captions for lanes in row)
-        layouts = {lanes: Layout(lanes.content, lanes._time, height) for lanes in row}
-        layouts[self].align_with(list(layouts.values()))
-        return layouts[self]
+    def time(self) -> Scale:
+        """The scale of the time, from left to right even if the axis is inverted."""
+        return scale_of(self.ax.xaxis, 0.0, self.room.box.width / self.dots)
 
     def time_ticks(self) -> Sequence[float]:
         """Returns the times that have a label on the x axis."""
-        return time_ticks(self._time, self.measure)
+        return time_ticks(self.time, self.measure)
 
     def middle_ticks(self) -> Sequence[float]:
         """Returns the values that have a label on the y axis."""
-        return self.middle.ticks(Scale(*self.ax.get_ylim(), self.ax.bbox.height / self._dots, 0.0))
+        return self.middle.ticks(scale_of(self.ax.yaxis, self.ax.bbox.height / self.dots, 0.0))
 
     def _tick_text(self, value: float, _: int) -> str:
         return literal(self.middle.tick_text(value))
-
-    def locate_middle(self) -> Bbox:
-        """Moves the time axis below all lanes. Returns the place of the middle lane, in parts of the figure."""
-        layout, place, spine = self._layout(), self._place, self.ax.spines["bottom"]
-        below = layout.height - layout.bottom
-        if spine.get_position() != ("outward", self.points(below)):
-            spine.set_position(("outward", self.points(below)))
-        if self.ax.get_ylabel() == self._name:  # or else it is the user's
-            self._name = fitting(self.middle.names, layout.bottom - layout.top, self.measure)
-            self.ax.yaxis.label.set_text(self._name)
-        middle = Bbox.from_bounds(
-            place.x0, place.y0 + below * self._dots, place.width, (layout.bottom - layout.top) * self._dots
-        )
-        return middle.transformed(self.ax.figure.transSubfigure.inverted())
-
-    def _above(self, *_: object) -> Bbox:
-        return self.ax.get_position(original=True)
 
     # -- as an artist
 
     def get_window_extent(self, renderer: RendererBase | None = None) -> Bbox:
         """Returns the box of the lanes, with their names on the left and the last index on the right."""
-        left = NAMES
-        right = self.measure(self.middle.beside, FONT) * BOLD + 7
-        place = self._place
-        return Bbox.from_extents(place.x0 - left * self._dots, place.y0, place.x1 + right * self._dots, place.y1)
+        right, box = self.measure(self.middle.beside, FONT) * BOLD + 7, self.room.box
+        return Bbox.from_extents(box.x0 - NAMES * self.dots, box.y0, box.x1 + right * self.dots, box.y1)
 
     def get_children(self) -> list[Artist]:
         """Returns the artists that were drawn last."""
-        return self._parts
+        return [*self._parts, *self._marks.parts]
 
     def draw(self, renderer: RendererBase) -> None:
-        """Lays the lanes out for the present size and limits of the axes, and draws them."""
+        """Lays the lanes out for the present size, limits and scales of the axes, and draws them."""
+        self._parts, self._marks.parts = [], []
         if not self.get_visible():
             return
-        layout = self._layout()
-        y = Scale(*self.ax.get_ylim(), layout.bottom, layout.top)
-        shapes = [*self.middle.shapes(layout, y, self.measure), *layout.bars(self.measure)]
-        if caption := fitting(self.captions, layout.time.last, self.measure):
-            shapes.append(Label(caption, 0, -CAPTION / 2 - 1, "ink", "left"))
-        inches = Affine2D().translate(0, -layout.top).scale(self._pixel, -self._pixel)
+        number = self.room.runs.index(self)
+        layout, *inner = self.room.layouts()[number:]
+        top = layout.top + sum(other.top for other in inner)  # of the axes
+        back, front = self._shapes(layout, top, outermost=not number)
+        inches = Affine2D().translate(0, -top).scale(self._pixel, -self._pixel)
         corner = ScaledTranslation(0, 1, self.ax.transAxes)  # type: ignore[arg-type]
         transform = inches + self.ax.figure.dpi_scale_trans + corner
-        self._parts = list(self._artists(shapes, transform))
-        for part in self._parts:
+        self._parts, self._marks.parts = list(self._artists(back, transform)), list(self._artists(front, transform))
+        for part in self.get_children():
             part.set_figure(self.ax.figure)
+        for part in self._parts:
             part.draw(renderer)
         self.stale = False
+
+    def _shapes(self, layout: Layout, top: float, outermost: bool) -> tuple[list[Shape], list[Shape]]:
+        """Returns the shapes behind the line of the group, and those in front of it."""
+        ax, width, bottom = self.ax, layout.time.last, top + self.ax.bbox.height / self.dots
+        y = TickedScale(ax.yaxis, *((top, bottom) if ax.yaxis_inverted() else (bottom, top)))
+        shapes = [*(layout.fold_marks(self.measure) if outermost else ()), *layout.bars(self.measure)]
+        shapes += self.middle.shapes(layout, y, self.measure)
+        if ax.xaxis_inverted() or any(str(twin.yaxis.get_label_position()) == "right" for twin in self.room.twins):
+            shapes = [shape for shape in shapes if not (isinstance(shape, Label) and shape.x > width)]  # among ticks
+        if ax.xaxis_inverted():
+            shapes = [_mirrored(shape, width) for shape in shapes]
+        captions = [fitting(lanes.captions, width / len(self.room.runs), self.measure) for lanes in self.room.runs]
+        if outermost and any(captions):
+            shapes.append(Label(" | ".join(filter(None, captions)), 0, -CAPTION / 2 - 1, "ink", "left"))
+        lines = [n for n, shape in enumerate(shapes) if isinstance(shape, Line) and shape.width == GROUP_LINE]
+        return (shapes[: lines[-1]], shapes[lines[-1] + 1 :]) if lines else (shapes, [])
 
     def _artists(self, shapes: Iterable[Shape], transform: Transform) -> Iterator[Artist]:
         """Yields artists for the shapes. Consecutive areas or lines become one artist: a long run has thousands."""
@@ -248,18 +385,19 @@ class Lanes(Artist):
         return text
 
 
-class _MiddleLane:
-    """The locator of the axes. After ``ax.clear()`` they get their whole place back."""
+class _Marks(Artist):
+    """Draws the ``parts`` of the lanes that stand in front of the line of the group."""
 
-    def __init__(self, lanes: Lanes) -> None:
-        self._lanes = lanes
+    zorder = 1.8
 
-    def __call__(self, ax: Any, renderer: RendererBase) -> Bbox:
-        return self._lanes.locate_middle() if _lanes_in(ax) is self._lanes else ax.get_position(original=True)
+    def __init__(self) -> None:
+        super().__init__()
+        self.parts: list[Artist] = []
+        self.set_in_layout(False)
 
-    def get_subplotspec(self) -> Any:
-        """Returns the place of the axes in their grid, which ``tight_layout`` asks for."""
-        return self._lanes.ax.get_subplotspec()
+    def draw(self, renderer: RendererBase) -> None:
+        for part in self.parts:
+            part.draw(renderer)
 
 
 class _Ticks(Locator):
@@ -277,8 +415,30 @@ def pixel_size() -> float:
     return float(plt.rcParams["font.size"]) / 10 / PIXELS
 
 
-def _lanes_in(ax: Axes) -> Lanes | None:
-    return next((artist for artist in reversed(ax.artists) if isinstance(artist, Lanes)), None)
+def _lanes_in(ax: Axes) -> list[Lanes]:
+    return [artist for artist in ax.artists if isinstance(artist, Lanes)]
+
+
+def _twins(ax: Axes) -> list[Axes]:
+    """Returns ``ax``, and the axes that ``twinx`` or ``twiny`` has put over or under them."""
+    sharing = {*ax.get_shared_x_axes().get_siblings(ax), *ax.get_shared_y_axes().get_siblings(ax)}
+    place = ax.get_position(original=True).bounds
+    others = [other for other in ax.figure.axes if other in sharing and other is not ax]
+    return [ax, *(other for other in others if other.get_position(original=True).bounds == place)]
+
+
+def _set_folds(set_scale: Callable[[Any], None], folds: Folds) -> None:
+    set_scale(FoldedScale(folds) if folds.folds else "linear")
+
+
+def _mirrored(shape: Shape, width: float) -> Shape:
+    """Returns a shape as it stands on an inverted time axis. The names left of the lanes stay there."""
+    if isinstance(shape, Area | Line):
+        return shape._replace(points=[(width - x, y) for x, y in shape.points])
+    if isinstance(shape, Ring):
+        return shape._replace(x=width - shape.x)
+    align = {"left": "right", "right": "left"}.get(shape.align, shape.align)
+    return shape if shape.x < 0 else shape._replace(x=width - shape.x, align=align)
 
 
 def _time_text(time: float, _: int) -> str:

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from copy import copy
+from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 import matplotlib.pyplot as plt
@@ -19,9 +22,11 @@ from groupkit.timeline.analysis.periods import FAILED, periods_of
 from groupkit.timeline.figure.bars import DOWN, GAP, short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import Bar, Commits, Content, content_of
+from groupkit.timeline.figure.folds import UNFOLDED, Folds
 from groupkit.timeline.figure.layout import INDEX_NAMES, TICKS, Layout, Look, bar_shapes
 from groupkit.timeline.figure.shapes import (
     FONT,
+    Area,
     Line,
     Measure,
     Scale,
@@ -30,6 +35,7 @@ from groupkit.timeline.figure.shapes import (
     index_ticks,
     rectangle,
 )
+from groupkit.timeline.figure.view import View, view_of
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note, rules_off
 from groupkit.timeline.sentences import counted
@@ -41,6 +47,7 @@ Size = tuple[float, float]
 
 # Pixels, of a figure that is made here
 WIDTH = 768
+BESIDE = 100  # left and right of the lanes, together
 COMMITS = 230  # the height of the middle lane
 ROW = 30  # the height of the row of a peer
 ALL_ROWS = 760  # the height of the rows of all peers, at most
@@ -51,6 +58,7 @@ LOOKS = {
     FOLLOWER: Look(None, 1.0, "on_term"),
     NO_WINNER: Look("amber", 1, "on_term"),
 }
+NO_LEADER = "nobody"  # the name of a row
 LOW = 0.55  # the height of other bars, as a share of the height of a leader's
 
 
@@ -62,6 +70,7 @@ def committed(
     end: float | None = None,
     around: float | None = None,
     figsize: Size | None = None,
+    fold: bool | None = None,
 ) -> Axes:
     """Draws the figure of a run: who led, the committed index, and the faults. ``Timeline.plot`` explains it.
 
@@ -77,16 +86,19 @@ def committed(
         A moment, such as that of a crash, in place of ``start`` and ``end``.
     figsize : (float, float), optional
         Width and height of a new figure, in inches.
+    fold : bool, optional
+        Whether quiet stretches are folded. By default they are in a new figure that would otherwise hide an outage.
 
     Returns
     -------
     Axes
         The middle lane. Its x is the time and its y the index.
     """
-    start, end = _checked_limits(timeline, "committed", ax, start, end, around, figsize)
+    start, end = _checked_limits(timeline, "committed", ax, start, end, around, figsize, fold)
     content = content_of(timeline, start, end)
+    view = view_of(timeline, content, start, end)
     assert content.commits is not None
-    return _draw(timeline, content, CommittedIndex(content.commits, start, end), COMMITS, ax, figsize, start, end)
+    return _draw(timeline, content, CommittedIndex(content.commits, start, end), COMMITS, ax, figsize, view, fold)
 
 
 def leadership(
@@ -97,6 +109,7 @@ def leadership(
     end: float | None = None,
     around: float | None = None,
     figsize: Size | None = None,
+    fold: bool | None = None,
 ) -> Axes:
     """Draws who led when: a row for each peer that led, with a bar in the colour of the term.
 
@@ -115,24 +128,27 @@ def leadership(
         A moment, such as that of a crash, in place of ``start`` and ``end``.
     figsize : (float, float), optional
         Width and height of a new figure, in inches.
+    fold : bool, optional
+        Whether quiet stretches are folded. By default they are in a new figure that would otherwise hide an outage.
 
     Returns
     -------
     Axes
     """
-    start, end = _checked_limits(timeline, "leader", ax, start, end, around, figsize)
+    start, end = _checked_limits(timeline, "leader", ax, start, end, around, figsize, fold)
     content = content_of(timeline, start, end)
+    view = view_of(timeline, content, start, end)
     bars_of = _bars_by_leader(content)
     rows = [(name, bars_of[peer]) for peer, name in lane_names(timeline).items() if peer in bars_of]
     gaps = [bar for bar in content.leaders or () if bar.look == GAP]
-    rows.append(("nobody", gaps))
+    rows.append((NO_LEADER, gaps))
     if failed := spans.union(periods_of(timeline.recorder).bands(FAILED, content.now, start)):
         labels = ("election without a winner", "no winner")
-        rows.append(("no winner", [Bar("", band.start, band.end, NO_WINNER, None, labels) for band in failed]))
+        rows.append((NO_WINNER, [Bar("", band.start, band.end, NO_WINNER, None, labels) for band in failed]))
     first = max(start, timeline.start)
     leaderless = sum(min(gap.end, end) - max(gap.start, start) for gap in gaps)
     title = f"no leader for {duration_text(leaderless)} of {duration_text(max(0.0, content.now - first))}"
-    return _draw(timeline, content._replace(leaders=None), Rows(rows), _height(rows), ax, figsize, start, end, title)
+    return _draw(timeline, content._replace(leaders=None), Rows(rows), _height(rows), ax, figsize, view, fold, title)
 
 
 def roles(
@@ -143,6 +159,7 @@ def roles(
     end: float | None = None,
     around: float | None = None,
     figsize: Size | None = None,
+    fold: bool | None = None,
 ) -> Axes:
     """Draws the role of each peer in the colour of its term, above the faults.
 
@@ -161,13 +178,16 @@ def roles(
         A moment, such as that of a crash, in place of ``start`` and ``end``.
     figsize : (float, float), optional
         Width and height of a new figure, in inches.
+    fold : bool, optional
+        Whether quiet stretches are folded. By default they are in a new figure that would otherwise hide an outage.
 
     Returns
     -------
     Axes
     """
-    start, end = _checked_limits(timeline, "role", ax, start, end, around, figsize)
+    start, end = _checked_limits(timeline, "role", ax, start, end, around, figsize, fold)
     content = content_of(timeline, start, end)
+    view = view_of(timeline, content, start, end)
     bars: dict[str, list[Bar]] = {peer: [] for peer in peers_by_place(timeline)}
     for span in roles_of(timeline):
         if span.role != "leader":
@@ -175,7 +195,7 @@ def roles(
     leader_bars = _bars_by_leader(content)
     rows = [(name, bars[peer] + leader_bars.get(peer, [])) for peer, name in lane_names(timeline).items()]
     content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.look != DOWN])
-    return _draw(timeline, content, Rows(rows), _height(rows), ax, figsize, start, end)
+    return _draw(timeline, content, Rows(rows), _height(rows), ax, figsize, view, fold)
 
 
 def figure_of(timeline: Timeline, **options: Any) -> Axes:
@@ -191,8 +211,12 @@ class CommittedIndex:
     names = INDEX_NAMES
 
     def __init__(self, commits: Commits, start: float, end: float) -> None:
-        self.limits = index_range(commits, start, end)
-        self.beside = str(max(commits.group.values))
+        self.line, self.beside = commits.group, str(max(commits.group.values))
+        self._range = partial(index_range, commits, start, end)
+
+    def limits(self, sharing: Sequence[Middle], folds: Folds) -> tuple[float, float]:
+        indexes = [index for other in sharing if isinstance(other, CommittedIndex) for index in other._range(folds)]
+        return min(indexes), max(indexes)
 
     def ticks(self, y: Scale) -> Sequence[float]:
         return index_ticks(y)
@@ -201,7 +225,17 @@ class CommittedIndex:
         return f"{value:.0f}"
 
     def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterator[Shape]:
-        return layout.commits(y, measure)
+        if y.first > y.last:
+            return layout.commits(y, measure)
+        upright = copy(y)  # the lane places its labels for an index that rises upwards
+        upright.first, upright.last = y.last, y.first
+        return (_upside_down(shape, y.first + y.last) for shape in layout.commits(upright, measure))
+
+
+def _upside_down(shape: Shape, height: float) -> Shape:
+    if isinstance(shape, Area | Line):
+        return shape._replace(points=[(x, height - y) for x, y in shape.points])
+    return shape._replace(y=height - shape.y)
 
 
 class Rows:
@@ -209,23 +243,35 @@ class Rows:
 
     beside = ""
     names = ()
+    line = None
 
     def __init__(self, rows: Sequence[tuple[str, Sequence[Bar]]]) -> None:
         self._rows = rows
-        self.limits = max(1, len(rows)) - 0.5, -0.5
+        self._order = [name for name, _ in rows]  # of the rows of the axis, which other runs may share
+
+    def limits(self, sharing: Sequence[Middle], folds: Folds) -> tuple[float, float]:
+        lanes = [other for other in sharing if isinstance(other, Rows)]
+        names = [[name for name, _ in other._rows] for other in lanes]
+        order = max(names, key=len)
+        if not all(set(order).issuperset(others) for others in names):
+            order = sorted(set(chain(*names)), key=lambda name: (name == NO_WINNER, name == NO_LEADER, name))
+        for other in lanes:
+            other._order = order
+        return max(1, len(order)) - 0.5, -0.5
 
     def ticks(self, y: Scale) -> Sequence[float]:
-        return range(0, len(self._rows), int(abs(y.unit) * (FONT + 1)) + 1)
+        return range(0, len(self._order), int(y.unit * (FONT + 1)) + 1)
 
     def tick_text(self, value: float) -> str:
-        return self._rows[round(value)][0] if 0 <= round(value) < len(self._rows) else ""
+        return self._order[round(value)] if 0 <= round(value) < len(self._order) else ""
 
     def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterator[Shape]:
-        time, half = layout.time, min(0.45 / abs(y.unit), ROW * 0.6)
-        for number, (_, bars) in enumerate(self._rows):
-            middle = y.pixel(number)
-            if not layout.top < middle < layout.bottom:
+        time, half = layout.time, min(0.45 / y.unit, ROW * 0.6)
+        for name, bars in self._rows:
+            number = self._order.index(name)
+            if not y.low < number < y.high:
                 continue
+            middle = y.pixel(number)
             if all(bar.look != GAP for bar in bars):
                 yield Line([(time.first, middle), (time.last, middle)], "grid", 1.0)
             for bar in (bar for bar in bars if bar.start <= time.high and bar.end >= time.low):
@@ -270,10 +316,12 @@ def _height(rows: Sequence[object]) -> float:
 
 
 def _checked_limits(
-    timeline: Timeline, needs: str, ax: Any, start: float | None, end: float | None, around: float | None, figsize: Any
+    timeline: Timeline, needs: str, ax: Any, start: Any, end: Any, around: Any, figsize: Any, fold: Any
 ) -> tuple[float, float]:
     """Raises an error for wrong arguments. Returns the first and the last time of the plot."""
     check_run(timeline, None if isinstance(ax, FigureBase) else ax, needs, start=start, end=end, around=around)
+    if fold not in (None, True, False):
+        raise TypeError(f"fold is True, False, or None to fold only if an outage would be hidden, not {fold!r}")
     if figsize is not None:
         if not isinstance(figsize, tuple | list) or len(figsize) != 2 or not all(map(is_number, figsize)):
             raise TypeError(f"figsize is (width, height) in inches, such as (8, 3.5), not {figsize!r}")
@@ -291,18 +339,21 @@ def _draw(
     height: float,
     ax: Axes | FigureBase | None,
     figsize: Size | None,
-    start: float,
-    end: float,
+    view: View,
+    fold: bool | None,
     title: str = "",
 ) -> Axes:
     """Puts the lanes into ``ax``, or into a new figure whose middle lane is ``height`` pixels high."""
     captions = _captions(timeline, title)
     if ax is None:
-        bars_height = Layout(content, Scale(start, end, 0, WIDTH), math.inf).wanted
+        width = (figsize[0] / pixel_size() if figsize else WIDTH) - BESIDE
+        fold = view.hides_an_outage(width) if fold is None else fold
+        time = Scale(view.start, view.end, 0, WIDTH, view.folds(WIDTH) if fold else UNFOLDED)
+        bars_height = Layout(content, time, math.inf).wanted
         height = max(height, bars_height * 0.75) + bars_height + TICKS + 8 + CAPTION * bool(captions)
         ax = plt.figure(figsize=figsize or (WIDTH * pixel_size(), height * pixel_size()), layout="constrained")
     axes = ax if isinstance(ax, Axes) else ax.add_subplot()
-    Lanes(axes, content, middle, start, end, captions)
+    Lanes(axes, content, middle, view, captions, None if fold is None else bool(fold))
     return axes
 
 

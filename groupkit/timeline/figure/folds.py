@@ -99,3 +99,12 @@ def index_folds(time: Folds, line: Steps) -> Folds:
         if high - low > FEW and (not folds or low >= folds[-1].end):  # an index that fell comes again
             folds.append(Fold(low, high, max(FEW, (high - low) * kept / (end - start))))
     return Folds(folds)
+
+
+def common(several: Sequence[Folds]) -> Folds:
+    """Returns the folds of an axis that several runs share: what is folded in each of them."""
+    folds = several[0].folds if several else ()
+    for other in several[1:]:
+        both = [(max(a.start, b.start), min(a.end, b.end), max(a.kept, b.kept)) for a in folds for b in other.folds]
+        folds = [Fold(start, end, kept) for start, end, kept in both if end - start > kept]
+    return Folds(folds)

@@ -4,12 +4,14 @@
 import { indexAt, indexRange } from "./commit_lane.js";
 import { formatTime, h, listNames, setAttribute, setData, setText } from "./drawing.js";
 import { Layout, NAMES, TICKS, isFault, withDuration } from "./figure_layout.js";
+import { indexFolds } from "./folds.js";
 import { BOLD, FONT, SMALL, Scale, area, label, line, measureOn, paint, range, rectangle } from "./shapes.js";
 import { entryAt } from "./state.js";
 import { TimePanel, drawCursor, zoomButtons } from "./time_axis.js";
 
 /** @import {Steps} from "./commit_lane.js" */
 /** @import {Bar, Content} from "./figure_layout.js" */
+/** @import {Folds} from "./folds.js" */
 /** @import {Point, Shape} from "./shapes.js" */
 
 const RIGHT = 42; // pixels beside the lanes, for the last index and the buttons that zoom
@@ -41,6 +43,19 @@ export function contentOf({ history, latest, original, meta }, now) {
   });
 }
 
+/**
+ * When a bar begins or ends, an index falls, or the flow of commits changes. See groupkit/timeline/figure/story.py.
+ * @param {any} store
+ * @returns {number[]}
+ */
+export function changesOf(store) {
+  const { history } = store;
+  /** @type {any} */
+  const { leaders, faults, writes, marks, original } = contentOf(store, Infinity);
+  const edges = [leaders ?? [], faults, writes, marks, original].flat().flatMap(({ start, end }) => [start, end]);
+  return [...edges, ...history.falls.map((/** @type {{time: number}} */ fall) => fall.time), ...history.flow];
+}
+
 // All three lanes. Of a protocol that commits nothing, it shows only the bars.
 export class FigurePanel extends TimePanel {
   /**
@@ -70,10 +85,9 @@ export class FigurePanel extends TimePanel {
   /** @param {KeyboardEvent} event */
   key(event) {
     const { store, axis } = this;
-    const step = axis.span / 50;
-    const time = store.clock();
-    if (event.key === "ArrowLeft") store.lookAt(time - step);
-    else if (event.key === "ArrowRight") store.lookAt(time + step >= store.now() ? null : time + step);
+    const [earlier, later] = [-1, 1].map((way) => axis.folds.value(axis.folds.place(store.clock()) + (way * axis.span) / 50));
+    if (event.key === "ArrowLeft") store.lookAt(earlier);
+    else if (event.key === "ArrowRight") store.lookAt(later >= store.now() ? null : later);
     else if (event.key === "End") store.lookAt(null);
     else if (event.key === "Home") store.lookAt(store.oldest);
     else return;
@@ -84,16 +98,18 @@ export class FigurePanel extends TimePanel {
   draw(theme) {
     const { axis, store } = this;
     const widest = measureOn(this.canvas.getContext("2d"), theme)("0".repeat(String(store.history.group.at(-1)[1]).length), FONT);
-    axis.fit(this.box.clientWidth, Math.max(NAMES + 2, widest + 28), Math.max(RIGHT, widest * BOLD + 9));
-    const [content, time] = [this.content(), new Scale(axis.start, axis.end, axis.left, axis.right)];
+    axis.fit(this.box.clientWidth, Math.max(NAMES + 2, widest + 28), Math.max(RIGHT, widest * BOLD + 9), changesOf(store));
+    const [content, time] = [this.content(), new Scale(axis.start, axis.end, axis.left, axis.right, axis.folds)];
     const options = { keepFaults: store.isLive, mostForBars: content.commits ? undefined : 1 };
     if (!content.commits) this.box.style.height = `${Math.min(MOST_BARS, new Layout(content, time, Infinity, options).wanted) + TICKS}px`;
     const context = this.begin();
     const measure = measureOn(context, theme);
     const layout = new Layout(content, time, (this.height ?? 0) - TICKS, options);
+    paint(context, theme, layout.foldMarks(measure));
     if (content.commits) {
-      const [low, high] = this.moveRange(indexRange(content.commits, time.low, time.high));
-      const index = new Scale(low, high, layout.bottom, layout.top);
+      const folds = indexFolds(time.folds, (moment) => indexAt(store.history.group, moment));
+      const [low, high] = this.moveRange(indexRange(content.commits, time.low, time.high, folds), folds);
+      const index = new Scale(low, high, layout.bottom, layout.top, folds);
       paint(context, theme, [...layout.commits(index, measure), ...layout.indexAxis(index, measure)]);
     }
     paint(context, theme, [...layout.bars(measure), ...layout.timeAxis(measure), ...this.violations(layout)]);
@@ -105,11 +121,12 @@ export class FigurePanel extends TimePanel {
   /**
    * While the group runs, the range of the indexes changes smoothly.
    * @param {number[]} aim
+   * @param {Folds} folds
    */
-  moveRange(aim) {
+  moveRange(aim, folds) {
     const part = this.store.isLive && this.store.running && !this.reducedMotion ? 0.25 : 1;
     const [low, high] = (this.range ?? aim).map((now, end) => now + (aim[end] - now) * part);
-    const least = aim[1] - (aim[1] - aim[0]) * 0.06; // the line of the group is never cut off
+    const least = folds.value(folds.place(aim[1]) * 0.94 + folds.place(aim[0]) * 0.06); // the line of the group is never cut off
     return (this.range = [Math.min(low, least - 1), Math.max(high, least)]);
   }
 
@@ -161,6 +178,7 @@ export class FigurePanel extends TimePanel {
     const words = (items, text) => items.map(text).join(" ");
     setData(box, {
       span: Number(this.axis.span.toPrecision(3)),
+      folds: words(this.axis.folds.folds, ([start, end]) => `${start.toFixed(1)}:${end.toFixed(1)}`),
       committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
       original: store.original?.at(-1)[1],
       leaderships: words(leaderships.slice(-20), ({ peer, term }) => `${peer}:${term}`),

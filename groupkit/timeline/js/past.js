@@ -5,8 +5,10 @@ import { firstAfter, hasValue } from "./drawing.js";
 
 // What Python has found in the run (groupkit/timeline/periods.py), and what changed when.
 export class History {
-  constructor(found = new Map()) {
+  constructor(found = new Map(), flow = []) {
     this.start = 0; // complete from here on
+    this.first = 0; // the figure begins here: before `start` it has the findings, and the indexes in outline
+    this.flow = flow; // when the flow of commits changed
     this.found = found; // number -> {kind, peer, start, end, details}; `end` is Infinity while it lasts
     this.lists = new Map(); // kind -> those of this kind, until there are new ones
     this.steps = new Map(); // peer -> [[time, committed index]]
@@ -18,7 +20,7 @@ export class History {
 
   // `cluster` is the state before the first row, and `committed` has its indexes.
   begin(time, cluster, committed = { group: 0, peers: {} }) {
-    this.start = time;
+    this.start = this.first = time;
     this.group = [[time, committed.group]];
     for (const peer of cluster.peers.values()) if (hasValue(peer.committed)) this.steps.set(peer.name, [[time, committed.peers[peer.name] ?? 0]]);
   }
@@ -41,7 +43,7 @@ export class History {
   // `named` gives the details of a finding their names.
   listOf(kind, named = () => ({})) {
     if (!this.lists.has(kind)) {
-      const list = [...this.found].sort(([a], [b]) => a - b).map(([, one]) => one).filter((one) => one.kind === kind && one.end >= this.start);
+      const list = [...this.found].sort(([a], [b]) => a - b).map(([, one]) => one).filter((one) => one.kind === kind && one.end >= this.first);
       this.lists.set(kind, list.map(({ details, ...one }) => ({ ...one, ...named(one, ...details) })));
     }
     return this.lists.get(kind);
@@ -97,13 +99,31 @@ export class History {
     if (changed.length) this.changes.push({ peer: name, time, text: changed.map(([, text]) => text).join(", ") });
   }
 
-  // Removes what ended before `time`.
+  // Removes what ended before `time`. What the figure needs stays until the next outline replaces it.
   trim(time) {
     this.start = Math.max(this.start, time);
-    for (const [number, { end }] of this.found) if (end < time) this.found.delete(number);
-    this.lists.clear();
     for (const name of ["stalls", "violations", "changes"]) this[name] = this[name].filter((one) => one.time >= time);
-    for (const steps of [this.group, ...this.steps.values()]) steps.splice(0, firstAfter(steps, time) - 1);
+  }
+
+  // See groupkit/timeline/pictures/outline.py.
+  addOutline({ found, times, group, peers }) {
+    const stepsOf = (indexes) => times.map((time, place) => [time, indexes[place]]).filter(([, index], place) => index !== indexes[place - 1]);
+    this.addEarlier(times[0], stepsOf(group), new Map(Object.entries(peers).map(([name, indexes]) => [name, stepsOf(indexes)])));
+    for (const finding of found) this.addFinding(finding);
+    for (const [number, { end }] of this.found) if (end < this.first) this.found.delete(number);
+  }
+
+  // Replaces the indexes before `start` by these, which begin at the time `first`.
+  addEarlier(first, group, peers) {
+    const { start } = this;
+    const joined = (earlier, steps) => {
+      const place = Math.max(1, firstAfter(steps, start));
+      return [...earlier.filter(([time]) => time < start), [start, steps[place - 1][1]], ...steps.slice(place)];
+    };
+    this.first = Math.min(first, start);
+    this.group = joined(group, this.group);
+    for (const [name, steps] of this.steps) this.steps.set(name, joined(peers.get(name) ?? [], steps));
+    this.lists.clear();
   }
 }
 

@@ -4,6 +4,7 @@
 import { clamp, drawCircle, firstAfter, formatPace, formatTime, h, setAttribute, setData, setText } from "./drawing.js";
 import { FeedPanel } from "./feed.js";
 import { FigurePanel, LeadershipPanel } from "./figure.js";
+import { Folds, READABLE, UNFOLDED, WIDTH, fitted } from "./folds.js";
 import { LogsPanel } from "./logs.js";
 import { findInFlight } from "./messages.js";
 import { FRAME, Picture } from "./picture.js";
@@ -177,18 +178,20 @@ export class ReplayStore extends Store {
 class ReplayAxis extends TimeAxis {
   constructor(store) {
     super(store);
-    this.whole = Math.max(1e-3, store.time - store.history.start);
-    this.span = this.whole;
+    this.span = this.whole = Math.max(1e-3, store.time - store.history.start);
     this.chosen = true;
   }
 
-  chooseTimes() {
-    const { store } = this;
-    this.span = Math.min(this.span, this.whole);
-    const first = store.history.start;
-    this.start = clamp(store.playhead - this.span / 2, first, first + this.whole - this.span);
-    this.end = this.start + this.span;
-    this.now = store.time;
+  chooseTimes(changes) {
+    const { history: { start }, time: end, meta: { election }, playhead } = this.store;
+    const [width, zoomed] = [this.right - this.left, this.span < this.whole];
+    const crowded = changes && (election * width) / (end - start) < READABLE;
+    const folds = crowded ? fitted([...changes, ...(zoomed ? this.opened : [])], start, end, width, election) : UNFOLDED;
+    this.whole = Math.max(1e-3, folds.place(end) - start);
+    this.span = zoomed ? Math.min(this.span, this.whole) : this.whole;
+    this.folds = new Folds(folds.folds.map(([first, last, kept]) => [first, last, Math.min(kept, zoomed ? (WIDTH * this.span) / width : kept)]));
+    this.now = end;
+    this.show(this.folds.place(playhead) + this.span / 2, start);
   }
 }
 

@@ -133,6 +133,8 @@ export class Store {
     this.sequence = message.n;
     for (const row of message.rows) this.addRow(row);
     for (const finding of message.found ?? []) this.history.addFinding(finding);
+    if (message.outline) this.history.addOutline(message.outline);
+    this.history.flow = message.flow ?? this.history.flow;
     this.urgent ||= message.rows.some(([, kind]) => !ROUTINE.has(kind));
     this.addMessages(message, this.messages);
     this.older.messagesSince = message.mail ?? this.older.messagesSince;
@@ -184,14 +186,15 @@ export class Store {
 
   // Adds older rows, up to and at the time `until`. The newest state stays as it is.
   prepend({ until, found = [], ...beginning }, rows) {
-    const { latest } = this;
+    const { latest, history } = this;
     const all = [...rows, ...this.rows.filter((row) => row[0] > until)];
     this.rows = [];
     this.keyframes = [];
-    this.history = new History(this.history.found);
+    this.history = new History(history.found, history.flow);
     this.begin(beginning);
     for (const finding of found) this.history.addFinding(finding);
     for (const row of all) this.addRow(row);
+    this.history.addEarlier(history.first, history.group, history.steps);
     this.latest = latest;
     this.cached = null;
     this.version += 1;

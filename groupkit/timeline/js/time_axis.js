@@ -2,18 +2,24 @@
 // The time axis of the plots, and what all plots over time share.
 
 import { CanvasPanel, clamp, h, label, pointIn, prefersReducedMotion, shorten, strokeLines } from "./drawing.js";
+import { READABLE, UNFOLDED, liveFolds } from "./folds.js";
 
 const LEFT = 38;
 const RIGHT = 78;
+const SLOW_MOTION = 0.1; // below this pace a plot shows single messages, and not the whole story
 export const FAULT_ROW = 16; // pixels for the bar of a faulty peer and its text
 
-// The time that one plot shows. Each plot has its own, with its own ticks.
+// The time that one plot shows. Each plot has its own, with its own ticks. A plot that names its changes is folded
+// between them; then `span` and `scale` count places on the folded axis, see folds.js.
 export class TimeAxis {
   constructor(store) {
     this.store = store;
     this.span = 20; // virtual seconds shown
     this.chosen = false; // the user chose the span
     this.movedAt = performance.now();
+    this.folds = UNFOLDED;
+    this.dragged = false; // the axis stands still under the pointer
+    this.opened = []; // the time that was shown at the last zoom: a fold opens there
   }
 
   // Virtual seconds that pass in 20 seconds of wall time: in slow motion a single replication has a shape.
@@ -23,11 +29,10 @@ export class TimeAxis {
   }
 
   // The span follows the pace, within about a second.
-  followPace() {
+  followPace(wanted) {
     const now = performance.now();
     const part = prefersReducedMotion() ? 1 : 1 - Math.exp((this.movedAt - now) / 250);
     this.movedAt = now;
-    const wanted = this.usualSpan();
     if (Math.abs(Math.log(wanted / this.span)) < 0.01) this.span = wanted;
     else {
       this.span *= (wanted / this.span) ** part;
@@ -36,32 +41,43 @@ export class TimeAxis {
   }
 
   // Fits the axis into a plot of this width, with so many pixels left and right of it.
-  fit(width, left = LEFT, right = RIGHT) {
-    this.chooseTimes();
+  fit(width, left = LEFT, right = RIGHT, changes = null) {
     this.left = left;
     this.right = Math.max(left + 40, width - right);
+    this.chooseTimes(changes);
     this.scale = (this.right - this.left) / this.span;
   }
 
-  chooseTimes() {
+  chooseTimes(changes) {
     const { store } = this;
-    if (!this.chosen) this.followPace();
-    const now = store.now();
-    let end = Math.max(now, store.oldest + this.span);
-    if (store.viewTime !== null && store.viewTime < end - this.span) {
-      end = clamp(store.viewTime + this.span * 0.4, store.oldest + this.span, end);
-    }
-    this.end = end;
-    this.start = end - this.span;
-    this.now = now;
+    this.now = store.now();
+    if (store.viewTime === null) this.opened = [];
+    const view = { start: store.history.first, now: this.now, width: this.right - this.left, election: store.meta.election };
+    const longest = (view.election * view.width) / READABLE; // in which an election can be read
+    if (!this.chosen && changes && store.pace >= SLOW_MOTION) {
+      this.followPace(Math.min(longest, Math.max(this.usualSpan(), liveFolds(changes, { ...view, span: longest }).needed)));
+    } else if (!this.chosen) this.followPace(this.usualSpan());
+    this.folds = changes ? liveFolds([...changes, ...this.opened], { ...view, span: this.span }).folds : UNFOLDED;
+    const [last, shown] = [this.folds.place(this.now), this.folds.place(store.clock())];
+    this.show(shown < last - this.span ? shown + this.span * 0.4 : last, store.oldest);
+  }
+
+  // Shows the span that ends at the place `end`, as far as the run from the time `first` on allows.
+  show(end, first) {
+    const { folds, span } = this;
+    const shown = folds.place(this.store.clock());
+    if (this.dragged && this.end < this.now) end = clamp(folds.place(this.end), shown, shown + span);
+    end = Math.max(folds.place(first) + span, Math.min(end, folds.place(this.now)));
+    this.start = folds.value(end - span);
+    this.end = folds.value(end);
   }
 
   x(time) {
-    return this.left + (time - this.start) * this.scale;
+    return this.left + (this.folds.place(time) - this.folds.place(this.start)) * this.scale;
   }
 
   time(x) {
-    return this.start + (x - this.left) / this.scale;
+    return this.folds.value(this.folds.place(this.start) + (x - this.left) / this.scale);
   }
 
   // The visible part of a period in pixels, or null.
@@ -74,6 +90,7 @@ export class TimeAxis {
   zoom(factor) {
     this.span = clamp(this.span * factor, 0.01, 3600);
     this.chosen = true;
+    this.opened = this.store.viewTime === null ? [] : [this.store.viewTime];
     this.store.version += 1;
   }
 
@@ -106,7 +123,12 @@ export class TimePanel extends CanvasPanel {
     this.canvas.addEventListener("pointerdown", (event) => {
       if (event.button !== 0) return;
       this.canvas.setPointerCapture(event.pointerId);
+      axis.dragged = true;
       look(event);
+    });
+    this.canvas.addEventListener("lostpointercapture", () => {
+      axis.dragged = false;
+      requestDraw();
     });
     this.canvas.addEventListener("pointermove", (event) => event.buttons & 1 && look(event));
   }
