@@ -37,7 +37,7 @@ from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, MINORITY
 from groupkit.timeline.figure.commit_lane import GROUP_LINE
 from groupkit.timeline.figure.content import Content
-from groupkit.timeline.figure.folds import UNFOLDED, Folds, common, fitted, index_folds
+from groupkit.timeline.figure.folds import UNFOLDED, Folds, common_index_folds, fitted
 from groupkit.timeline.figure.layout import LOOKS, NAMES, Layout
 from groupkit.timeline.figure.shapes import (
     BOLD,
@@ -58,7 +58,7 @@ from groupkit.timeline.figure.view import View
 
 PIXELS = 96  # to an inch
 CAPTION = 20.0  # pixels above the lanes, if there is one
-LEGEND = {LEADS: "leader of a term", MINORITY: "leader without a majority", DOWN: "peer down", FAULT: "other fault"}
+LEGEND = {LEADS: "leads", MINORITY: "has no majority", DOWN: "peer down", FAULT: "other fault"}
 
 
 class Middle(Protocol):
@@ -228,7 +228,7 @@ class Lanes(Artist):
         """Sets the limits and the folds of the y axis, for all runs that share it."""
         ax = self.ax
         sharing = [lanes for other in ax.get_shared_y_axes().get_siblings(ax) for lanes in _lanes_in(other)]
-        folds = common([index_folds(one.time.folds, one.middle.line) for one in sharing if one.middle.line])
+        folds = common_index_folds((lanes.time.folds, lanes.middle.line) for lanes in sharing if lanes.middle.line)
         if folds.folds or ax.get_yscale() == FoldedScale.name:
             _set_folds(ax.set_yscale, folds)
         ax.set_ylim(self.middle.limits([lanes.middle for lanes in sharing], folds))

@@ -9,6 +9,7 @@ shrink as its seconds do; otherwise a steady client would seem to commit nothing
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
@@ -21,6 +22,7 @@ WIDTH: Final = 16.0  # of a fold
 READABLE: Final = 34.0  # an election that is so wide has room for its duration
 
 MARGINS: Final = (1 / 2, 1 / 4, 1 / 8)  # of an election; the first that leaves it readable is taken
+SHORTEST: Final = 1.5  # elections between two changes with a fold; so an ordinary election has none
 MOST_FOR_FOLDS: Final = 0.4  # of the width
 FEW: Final = 2  # a fold is at least as high as so many of its commits
 
@@ -69,16 +71,19 @@ def _mapped(number: float, edges: Sequence[float], images: Sequence[float]) -> f
     return images[after - 1] + (number - edges[after - 1]) * slope
 
 
-def quiet(changes: Iterable[float], start: float, end: float, margin: float) -> list[tuple[float, float]]:
-    """Returns the quiet stretches from ``start`` to ``end`` that are longer than their two margins."""
+def quiet(
+    changes: Iterable[float], start: float, end: float, election: float, margin: float
+) -> list[tuple[float, float]]:
+    """Returns the quiet stretches from ``start`` to ``end``. ``margin`` is a share of ``election``."""
     moments = sorted({start, end, *(time for time in changes if start < time < end)})
-    return [(first + margin, last - margin) for first, last in pairwise(moments) if last - first > 4 * margin]
+    stretches = [(first, last) for first, last in pairwise(moments) if last - first > SHORTEST * election]
+    return [(first + margin * election, last - margin * election) for first, last in stretches]
 
 
 def fitted(changes: Sequence[float], start: float, end: float, width: float, election: float) -> Folds:
     """Returns the folds with which the time from ``start`` to ``end`` is read best in ``width`` pixels."""
     for margin in MARGINS:
-        stretches = sorted(quiet(changes, start, end, margin * election), key=lambda ends: ends[0] - ends[1])
+        stretches = sorted(quiet(changes, start, end, election, margin), key=lambda ends: ends[0] - ends[1])
         each = max(WIDTH / 4, min(WIDTH, width * MOST_FOR_FOLDS / max(1, len(stretches))))
         seconds, pixels, chosen = end - start, width, []
         for first, last in stretches:  # the longest first, while a fold is narrower than its stretch
@@ -101,10 +106,11 @@ def index_folds(time: Folds, line: Steps) -> Folds:
     return Folds(folds)
 
 
-def common(several: Sequence[Folds]) -> Folds:
-    """Returns the folds of an axis that several runs share: what is folded in each of them."""
-    folds = several[0].folds if several else ()
-    for other in several[1:]:
-        both = [(max(a.start, b.start), min(a.end, b.end), max(a.kept, b.kept)) for a in folds for b in other.folds]
+def common_index_folds(runs: Iterable[tuple[Folds, Steps]]) -> Folds:
+    """Returns the folds of an index axis that several runs share: what each of them folds, or does not reach."""
+    folds = [Fold(0, math.inf, 0)]
+    for time, line in runs:
+        own = [*index_folds(time, line).folds, Fold(max(line.values) + 1, math.inf, 0)]
+        both = [(max(a.start, b.start), min(a.end, b.end), max(a.kept, b.kept)) for a in folds for b in own]
         folds = [Fold(start, end, kept) for start, end, kept in both if end - start > kept]
-    return Folds(folds)
+    return Folds([fold for fold in folds if fold.end < math.inf])

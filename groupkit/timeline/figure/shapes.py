@@ -139,7 +139,8 @@ def _round_values(low: float, high: float, rough: float, least: float) -> list[f
 def time_ticks(time: Scale, measure: Measure) -> list[float]:
     """Returns round times whose labels have room on the axis."""
     widest = max((measure(time_text(tick), FONT) for tick in time.ticks(48, 48)), default=0.0)
-    return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 11), widest + 8)
+    apart = widest + 12 if time.folds.folds else max(48, widest + 20, abs(time.last - time.first) / 11)
+    return time.ticks(apart, widest + 8)
 
 
 def index_ticks(index: Scale) -> list[float]:

@@ -23,7 +23,7 @@ def election_time(meta: dict[str, Any]) -> float:
 
 def changes_of(run: Recording, content: Content) -> list[float]:
     """Returns when a bar of ``content`` begins or ends, an index falls, or the flow of commits changes."""
-    edges = [time for bar in [*(content.leaders or ()), *content.faults] for time in (bar.start, bar.end)]
+    edges = [time for bar in content.bars() for time in (bar.start, bar.end)]
     falls = [fall.time for fall in content.commits.falls] if content.commits else []
     return [*edges, *falls, *story_of(run.recorder).flow.changes(run.end)]
 

@@ -9,6 +9,7 @@ import { firstAfter } from "./drawing.js";
 export const WIDTH = 16;
 export const READABLE = 34;
 const MARGINS = [1 / 2, 1 / 4, 1 / 8];
+const SHORTEST = 1.5;
 const MOST_FOR_FOLDS = 0.4;
 const FEW = 2;
 
@@ -49,17 +50,18 @@ function mapped(number, edges, images) {
   return images[after - 1] + (number - edges[after - 1]) * slope;
 }
 
-/** @type {(changes: number[], start: number, end: number, margin: number) => Stretch[]} */
-export function quiet(changes, start, end, margin) {
+/** @type {(changes: number[], start: number, end: number, election: number, margin: number) => Stretch[]} */
+export function quiet(changes, start, end, election, margin) {
   const moments = [start, ...changes.filter((time) => start < time && time < end).sort((a, b) => a - b), end];
-  return moments.slice(1).flatMap((last, before) => (last - moments[before] > 4 * margin ? [[moments[before] + margin, last - margin]] : []));
+  const stretches = moments.slice(1).map((last, before) => [moments[before], last]);
+  return stretches.filter(([first, last]) => last - first > SHORTEST * election).map(([first, last]) => [first + margin * election, last - margin * election]);
 }
 
 /** @type {(changes: number[], start: number, end: number, width: number, election: number) => Folds} */
 export function fitted(changes, start, end, width, election) {
   let folds = UNFOLDED;
   for (const margin of MARGINS) {
-    const stretches = quiet(changes, start, end, margin * election).sort((one, other) => one[0] - one[1] - (other[0] - other[1]));
+    const stretches = quiet(changes, start, end, election, margin).sort((one, other) => one[0] - one[1] - (other[0] - other[1]));
     const each = Math.max(WIDTH / 4, Math.min(WIDTH, (width * MOST_FOR_FOLDS) / Math.max(1, stretches.length)));
     let [seconds, pixels] = [end - start, width];
     const chosen = [];
@@ -94,7 +96,7 @@ export function indexFolds(time, indexAt) {
  */
 export function liveFolds(changes, { start, now, span, width, election }) {
   const kept = (WIDTH * span) / width;
-  const stretches = quiet(changes, start, now - 1.25 * election, election / 4).filter(([first, last]) => last - first > 2 * kept);
+  const stretches = quiet(changes, start, now - 1.25 * election, election, 1 / 4).filter(([first, last]) => last - first > 2 * kept);
   const needed = stretches.reduce((seconds, [first, last]) => seconds - (last - first - kept), now - start);
   let left = Math.max(0, span - needed);
   /** @type {Fold[]} */

@@ -104,7 +104,8 @@ export const range = (first, end) => Array.from({ length: Math.max(0, end - firs
 /** @type {(time: Scale, measure: Measure) => number[]} */
 export function timeTicks(time, measure) {
   const widest = Math.max(0, ...time.ticks(48, 48).map((tick) => measure(timeText(tick), FONT)));
-  return time.ticks(Math.max(48, widest + 20, Math.abs(time.last - time.first) / 11), widest + 8);
+  const apart = time.folds.folds.length ? widest + 12 : Math.max(48, widest + 20, Math.abs(time.last - time.first) / 11);
+  return time.ticks(apart, widest + 8);
 }
 
 /** @param {Scale} index */

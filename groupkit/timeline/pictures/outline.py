@@ -25,7 +25,7 @@ def outline(run: Recording) -> dict[str, Any]:
     start, end, election = start_of_newest(run, CHANGES), run.end, election_time(run.meta)
     periods = {n: period for n, period in periods_of(run.recorder).since(start).items() if period.kind != FAILED}
     edges = [time for period in periods.values() for time in (period.start, period.end) if time is not None]
-    stretches = quiet([*edges, *newest_flow(run)], start, max(start, end - UNFOLDED_END * election), election / 4)
+    stretches = quiet([*edges, *newest_flow(run)], start, max(start, end - UNFOLDED_END * election), election, 1 / 4)
     folds = Folds([Fold(first, last, election / 2) for first, last in stretches])
     step = (folds.place(end) - start) / SAMPLES
     times = [start, *(round(folds.value(start + step * number), 6) for number in range(1, SAMPLES + 1))]

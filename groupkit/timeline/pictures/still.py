@@ -11,10 +11,10 @@ from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.folds import READABLE, UNFOLDED, fitted, index_folds
+from groupkit.timeline.figure.folds import UNFOLDED, index_folds
 from groupkit.timeline.figure.layout import TICKS, Layout
 from groupkit.timeline.figure.shapes import FONT, Label, Line, Scale, Shape
-from groupkit.timeline.figure.story import changes_of, election_time
+from groupkit.timeline.figure.view import view_of
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.still_ring import HEIGHT, RING, ring_elements
 from groupkit.timeline.protocols import recorded
@@ -111,9 +111,9 @@ def _figure(timeline: Recording, left: int, since: float) -> Iterator[Shape]:
         _, high = index_range(content.commits, start, end)
         label_width = measure(f"{high:.0f}", FONT)
     first, last = left + max(56, label_width + 32), WIDTH - max(40, 1.2 * label_width + 12)
-    folds, election = UNFOLDED, election_time(timeline.meta)
-    if (content.leaders or content.commits) and election / (end - start) * (last - first) < READABLE:
-        folds = fitted(changes_of(timeline, content), start, end, last - first, election)
+    view = view_of(timeline, content, start, end)
+    has_story = bool(content.leaders or content.commits)  # messages alone are not folded
+    folds = view.folds(last - first) if has_story and view.is_crowded(last - first) else UNFOLDED
     layout = Layout(content, Scale(start, end, first, last, folds), HEIGHT - TOP - TICKS)
     yield from layout.fold_marks(measure)
     yield from layout.bars(measure)
