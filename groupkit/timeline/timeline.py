@@ -117,6 +117,7 @@ class Timeline(Recording):
         around: float | None = None,
         figsize: tuple[float, float] | None = None,
         ax: Axes | FigureBase | None = None,
+        fold: bool | None = None,
     ) -> Axes:
         """Draws the figure of the run with matplotlib: three lanes on one time axis.
 
@@ -138,6 +139,9 @@ class Timeline(Recording):
             Width and height of a new figure, in inches.
         ax : Axes, Figure or SubFigure, optional
             Where to draw, in place of a new figure.
+        fold : bool, optional
+            Whether stretches in which leader, faults and the flow of writes do not change shrink to narrow folds. By
+            default they do in a new figure that would otherwise hide an outage.
 
         Returns
         -------
@@ -146,7 +150,7 @@ class Timeline(Recording):
         """
         from groupkit.plot.over_time import figure_of
 
-        return figure_of(self, start=start, end=end, around=around, figsize=figsize, ax=ax)
+        return figure_of(self, start=start, end=end, around=around, figsize=figsize, ax=ax, fold=fold)
 
     def events(self) -> pd.DataFrame:
         """Returns a frame of everything that happened, in order.
