@@ -18,6 +18,7 @@ Behind these objects:
 
 - ``run.py``: ``Run``, the simulation that they share.
 - ``invariants.py``: checks invariants and conditions after every event.
+- ``earlier_clusters.py``: notices that a group in a notebook is left from an earlier cluster.
 - ``client_history.py``: makes the operations of ``history()``.
 - ``views.py``, ``html_tables.py``: the current state as plain data for widgets, and as HTML for notebooks.
 - ``actions.py``, ``as_python.py``: make a call that is given as data, and write it as Python.

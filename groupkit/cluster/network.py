@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Never, Self
 
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
-from groupkit.cluster import posted_calls, views
+from groupkit.cluster import earlier_clusters, posted_calls, views
 from groupkit.cluster.groups.group import Group
 from groupkit.cluster.links import Dropping, Link
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
@@ -43,6 +43,10 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
     from groupkit.timeline.violation import Violation
 
+FOR_ALL_PEERS: Final = {  # the end of the error for a call without a peer
+    "restart": ". cluster.restart(cluster.status().down) restarts all that are down",
+    "thaw": ". cluster.recover() ends all faults",
+}
 # Names that users try but that do not exist, each with the call that the AttributeError suggests.
 SUGGESTED_CALLS: Final = {
     **dict.fromkeys(("crash", "fail"), "cluster.kill(peer)"),
@@ -128,6 +132,7 @@ class Network(HelpfulHandle):
         if reopened is not None:
             reopened.append(self)
         close_former(self._run)
+        earlier_clusters.note_names()
         self._pump.bind_if_running()
 
     @property
@@ -174,7 +179,7 @@ class Network(HelpfulHandle):
 
     # -- faults
 
-    def kill(self, peer: Any, *more: Any) -> None:
+    def kill(self, peer: Any = ..., *more: Any) -> None:
         """Crash a peer, or several. It loses its memory and keeps its disk. ``restart`` starts it again.
 
         Parameters
@@ -186,7 +191,7 @@ class Network(HelpfulHandle):
         """
         self._do_each("kill", peer, *more)
 
-    def restart(self, peer: Any, wipe: Any = False, *more: Any) -> None:
+    def restart(self, peer: Any = ..., wipe: Any = False, *more: Any) -> None:
         """Start a killed peer again, or several. It continues from the state on its disk.
 
         Parameters
@@ -202,7 +207,7 @@ class Network(HelpfulHandle):
         second = [] if wipe is False else [wipe]
         self._do_each("restart", peer, *second, *more)
 
-    def freeze(self, peer: Any, *more: Any) -> None:
+    def freeze(self, peer: Any = ..., *more: Any) -> None:
         """Pause a peer, or several, until ``thaw``. It keeps its memory, and messages to it wait.
 
         Parameters
@@ -214,7 +219,7 @@ class Network(HelpfulHandle):
         """
         self._do_each("freeze", peer, *more)
 
-    def thaw(self, peer: Any, *more: Any) -> None:
+    def thaw(self, peer: Any = ..., *more: Any) -> None:
         """Let a frozen peer continue, or several.
 
         Parameters
@@ -229,6 +234,9 @@ class Network(HelpfulHandle):
     def _do_each(self, verb: str, *arguments: Any) -> None:
         """Cause the fault ``verb`` once for each peer among ``arguments``."""
         self._pump.check_caller(verb)
+        if arguments[0] is ...:
+            example = f"cluster.{verb}({next(iter(self._world.processes), 'a')!r})"
+            raise TypeError(f"{verb} takes a peer, as in {example}{FOR_ALL_PEERS.get(verb, '')}")
         for call in faults.for_each_peer(self._world, verb, arguments):
             self._run.do(verb, *call)
 
@@ -299,7 +307,7 @@ class Network(HelpfulHandle):
         """
         self._run.do("partition", *sides)
 
-    def isolate(self, peer: Any, *more: Never) -> None:
+    def isolate(self, peer: Any = ..., *more: Never) -> None:
         """Cut all links of one peer, until ``heal``."""
         self._do_each("isolate", peer, *more)
 
@@ -682,6 +690,8 @@ class Network(HelpfulHandle):
 
         if name == "group":
             return "cluster[peer].group"
+        if name == "committed":
+            return "cluster[peer].group.committed(), or cluster.timeline.committed() for all peers over time"
         for place, kind in (("cluster[peer].group", Group), ("cluster.clock", Clock), ("cluster.timeline", Timeline)):
             if hasattr(kind, name):
                 return f"{place}.{name}"

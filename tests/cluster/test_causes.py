@@ -15,7 +15,7 @@ async def test_a_lost_majority_is_named() -> None:
     down, removed = others(cluster, leader)
     cluster.kill(down)
     group = cluster[leader].group
-    text = rf"the majority of the voters {' '.join(sorted([leader, down]))} is lost \(1 of 2 voters is down"
+    text = f"; 1 of 2 voters is down: the majority of the voters {' '.join(sorted([leader, down]))} is lost until"
     with pytest.raises(CommandError, match=text):
         await group.remove_voter(removed)
     with pytest.raises(Offline, match=text):

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.earlier_clusters import report_if_stale, why_stale
 from groupkit.cluster.errors import GroupTerminated
 from groupkit.cluster.waits import futures, obstacles
 from groupkit.cluster.waits.changes import PeerChanges, changes_of
@@ -36,6 +37,7 @@ class Member:
 
     def check_call(self, what: str) -> None:
         """Raises an error if the peer has left its group, or if the call ``what`` is not allowed here."""
+        report_if_stale(self.run, self.host.id, what)
         if self.host.left:
             raise GroupTerminated(f"{what}: {self.ended}")
         self.run.pump.check_caller(what)
@@ -90,6 +92,8 @@ class Member:
 
     def obstacle(self, outcome: str = NO_COMMIT) -> str:
         """Returns the reason why a wait at this peer cannot end, or "" if it can. See ``obstacles.for_group``."""
+        if stale := why_stale(self.run, self.host.id):
+            return stale
         return "" if self.run.changes_later() else obstacles.for_peer(self.host, self.group_hosts(), outcome)
 
     def withdraw(self, number: int, outcome: str = "", why: Reason = ()) -> None:

@@ -185,9 +185,11 @@ def lost_majority(host: RaftHost) -> str:
     """Returns the end of the error of a request at a running peer, if its group has no majority; otherwise ""."""
     processes = host.world.processes.values()
     hosts: list[Any] = [process.hosts[host.group] for process in processes if host.group in process.hosts]
-    why = no_majority(hosts, NO_COMMIT) if host.awake else ""
     voters = " and ".join([" ".join(names) for names in (host.node.before, host.node.voters) if names])
-    return f"; the majority of the voters {voters} is lost ({why})" if why and voters else ""
+    if not (voters and host.awake and no_majority(hosts, NO_COMMIT)):
+        return ""
+    outcome = f"the majority of the voters {voters} is lost"
+    return f"; {_missing_voters(host, hosts, outcome) or _links_cut(hosts, outcome)}"
 
 
 def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, Never, TypeVar
 
 from groupkit.arguments import whole
 from groupkit.cluster import status
@@ -23,7 +23,7 @@ from groupkit.plain import Names, PeerId
 from groupkit.raft.protocol import FOLLOWER, LEADER
 from groupkit.raft.types import Cursor, Index, IndexRange
 from groupkit.runtime.futures import Wait
-from groupkit.runtime.handles import Conditions
+from groupkit.runtime.handles import Conditions, HelpfulHandle
 from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Stream
 from groupkit.runtime.watchers import Latest, Source
 
@@ -135,12 +135,14 @@ class When(Conditions):
         self._member.changes().voter_sets.add(wait, lambda voters: voters if voters != before else NOT_YET)
         return wait
 
-    def committed(self) -> CursorWatcher[Index]:
+    def committed(self, *index: Never) -> CursorWatcher[Index]:
         """Returns the conditions of this peer's committed index: ``await group.when().committed().reaches(5)``."""
+        _refuse_index("committed", index)
         return CursorWatcher(self._group, "committed")
 
-    def log(self) -> CursorWatcher[Cursor]:
+    def log(self, *index: Never) -> CursorWatcher[Cursor]:
         """Returns the conditions of this peer's last log entry, committed or not: ``log().advanced()``."""
+        _refuse_index("log", index)
         return CursorWatcher(self._group, "log")
 
     def __repr__(self) -> str:
@@ -165,6 +167,11 @@ class When(Conditions):
         else:
             self._member.changes().online_changes.add(wait, lambda online: None if online is wanted else NOT_YET)
         return wait
+
+
+def _refuse_index(name: str, given: tuple[object, ...]) -> None:
+    if given:
+        raise TypeError(f"{name}() takes no index: write group.when().{name}().reaches({given[0]!r})")
 
 
 def _peer_source(member: Member, name: str, read: Callable[[], Any]) -> Source[Any]:
@@ -268,7 +275,7 @@ class CursorWatcher(Conditions, Generic[ValueT]):
 # -- the whole cluster
 
 
-class ClusterWhen(Conditions):
+class ClusterWhen(Conditions, HelpfulHandle):
     """The conditions of the whole cluster that you can await. ``cluster.when()`` returns it.
 
     Each method returns a future, which starts to watch at the call. Methods with "changed" in their name wait for the
@@ -358,6 +365,9 @@ class ClusterWhen(Conditions):
 
     def __repr__(self) -> str:
         return "<when() of the cluster>"
+
+    def _where(self, name: str) -> str:
+        return f"cluster[peer].group.when().{name}" if hasattr(When, name) else ""
 
     def _future(
         self, what: str, timeout: float | None, outcome: str = NO_LEADER, change: ChangeKind | None = None

@@ -1,0 +1,78 @@
+"""Notices in a notebook that a ``Group`` is left from an earlier cluster.
+
+After ``cluster = Cluster(...)`` has run again, ``group`` still belongs to the cluster that had this name before. So
+each new cluster notes the names of those that exist. A cluster is *replaced* if its name now holds another one. The
+user keeps both on purpose if a variable, a list or a dict still holds the earlier cluster, or a group of the new one.
+"""
+
+from __future__ import annotations
+
+import logging
+import weakref
+from dataclasses import dataclass
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.runtime.notebook.cells import calling_cell
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+
+if TYPE_CHECKING:
+    from groupkit.cluster.run import Run
+
+MOST_PARTS: Final = 1000  # of a container, that are looked at
+_log = logging.getLogger("groupkit")
+
+
+@dataclass(slots=True)
+class _Variable:
+    name: str
+    said: bool = False  # whether a call has nothing more to report
+
+
+_variables: weakref.WeakKeyDictionary[Run, _Variable] = weakref.WeakKeyDictionary()  # that held each cluster
+
+
+def note_names() -> None:
+    """Notes which variables hold clusters now. Call it before a cell assigns a new one."""
+    if calling_cell() is not None:
+        for name, value in _namespace().items():
+            if (run := _run_of(value)) is not None:
+                _variables[run] = _Variable(name)
+
+
+def why_stale(run: Run, peer: str) -> str:
+    """Returns a sentence if the group of ``peer`` belongs to a cluster that was replaced, and otherwise ""."""
+    variable = _variables.get(run) if _variables else None
+    current = variable and _run_of(getattr(jupyter_shell(), "user_ns", {}).get(variable.name))
+    if variable is None or current in (run, None):
+        return ""
+    from groupkit.cluster.groups.group import Group, member_of  # here, since it imports this module
+
+    for value in _namespace().values():
+        parts = value if type(value) in (list, tuple, set, dict) else [value]
+        for part in islice(parts.values() if type(parts) is dict else parts, MOST_PARTS):
+            if _run_of(part) is run or (type(part) is Group and member_of(part).run is current):
+                variable.said = True  # no reason to look again at each call
+                return ""
+    name = variable.name
+    return f"this group belongs to an earlier cluster, not to the present `{name}`: use {name}[{peer!r}].group"
+
+
+def report_if_stale(run: Run, peer: str, call: str) -> None:
+    """Logs once that a cell makes ``call`` on a cluster that was replaced."""
+    variable = _variables.get(run) if _variables else None
+    if variable is not None and not variable.said and calling_cell() is not None and (why := why_stale(run, peer)):
+        variable.said = True
+        _log.warning("%s: %s", call, why)
+
+
+def _namespace() -> dict[str, Any]:
+    """Returns the user's variables, without IPython's own, such as ``_`` and ``Out``."""
+    variables: dict[str, Any] = getattr(jupyter_shell(), "user_ns", {})
+    return {name: value for name, value in list(variables.items()) if name[0] != "_" and name not in ("In", "Out")}
+
+
+def _run_of(value: Any) -> Run | None:
+    from groupkit.cluster.network import Network, run_of  # here, since it imports this module
+
+    return run_of(value) if issubclass(type(value), Network) else None
