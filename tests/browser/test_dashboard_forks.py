@@ -3,6 +3,7 @@
 import pytest
 
 from tests.browser.dashboards import BUSY, let_go, value, wait_attribute
+from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
 
@@ -31,6 +32,12 @@ def drag_back(nb):
     mouse.move(box["x"] + box["width"] * 0.28, box["y"] + box["height"] / 2, steps=4)
     mouse.up()
     nb.page.wait_for_function("() => Number(document.querySelector('.gk')?.dataset.now) < 5.9")
+
+
+def wait_saved(nb, text):
+    """Wait until the picture that a save would write has this text."""
+    outputs = f"JSON.stringify({PANEL}.content.widgets[0].model.outputs.toJSON())"
+    nb.page.wait_for_function(f"text => {outputs}.includes(text)", arg=text)
 
 
 def focused(nb):
@@ -90,8 +97,12 @@ def test_drag_try_another_future_and_come_back(notebook):
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")
     assert value(nb, "[data-peer=a]", "data-role") != "down"
     assert value(nb, ".gk-timeline", "data-original") == ""
+    wait_saved(nb, "d: down")
     nb.click("Back to the fork")
-    wait_attribute(nb, "[data-peer=a]", "data-role", "down")
+    wait_saved(nb, "a: down")
+    nb.locator(".gk-timeline").press("Home")
+    wait_saved(nb, "5 peers at 0.00 s")
+    nb.click("Back to now")
     nb.click("Back to the original")
     nb.locator("[data-do=close-fork]").press("Enter")
     nb.locator(".gk-origin").wait_for(state="hidden")

@@ -18,6 +18,7 @@ import { Place, SidePanel } from "./side_panel.js";
 import { Tour } from "./tour.js";
 
 const GONE = 30000; // milliseconds without a message: the kernel may be gone
+const SETTLED = 400; // milliseconds that a time of the past is shown before the saved picture follows
 
 const PANELS = {
   controls: ControlsPanel,
@@ -175,7 +176,7 @@ class View extends Picture {
     this.clicked?.scrollIntoView({ block: "nearest" }); // only now it has its size
     if (this.clicked === this.legend.element) this.legend.list.firstChild?.scrollIntoView({ block: "nearest" }); // it may be too tall
     this.clicked = null;
-    if (focused && !isUsable(focused)) this.focusInPlaceOf(focused);
+    if (focused?.isConnected && !isUsable(focused)) this.focusInPlaceOf(focused);
   }
 
   // The focus of a button that has gone moves to the first button of its group, or else to the first one of all.
@@ -213,6 +214,7 @@ class View extends Picture {
     store.urgent = false;
     if (state === "ended" && this.state !== state) this.place?.ended();
     this.state = state;
+    this.reportTime();
     this.draw(time);
     const { off } = store.meta;
     if (this.rules.hidden !== !off?.length) this.rules.hidden = !off?.length;
@@ -220,6 +222,15 @@ class View extends Picture {
     setData(this.root, { state });
     setText(this.error, store.error?.text ?? "");
     if (store.error && performance.now() - store.error.time > 12000) store.error = null;
+  }
+
+  // The kernel draws the picture for a saved notebook. It needs the time that is shown, once the reader has stopped there.
+  reportTime() {
+    const { store } = this;
+    if (store.viewTime === (this.reportedTime ?? null)) return;
+    this.reportedTime = store.viewTime;
+    clearTimeout(this.reporting);
+    this.reporting = setTimeout(() => store.send({ do: "look", time: store.viewTime }), SETTLED);
   }
 
   close() {

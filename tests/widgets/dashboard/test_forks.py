@@ -124,7 +124,28 @@ def test_a_fork_waits_for_the_first_click_and_pauses_where_the_recording_ends():
         await other.clock.sleep(1)
         await click(wire, "original")
         assert other.clock.paused and "  c: down" in wire.picture._still()[0]
+        for time, down in [(4.9, False), (5.0, True), (1.0, False), (None, True)]:  # also in the past
+            wire.ask(do="look", time=time)
+            await click(wire, "recipe")
+            assert ("  c: down" in wire.picture._still()[0]) == down
         await cluster.close()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("clicked", [False, True])
+def test_a_fork_says_that_calls_which_followed_answers_keep_their_times(clicked):
+    async def main():
+        async with Cluster(3, machine=Counter, seed=2, pace=100.0) as cluster:
+            wire = Wire(Dashboard(cluster))
+            await cluster.clock.advance(3)
+            cluster.at(0.1, "freeze", "b")
+            for _ in range(3):
+                await cluster.clock.sleep(0.3)
+                await (click(wire, "write", peer="a") if clicked else cluster["a"].group.execute(Counter.Increment(1)))
+                wire.ask(do="open")  # a frame asks whether a write is pending
+            await click(wire, "fork", time=3.0)
+            assert ("keep their old times" in last_full(wire)["origin"]) != clicked
 
     asyncio.run(main())
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 import sys
 from itertools import count
@@ -58,7 +59,7 @@ class Actions:
 
     def writing(self) -> bool:
         """Whether a write that was clicked has no outcome yet."""
-        return not all(write.done() for write in self._submitted)
+        return not all(map(asyncio.Future.done, self._submitted))  # ``write.done()`` would count as a reaction to it
 
     def caption(self, network: Network) -> str:
         """Returns why the clock stands still or when it will, as a sentence; "" if there is nothing to say."""

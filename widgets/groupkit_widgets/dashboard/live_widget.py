@@ -26,9 +26,10 @@ from typing import TYPE_CHECKING, Any
 
 import traitlets
 
-from groupkit import Network
+from groupkit import Network, Timeline
 from groupkit.cluster.network import run_of
 from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit.timeline.recording import OLD_TIMES
 from groupkit.timeline.sentences import counted
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
@@ -48,10 +49,11 @@ BREAK_FACTOR = 12  # a frame that took 1 ms to make is followed by a break of 12
 LONGEST_BREAK = 0.75  # seconds: one slow frame, such as the first after a night, must not freeze the picture
 PIECE_INTERVAL = 0.01  # seconds between two pieces of the past
 MOST_UNREAD = 240  # frames that a page may leave unconfirmed before it counts as closed
+SHORT_CAVEAT = "Recorded calls keep their old times, so counts can be wrong: write with cluster.client()."
 cpu_time = getattr(time, "thread_time", time.perf_counter)  # a browser has no clock for threads
 
 # The names in the field "do" of a request. Any other name is an action.
-NOTICES = ("open", "show", "hide", "close", "ack", "save")  # "open" is handled by ``_open_page``, and so on
+NOTICES = ("open", "show", "hide", "close", "ack", "look", "save")  # ``_open_page`` handles "open", and so on
 QUERIES = ("message", "mail", "ballots", "past", "recipe", "script")
 
 
@@ -83,6 +85,7 @@ class LiveWidget(SavedClusterWidget):
     _writer: FrameWriter | None = None  # None after the cluster has ended or the widget was closed
     _fork: ShownFork | None = None  # the fork that the pages show in place of the cluster
     _kept_fork: ShownFork | None = None  # the same, also after *Back to the original*
+    _past: Timeline | None = None  # the shown run up to the earlier time that a page shows
 
     def __init__(self, cluster: Network) -> None:
         if not isinstance(cluster, Network):
@@ -142,7 +145,7 @@ class LiveWidget(SavedClusterWidget):
     def _show_fork(self, fork: ShownFork | None) -> None:
         """Shows ``fork`` from now on, or the original cluster if ``fork`` is None."""
         self._leave_shown()
-        self._fork = fork
+        self._fork, self._past = fork, None
         if (network := self._shown_network) is not None and self._writer is not None:
             self._writer = self._writer_for(network)
             self._send_full()
@@ -237,6 +240,8 @@ class LiveWidget(SavedClusterWidget):
 
     def _open_page(self, request: dict[str, Any]) -> None:
         """A page is new, or has missed a frame."""
+        if _page_id(request) not in self._pages:
+            self._past = None  # a new page shows the present
         self._page(request)
         self._send_full()
 
@@ -260,7 +265,15 @@ class LiveWidget(SavedClusterWidget):
         if not self._pages:
             self._leave_shown()
             self._close_fork()
-            self._network = None
+            self._network = self._past = None
+
+    def _look_page(self, request: dict[str, Any]) -> None:
+        """A page shows the earlier virtual ``time``, or with None the present. The saved picture follows it."""
+        network, time = self._shown_network, request.get("time")
+        if network is not None:
+            self._past = None if time is None else network.timeline.until(float(time) + past.ROUNDING)
+            self._clicked(on_group=True)
+            self._update_still()
 
     def _save_page(self, request: dict[str, Any]) -> None:
         """A page offers to write the still picture into the notebook."""
@@ -298,6 +311,7 @@ class LiveWidget(SavedClusterWidget):
         """Numbers a frame and sends it. A full frame also gets the facts that only the widget has."""
         self._sequence += 1
         frame["n"] = self._sequence
+        frame["origin"] = frame["origin"].replace(OLD_TIMES, SHORT_CAVEAT)
         if "meta" in frame:
             frame["meta"]["cluster"] = self._heading
             frame["script"] = list(self._actions.lines)
@@ -389,7 +403,9 @@ class LiveWidget(SavedClusterWidget):
 
     def _still(self) -> tuple[str, str] | None:
         network = self._shown_network
-        return None if network is None else (still.text(network), still.picture(network, self.parts))
+        if network is None:
+            return None
+        return still.text(network, self._past), still.picture(network, self.parts, self._past)
 
 
 def _post_to_loop(widget: LiveWidget, content: dict[str, Any], buffers: Any) -> None:

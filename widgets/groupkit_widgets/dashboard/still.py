@@ -13,7 +13,7 @@ from groupkit.timeline.sentences import counted
 from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
-    from groupkit import Network
+    from groupkit import Network, Timeline
     from groupkit.timeline.analysis.state import PeerState
 
 SECONDS_SHOWN = 60.0  # the plot shows at least the newest virtual seconds
@@ -21,17 +21,20 @@ CHANGES_SHOWN = 24  # and so many changes
 MOST_PEERS = 26  # in the text
 
 
-def picture(network: Network, parts: tuple[str, ...]) -> str:
-    """Returns an SVG with the ring if ``parts`` has the topology, and with the plot if it has another part."""
+def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = None) -> str:
+    """Returns an SVG with the ring if ``parts`` has the topology, and with the plot if it has another part.
+
+    With ``past``, a beginning of the run, it shows the end of that in place of the present.
+    """
     ring = "topology" in parts
-    timeline = network.timeline
+    timeline = past or network.timeline
     since = min(timeline.end - SECONDS_SHOWN, start_of_newest(timeline, CHANGES_SHOWN))
     return still.still(timeline, ring=ring, plot=not ring or len(parts) > 1, since=since)
 
 
-def text(network: Network) -> str:
-    """Returns the state of the cluster in a few lines. What the protocol does not have is left out."""
-    timeline, ended = network.timeline, network.view(wires=False)["ended"]
+def text(network: Network, past: Timeline | None = None) -> str:
+    """Returns the same as ``picture`` in a few lines. What the protocol does not have is left out."""
+    timeline, ended = past or network.timeline, "" if past else network.view(wires=False)["ended"]
     certain = recorded(timeline.recorder).certain  # what the protocol has, even before the first row about it
     peers = present_of(timeline.recorder).peers()
     headline = f"{counted(len(peers), 'peer')} at {timeline.end:.2f} s"
