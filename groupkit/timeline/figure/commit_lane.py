@@ -3,7 +3,8 @@
 
 Each line is read once for each column of pixels, so many commits cost no more than a few. A peer is drawn where it
 can be seen to be behind: for some columns, and by some pixels. So slow motion shows what a long run hides. A label has
-a few places beside what it names, and takes the first in which it touches no line and no other label.
+a few places beside what it names, and takes the first in which it touches no line and no other label. The label
+of a lag never reaches beyond the time in which all its peers are behind.
 """
 
 from __future__ import annotations
@@ -91,8 +92,16 @@ class CommitLane:
         self.times = [self.start, *between, self.end]
         self.xs = [time.pixel(moment) for moment in self.times]
         self.group = commits.group.at_each(self.times)
+        original = commits.original  # its line ends with its last point
+        self.original = (
+            [original.at(moment) for moment in self.times if moment <= original.times[-1]] if original else []
+        )
         self.lines: list[Box] = []  # what labels keep clear of
         self.labels: list[Box] = []
+
+    def keep_clear(self, xs: Iterable[float]) -> None:
+        """Reserves the room of upright lines through the lane."""
+        self.lines += [Box(x - 1, self.index.last, x + 1, self.index.first) for x in xs]
 
     def shapes(self, pale: float | None) -> list[Shape]:
         """Returns all shapes of the lane, from the back to the front. A line that leaves the lane is dashed.
@@ -102,7 +111,7 @@ class CommitLane:
         lags = [lag for peer, line in self.commits.peers.items() for lag in self._lags(peer, line)]
         falls = [fall for fall in self.commits.falls if self.start <= fall.time <= self.end]
         restarts = self._restarts()
-        lines = [*self._original()]
+        lines = [self._line(self._stairs(0, self.original), "quiet", 1.4, dashed=True)] if self.original else []
         lines += [self._line(self._lag_points(lag), "quiet", 1.1, min(lag.indexes) < self.index.low) for lag in lags]
         lines.append(self._line(self._stairs(0, self.group), "ink", GROUP_LINE))
         marks = [shape for fall in falls for shape in self._fall(fall)]
@@ -135,10 +144,6 @@ class CommitLane:
             self.lines.append(Box(x - 1.5, min(y, next_y) - 1.5, next_x + 1.5, max(y, next_y) + 1.5))
         return Line(points, colour, width, dashed)
 
-    def _original(self) -> Iterator[Line]:
-        if self.commits.original is not None:
-            yield self._line(self._stairs(0, self.commits.original.at_each(self.times)), "faint", 1.4, dashed=True)
-
     def _grid(self) -> Iterator[Line]:
         """Yields a line at each round index, with gaps for the labels."""
         for tick in index_ticks(self.index):
@@ -156,6 +161,10 @@ class CommitLane:
         for first, last in _stretches(index == 0 for index in indexes):
             if first and last - first < LEAST_LAG:  # it has restarted, and learns the index at once
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
+        for name, start, end in self.commits.absences:
+            if name == peer:
+                first, last = bisect_left(self.times, start), bisect_left(self.times, end)
+                indexes[first:last] = self.group[first:last]
         for first, last in _stretches(peer_index < group_index for peer_index, group_index in zip(indexes, self.group)):
             lag = Lag(peer, first, indexes[first:last])
             if self._is_lag(lag, LEAST_LAG):
@@ -169,8 +178,15 @@ class CommitLane:
     def _lag_points(self, lag: Lag) -> list[Point]:
         """Returns the corners of the line of a lag, from the line of the group and back to it."""
         last = lag.first + len(lag.indexes)
-        before = self.group[max(0, lag.first - 1) : lag.first]
-        return self._stairs(lag.first - len(before), [*before, *lag.indexes, *self.group[last : last + 1]])
+        before, after = self._group_at(lag.first - 1, lag.peer), self._group_at(last, lag.peer)
+        return self._stairs(lag.first - len(before), [*before, *lag.indexes, *after])
+
+    def _group_at(self, column: int, peer: str) -> list[int]:
+        """Returns the index of the group in a column; nothing outside the lane, or if the peer is absent then."""
+        if not 0 <= column < len(self.times):
+            return []
+        absent = any(name == peer and start <= self.times[column] < end for name, start, end in self.commits.absences)
+        return [] if absent else [self.group[column]]
 
     def _shade(self, lags: Sequence[Lag]) -> Iterator[Area]:
         """Yields the area between the group and the peer that is furthest behind."""
@@ -187,20 +203,32 @@ class CommitLane:
         unnamed.sort(key=lambda level_and_lag: _length(level_and_lag[0]), reverse=True)
         while unnamed:
             (first, last), lag = unnamed[0]
-            middle, early = (first + last) // 2, first + (last - first) // 5
-            index = lag.indexes[middle - lag.first]
-            together = [
-                other for other in lags if any(self._passes(other, column, index) for column in (early, middle))
-            ]
+            index = lag.indexes[first - lag.first]
+            (first, last), together = self._longest_company(lags, first, last, index)
             unnamed = [(level, other) for level, other in unnamed if other not in together]
-            x, right, y = self.xs[middle], self.xs[last - 1], self.index.clipped(index)
+            x, right, y = self.xs[(first + last) // 2], self.xs[last - 1], self.index.clipped(index)
             below, above = y + HALF + 3, y - HALF - 3
             places = [(x, below, "center"), (right, below, "right"), (self.xs[first], below, "left")]
-            places += [(right - 6, above, "right"), (x, above, "center"), (right + 7, y, "left")]
+            places += [(right - 6, above, "right"), (x, above, "center")]
             names = _names({other.peer for other in together})
             outside = index < self.index.low  # its line lies on the edge of the lane
             endings = (f" far behind, at {index}", f" at {index}") if outside else (" behind", "")
-            yield from self._place([subject + ending for ending in endings for subject in names], places, "quiet")
+            if not outside:
+                first = max(other.first for other in together)
+                last = min(other.first + len(other.indexes) for other in together)
+            texts = [subject + ending for ending in endings for subject in names]
+            yield from self._place(texts, places, "quiet", (self.xs[first], self.xs[last - 1]))
+
+    def _longest_company(
+        self, lags: Sequence[Lag], first: int, last: int, index: int
+    ) -> tuple[tuple[int, int], list[Lag]]:
+        """Returns the longest piece of these columns in which the same lags pass ``index``, and those lags."""
+        near = [lag for lag in lags if lag.first < last and first < lag.first + len(lag.indexes)]
+        pieces = []
+        for together, piece in groupby(range(first, last), lambda c: [x for x in near if self._passes(x, c, index)]):
+            columns = list(piece)
+            pieces.append(((columns[0], columns[-1] + 1), together))
+        return max(pieces, key=lambda piece: _length(piece[0]))
 
     def _longest_level(self, lag: Lag) -> tuple[int, int]:
         """Returns the first column of the longest level piece apart from the group's line, and the column after it."""
@@ -247,8 +275,9 @@ class CommitLane:
         x, y = point
         texts = [f"{subject} restart{'s' * (len(peers) == 1)}" for subject in _names(peers)]
         places = [(x + 8, y, "left"), (x, y + HALF + 5, "center"), (x - 4, y + HALF + 5, "right")]
-        if y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)]) < 1:  # the line of the group is not between
-            places += [(x, y - HALF - 5, "center"), (x + 4, y - HALF - 5, "right")]
+        below_group = y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)])
+        if not 1 <= below_group <= 3 * HALF:  # the line of the group is not between
+            places += [(x, y - HALF - 5, "center"), (x + 4, y - HALF - 5, "right"), (x + 8, y - HALF - 5, "left")]
         yield from self._place(texts, places, "quiet")
 
     def _fall(self, fall: Fall) -> Iterator[Shape]:
@@ -284,9 +313,14 @@ class CommitLane:
         box = Box(x - 2, y - HALF, x + self.measure(text, FONT) * BOLD + 2, y + HALF)
         self.labels.append(box._replace(left=min(box.left, self.time.last), right=min(box.right, self.time.last)))
         yield Label(text, x, y, "ink", "left", bold=True)
-        if self.commits.original is not None:
-            x, y = self.xs[-1], self.index.clipped(self.commits.original.at(self.end))
-            places = [(x + 7, y, "left"), (x - 2, y - HALF - 3, "right"), (x - 2, y + HALF + 3, "right")]
+        gaps = [abs(index - own) for index, own in zip(self.original, self.group)]
+        if any(gaps):  # it stands where the two lines are far apart
+            widest, places = max(gaps), []
+            far = [column for column, gap in enumerate(gaps) if 2 * gap >= widest]
+            for column in (far[-1], far[len(far) // 2]):
+                x, y = self.xs[column], self.index.clipped(self.original[column])
+                away = HALF + 3 if self.original[column] < self.group[column] else -HALF - 3
+                places += [(x + 7, y, "left"), (x, y + away, "left"), (x, y + away, "right")]
             yield from self._place(["original"], places, "quiet")
 
     def _upright(self, text: str, x: float) -> Iterator[Label]:
@@ -297,13 +331,21 @@ class CommitLane:
                 yield Label(text, x, top + length / 2, "quiet", "upright", SMALL)
                 return
 
-    def _place(self, texts: Sequence[str], places: Sequence[tuple[float, float, str]], colour: str) -> Iterator[Label]:
+    def _place(
+        self,
+        texts: Sequence[str],
+        places: Sequence[tuple[float, float, str]],
+        colour: str,
+        within: tuple[float, float] = (-math.inf, math.inf),
+    ) -> Iterator[Label]:
         """Yields the first of ``texts`` that has room at one of ``places``, which are (x, y, alignment)."""
+        first, last = within
         for text in texts:
             width = self.measure(text, FONT)
             for x, y, align in places:
                 left = x - width * {"left": 0.0, "center": 0.5, "right": 1.0}[align]
-                if self._reserve(Box(left - 2, y - HALF, left + width + 2, y + HALF)):
+                inside = first - 0.01 <= left and left + width <= last + 0.01
+                if inside and self._reserve(Box(left - 2, y - HALF, left + width + 2, y + HALF)):
                     yield Label(text, x, y, colour, align)
                     return
 

@@ -26,6 +26,7 @@ from groupkit.timeline.figure.shapes import (
     time_text,
     time_ticks,
 )
+from groupkit.timeline.figure.strips import STRIP, mark_lines, strip_shapes, strips_of
 
 # Pixels
 ONLY_LEADER_ROW: Final = 30.0  # the height of the leaders' lane if it has one row
@@ -55,7 +56,7 @@ LOOKS: Final = {
     MINORITY: Look(None, 0.3, "ink"),
     GAP: Look("paper", 0.0, "quiet"),
     DOWN: Look("red", 1.0, "paper"),
-    FAULT: Look("fault", 1.0, "on_fault"),
+    FAULT: Look("grid", 1.0, "ink"),
 }
 
 
@@ -74,9 +75,11 @@ class Layout:
         above = max(ONLY_LEADER_ROW, ROW * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
         kinds = _subjects(sorted(content.faults, key=lambda bar: (bar.look != DOWN, bar.subject)), time)
         self.fault_rows = _rows(kinds, time)
-        below = ROW * len(self.fault_rows) + SPACE if kinds else 0.0
+        self._upper, self._lower = strips_of(content, time)
+        strips = STRIP * (len(self._upper) + len(self._lower))
+        below = ROW * len(self.fault_rows) + strips + SPACE if kinds or strips else 0.0
         # Among many faults few labels fit. Then each kind has a row, with its name in front.
-        named = NAMED_ROW * len(kinds) + SPACE
+        named = NAMED_ROW * len(kinds) + strips + SPACE
         self._named = len(self.fault_rows) > 2 and (above + named) * 0.75 <= height * MOST_FOR_BARS
         if self._named:
             self.fault_rows, below = kinds, named
@@ -85,7 +88,7 @@ class Layout:
         self.wanted = above + below + FOLD_ROW * bool(self.folds)
         shrink = min(1.0, self.floor * MOST_FOR_BARS / max(1.0, above + below))
         self.top, self.bottom = above * shrink, self.floor - below * shrink
-        self._space = SPACE * shrink
+        self._space, self._pitch = SPACE * shrink, STRIP * shrink
 
     def align_with(self, others: Sequence[Layout]) -> None:
         """Makes the middle lane as high as the room that ``others`` all have for it. They must have the same height."""
@@ -94,9 +97,13 @@ class Layout:
             self.top, self.bottom = top, bottom
 
     def bars(self, measure: Measure) -> Iterator[Shape]:
-        """Yields the lanes of leaders and of faults, with their names."""
+        """Yields all lanes but the middle one, with their names."""
+        top, bottom = self.bottom + self._space / 2, self.floor - self._space / 2 - self._pitch * len(self._lower)
         yield from self._leaders(measure)
-        yield from self._faults(measure)
+        yield from mark_lines(self.content.marks, self.time, self.top, top)
+        yield from strip_shapes(self._upper, self.time, top, self._pitch, measure)
+        yield from self._faults(top + self._pitch * len(self._upper), bottom, measure)
+        yield from strip_shapes(self._lower, self.time, bottom, self._pitch, measure)
 
     def fold_marks(self, measure: Measure) -> Iterator[Shape]:
         """Yields a grey strip behind the lanes for each fold, and at its foot how long it lasted."""
@@ -124,8 +131,8 @@ class Layout:
                 top, bottom = _outer_edges(rows) if bar.look == GAP else edges  # a gap is in every row
                 yield from bar_shapes(bar, self.time, top, bottom, measure)
 
-    def _faults(self, measure: Measure) -> Iterator[Shape]:
-        rows = _row_edges(len(self.fault_rows), self.bottom + self._space / 2, self.floor - self._space / 2, ROW)
+    def _faults(self, first: float, last: float, measure: Measure) -> Iterator[Shape]:
+        rows = _row_edges(len(self.fault_rows), first, last, ROW)
         if not self._named:
             yield from self._lane_name("faults", rows)
         for bars, (top, bottom) in zip(self.fault_rows, rows):
@@ -151,6 +158,7 @@ class Layout:
             yield Area(rectangle(left, index.last, right, index.first), colour_of_term(bar.term), 0.12)
         if self.content.commits is not None:
             lane = CommitLane(self.content.commits, self.time, index, self.content.now, measure)
+            lane.keep_clear(self.time.pixel(mark.start) for mark in self.content.marks)
             yield from lane.shapes(self._unexplained(bars, measure))
 
     def _unexplained(self, bars: Sequence[Bar], measure: Measure) -> float | None:
@@ -251,6 +259,9 @@ def bar_shapes(
     left, right = _ends(bar, time)
     if opacity:
         yield Area(rectangle(left, top, right, bottom), fill or colour_of_term(bar.term), opacity)
+    if bar.look == FAULT and look is None:  # hollow, so that it differs from "down" in greyscale, too
+        corners = rectangle(left + 0.5, top + 0.5, right - 0.5, bottom - 0.5)
+        yield Line([*corners, corners[0]], "quiet", 1.0)
     if ink == "on_term" and not bar.term:
         ink = "ink"
     for label in bar.labels:

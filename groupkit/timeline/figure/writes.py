@@ -100,9 +100,9 @@ class Writes:
         assert waits is not None
         duration = duration_text(waits.longest)
         if waits.end - waits.start > waits.longest + self.long:
-            labels = f"{self._noun} wait up to {duration} each", f"wait up to {duration}", "wait"
+            labels = f"{self._noun} wait up to {duration} each", f"wait up to {duration}"
         else:
-            labels = f"{self._noun} wait {duration}", f"wait {duration}", "wait"
+            labels = f"{self._noun} wait {duration}", f"wait {duration}"
         self._show(waits.start, waits.end if ended else None, Sign(WAIT, None, labels))
 
     def _fail(self, time: float, outcome: str, count: int) -> None:

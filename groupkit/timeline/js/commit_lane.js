@@ -10,7 +10,8 @@ import { BOLD, FONT, SMALL, area, indexTicks, label, line, range } from "./shape
 /** @typedef {[time: number, index: number][]} Steps */
 /** @typedef {{time: number, peer: string}} Restart */
 /** @typedef {{time: number, peer: string, before: number, after: number}} Fall */
-/** @typedef {{group: Steps, peers: Map<string, Steps>, restarts: Restart[], falls: Fall[], original?: Steps | null}} Commits */
+/** @typedef {{peer: string, start: number, end: number}} Absence */
+/** @typedef {{group: Steps, peers: Map<string, Steps>, restarts: Restart[], falls: Fall[], absences: Absence[], original?: Steps | null}} Commits */
 /** @typedef {{peer: string, first: number, indexes: number[]}} Lag */
 /** @typedef {[left: number, top: number, right: number, bottom: number]} Box */
 /** @typedef {[x: number, y: number, align: Align]} Place */
@@ -68,6 +69,11 @@ export class CommitLane {
     this.lines = [];
     /** @type {Box[]} */
     this.labels = [];
+  }
+
+  /** @param {number[]} xs */
+  keepClear(xs) {
+    for (const x of xs) this.lines.push([x - 1, this.index.last, x + 1, this.index.first]);
   }
 
   /** @type {(pale: number | null) => Shape[]} */
@@ -142,7 +148,7 @@ export class CommitLane {
     for (const [first, last] of stretches(indexes.map((index) => index === 0))) {
       if (first && last - first < LEAST_LAG) indexes.fill(indexes[first - 1], first, last);
     }
-    const behind = stretches(indexes.map((index, column) => index < this.group[column]));
+    const behind = stretches(indexes.map((index, column) => index < this.group[column] && !this.isAbsent(peer, column)));
     return behind.map(([first, last]) => ({ peer, first, indexes: indexes.slice(first, last) })).filter((lag) => this.isLag(lag, LEAST_LAG));
   }
 
@@ -152,10 +158,15 @@ export class CommitLane {
   }
 
   /** @param {Lag} lag */
-  lagPoints({ first, indexes }) {
-    const last = first + indexes.length;
-    const before = this.group.slice(Math.max(0, first - 1), first);
-    return this.stairs(first - before.length, [...before, ...indexes, ...this.group.slice(last, last + 1)]);
+  lagPoints({ peer, first, indexes }) {
+    const groupAt = (/** @type {number} */ column) => (column in this.group && !this.isAbsent(peer, column) ? [this.group[column]] : []);
+    const before = groupAt(first - 1);
+    return this.stairs(first - before.length, [...before, ...indexes, ...groupAt(first + indexes.length)]);
+  }
+
+  /** @type {(peer: string, column: number) => boolean} */
+  isAbsent(peer, column) {
+    return this.commits.absences.some((one) => one.peer === peer && one.start <= this.times[column] && this.times[column] < one.end);
   }
 
   /** @param {Lag[]} lags */
@@ -170,22 +181,38 @@ export class CommitLane {
     let unnamed = lags.filter((lag) => this.isLag(lag, NAMED_LAG)).map((lag) => ({ lag, ...this.longestLevel(lag) }));
     unnamed.sort((one, other) => other.last - other.first - (one.last - one.first));
     while (unnamed.length) {
-      const { lag, first, last } = unnamed[0];
-      const [middle, early] = [Math.floor((first + last) / 2), first + Math.floor((last - first) / 5)];
-      const index = lag.indexes[middle - lag.first];
-      const together = lags.filter((other) => this.passes(other, early, index) || this.passes(other, middle, index));
+      const [level] = unnamed;
+      const index = level.lag.indexes[level.first - level.lag.first];
+      const { first, last, together } = this.longestCompany(lags, level.first, level.last, index);
       unnamed = unnamed.filter((entry) => !together.includes(entry.lag));
-      const [x, right, y] = [this.xs[middle], this.xs[last - 1], this.index.clipped(index)];
+      const [x, right, y] = [this.xs[Math.floor((first + last) / 2)], this.xs[last - 1], this.index.clipped(index)];
       const [below, above] = [y + HALF + 3, y - HALF - 3];
       /** @type {Place[]} */
       const places = [
         [x, below, "center"], [right, below, "right"], [this.xs[first], below, "left"],
-        [right - 6, above, "right"], [x, above, "center"], [right + 7, y, "left"],
+        [right - 6, above, "right"], [x, above, "center"],
       ];
       const names = namesOf(together.map(({ peer }) => peer));
-      const endings = index < this.index.low ? [` far behind, at ${index}`, ` at ${index}`] : [" behind", ""];
-      yield* this.place(endings.flatMap((ending) => names.map((who) => who + ending)), places, "quiet");
+      const outside = index < this.index.low;
+      const endings = outside ? [` far behind, at ${index}`, ` at ${index}`] : [" behind", ""];
+      const from = outside ? first : Math.max(...together.map((lag) => lag.first));
+      const to = outside ? last : Math.min(...together.map((lag) => lag.first + lag.indexes.length));
+      yield* this.place(endings.flatMap((ending) => names.map((who) => who + ending)), places, "quiet", [this.xs[from], this.xs[to - 1]]);
     }
+  }
+
+  /** @type {(lags: Lag[], first: number, last: number, index: number) => {first: number, last: number, together: Lag[]}} */
+  longestCompany(lags, first, last, index) {
+    const near = lags.filter((lag) => lag.first < last && first < lag.first + lag.indexes.length);
+    let longest = { first, last: first, together: /** @type {Lag[]} */ ([]) };
+    let piece = longest;
+    for (const column of range(first, last)) {
+      const together = near.filter((lag) => this.passes(lag, column, index));
+      const same = together.length === piece.together.length && together.every((lag, place) => lag === piece.together[place]);
+      piece = { first: same ? piece.first : column, last: column + 1, together };
+      if (piece.last - piece.first > longest.last - longest.first) longest = piece;
+    }
+    return longest;
   }
 
   /** @param {Lag} lag */
@@ -235,7 +262,7 @@ export class CommitLane {
     /** @type {Place[]} */
     const places = [[x + 8, y, "left"], [x, y + HALF + 5, "center"], [x - 4, y + HALF + 5, "right"]];
     const group = this.index.clipped(this.group[this.xs.findIndex((column) => column >= x - 1)]);
-    if (y - group < 1) places.push([x, y - HALF - 5, "center"], [x + 4, y - HALF - 5, "right"]);
+    if (y - group < 1 || y - group > 3 * HALF) places.push([x, y - HALF - 5, "center"], [x + 4, y - HALF - 5, "right"], [x + 8, y - HALF - 5, "left"]);
     return this.place(sentencesOf(peers, "restart"), places, "quiet");
   }
 
@@ -274,14 +301,19 @@ export class CommitLane {
     yield* this.originalLabel();
   }
 
-  // It stands where the two lines are furthest apart. While one hides the other, there is none.
   *originalLabel() {
     const gaps = this.original.map((index, column) => Math.abs(index - this.group[column]));
-    const column = gaps.lastIndexOf(Math.max(...gaps));
-    if (!gaps[column]) return;
-    const [x, y] = [this.xs[column], this.index.clipped(this.original[column])];
-    const away = this.original[column] < this.group[column] ? HALF + 3 : -HALF - 3;
-    yield* this.place(["original"], [[x + 7, y, "left"], [x, y + away, "left"], [x, y + away, "right"], [x - 7, y - away, "right"]], "quiet");
+    const widest = Math.max(0, ...gaps);
+    if (!widest) return;
+    const far = range(0, gaps.length).filter((column) => 2 * gaps[column] >= widest);
+    /** @type {Place[]} */
+    const places = [];
+    for (const column of [far[far.length - 1], far[Math.floor(far.length / 2)]]) {
+      const [x, y] = [this.xs[column], this.index.clipped(this.original[column])];
+      const away = this.original[column] < this.group[column] ? HALF + 3 : -HALF - 3;
+      places.push([x + 7, y, "left"], [x, y + away, "left"], [x, y + away, "right"]);
+    }
+    yield* this.place(["original"], places, "quiet");
   }
 
   /** @type {(text: string, x: number) => Shape[]} */
@@ -291,13 +323,14 @@ export class CommitLane {
     return top === undefined ? [] : [label(text, x, top + length / 2, "quiet", "upright", SMALL)];
   }
 
-  /** @type {(texts: string[], places: Place[], colour: string) => Shape[]} */
-  place(texts, places, colour) {
+  /** @type {(texts: string[], places: Place[], colour: string, within?: number[]) => Shape[]} */
+  place(texts, places, colour, [first, last] = [-Infinity, Infinity]) {
     for (const text of texts) {
       const width = this.measure(text, FONT);
       for (const [x, y, align] of places) {
         const left = x - (width * ["left", "center", "right"].indexOf(align)) / 2;
-        if (this.take([left - 2, y - HALF, left + width + 2, y + HALF])) return [label(text, x, y, colour, align)];
+        const inside = first - 0.01 <= left && left + width <= last + 0.01;
+        if (inside && this.take([left - 2, y - HALF, left + width + 2, y + HALF])) return [label(text, x, y, colour, align)];
       }
     }
     return [];

@@ -5,11 +5,15 @@ import { CommitLane } from "./commit_lane.js";
 import {
   FONT, SMALL, TINY, area, colourOfTerm, durationText, fitting, indexTicks, label, line, range, rectangle, timeText, timeTicks,
 } from "./shapes.js";
+import { STRIP, markLines, stripShapes, stripsOf } from "./strips.js";
 
 /** @import {Commits} from "./commit_lane.js" */
 /** @import {Measure, Scale, Shape} from "./shapes.js" */
 /** @typedef {{subject: string, start: number, end: number, look: string, term: number | null, labels: string[]}} Bar */
-/** @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], now: number}} Content */
+/**
+ * @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], now: number, writes: Bar[], marks: Bar[],
+ *   original: Bar[], notes: string[]}} Content
+ */
 /** @typedef {[number, number]} Edges */
 
 const ONLY_LEADER_ROW = 30;
@@ -30,7 +34,7 @@ const LOOKS = {
   minority: [null, 0.3, "ink"],
   gap: ["paper", 0, "quiet"],
   down: ["red", 1, "paper"],
-  fault: ["fault", 1, "on_fault"],
+  fault: ["grid", 1, "ink"],
 };
 
 /** @param {Bar} bar */
@@ -55,8 +59,12 @@ export class Layout {
     const kinds = subjectsOf(content.faults, time).sort(([one], [other]) => (order(one) < order(other) ? -1 : 1));
     this.faultRows = rowsOf(kinds, time);
     if (keepFaults && !kinds.length) this.faultRows.push([]);
-    let below = this.faultRows.length ? ROW * this.faultRows.length + SPACE : 0;
-    const named = NAMED_ROW * kinds.length + SPACE;
+    const [upper, lower] = stripsOf(content, time);
+    this.upper = upper;
+    this.lower = lower;
+    const strips = (this.strips = STRIP * (this.upper.length + this.lower.length));
+    let below = this.faultRows.length || strips ? ROW * this.faultRows.length + strips + SPACE : 0;
+    const named = NAMED_ROW * kinds.length + strips + SPACE;
     this.named = this.faultRows.length > 2 && (above + named) * 0.75 <= height * mostForBars;
     if (this.named) [this.faultRows, below] = [kinds, named];
     this.folds = time.folds.folds.filter(([start, end]) => start < time.high && end > time.low);
@@ -67,12 +75,19 @@ export class Layout {
     this.top = above * shrink;
     this.bottom = this.floor - below * shrink;
     this.space = SPACE * shrink;
+    this.pitch = STRIP * shrink;
+    const [first, last] = [this.bottom + this.space / 2 + this.pitch * this.upper.length, this.floor - this.space / 2 - this.pitch * this.lower.length];
+    this.faultEdges = rowEdges(this.faultRows.length, first, last, ROW);
   }
 
   /** @param {Measure} measure */
   *bars(measure) {
+    const [{ time, pitch }, top] = [this, this.bottom + this.space / 2];
     yield* this.leaders(measure);
+    yield* markLines(this.content.marks, time, this.top, top);
+    yield* stripShapes(this.upper, time, top, pitch, measure);
     yield* this.faults(measure);
+    yield* stripShapes(this.lower, time, this.floor - this.space / 2 - pitch * this.lower.length, pitch, measure);
   }
 
   /** @param {Measure} measure */
@@ -106,7 +121,7 @@ export class Layout {
 
   /** @param {Measure} measure */
   *faults(measure) {
-    const rows = rowEdges(this.faultRows.length, this.bottom + this.space / 2, this.floor - this.space / 2, ROW);
+    const rows = this.faultEdges;
     if (!this.named) yield* this.laneName("faults", rows);
     for (const [number, bars] of this.faultRows.entries()) {
       const [top, bottom] = rows[number];
@@ -140,7 +155,10 @@ export class Layout {
       const [left, right] = endsOf(bar, time);
       yield area(rectangle(left, index.last, right, index.first), colourOfTerm(bar.term), 0.12);
     }
-    if (content.commits) yield* new CommitLane(content.commits, time, index, content.now, measure).shapes(this.unexplained(bars, measure));
+    if (!content.commits) return;
+    const lane = new CommitLane(content.commits, time, index, content.now, measure);
+    lane.keepClear(content.marks.map(({ start }) => time.pixel(start)));
+    yield* lane.shapes(this.unexplained(bars, measure));
   }
 
   /**
@@ -238,7 +256,12 @@ export const withDuration = (bar, text) => (bar.look === "gap" ? text.replace("{
 function barShapes(bar, time, [top, bottom], measure) {
   const [fill, opacity, text] = LOOKS[bar.look];
   const [left, right] = endsOf(bar, time);
+  /** @type {Shape[]} */
   const shapes = opacity ? [area(rectangle(left, top, right, bottom), fill ?? colourOfTerm(bar.term), opacity)] : [];
+  if (bar.look === "fault") {
+    const corners = rectangle(left + 0.5, top + 0.5, right - 0.5, bottom - 0.5);
+    shapes.push(line([...corners, corners[0]], "quiet", 1));
+  }
   const ink = text === "on_term" && !bar.term ? "ink" : text;
   const [width, height] = [right - left - (bar.look === "gap" ? 2 : PADDING), bottom - top];
   for (const choice of width > 0 ? bar.labels : []) {

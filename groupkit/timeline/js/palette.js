@@ -18,8 +18,6 @@ export const LIGHT = {
   "gold": "#c99700",
   "red": "#c8102e",
   "amber": "#e08a00",
-  "fault": "#606060",
-  "on_fault": "#ffffff",
   "accent": "#4fb6d8",
   "on_term": "#111111"
 };
@@ -42,8 +40,6 @@ export const DARK = {
   "gold": "#ffd700",
   "red": "#ff4d5e",
   "amber": "#ffb000",
-  "fault": "#606060",
-  "on_fault": "#ffffff",
   "accent": "#4fb6d8",
   "on_term": "#111111"
 };

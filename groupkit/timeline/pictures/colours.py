@@ -22,8 +22,6 @@ class Theme(NamedTuple):
     gold: str  # a leader
     red: str  # down, lost, reverted
     amber: str  # an election without a winner
-    fault: str = "#606060"  # the bar of a fault
-    on_fault: str = "#ffffff"  # text on it
     accent: str = "#4fb6d8"  # what is selected
     on_term: str = "#111111"  # text on the colour of a term
 

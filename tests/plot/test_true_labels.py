@@ -1,0 +1,323 @@
+"""Reads each label and mark back from the shapes of generated runs, and checks it at that place on the time axis.
+
+The answers come from the frames, and from looks at the running cluster.
+"""
+
+import random
+import re
+from collections import Counter as Tally
+from functools import cache
+from itertools import combinations
+from typing import NamedTuple
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit.cluster.network import raft_of
+from groupkit.cluster.waits.obstacles import has_majority, network_split
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.folds import UNFOLDED, fitted, index_folds
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.shapes import Area, Label, Line, Ring, Scale, colour_of_term, duration_text
+from groupkit.timeline.figure.story import changes_of
+from groupkit.timeline.figure.svg import text_width
+
+SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 6))]
+SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(6, 60)]
+WIDTH, HEIGHT = 1400, 520
+
+
+class Look(NamedTuple):
+    """What a running cluster was like: (colour, has a majority) of each leader, its members, and the frozen ones."""
+
+    time: float
+    leaders: list
+    members: set
+    frozen: list
+
+
+def look_at(cluster):
+    hosts = [host for host in raft_of(cluster).election_hosts() if not host.left]
+    leaders = [host for host in hosts if host.process.alive and host.node.role == "leader"]
+    running = [host.id for host in hosts if host.awake]
+    sides = {name: {name} for name in running}
+    for a, b in combinations(running, 2):
+        if not (hosts[0].world.link(a, b).cut and hosts[0].world.link(b, a).cut):
+            sides |= dict.fromkeys(sides[a] | sides[b], sides[a] | sides[b])
+    assert bool(network_split(hosts)) == (len({min(side) for side in sides.values() if len(side) > 1}) > 1)
+    return Look(
+        cluster.clock.now,
+        sorted((colour_of_term(host.node.term), has_majority(host, hosts)) for host in leaders),
+        {host.id for host in hosts},
+        sorted(name for name, process in hosts[0].world.processes.items() if process.frozen),
+    )
+
+
+def ignore(wait):
+    wait.add_done_callback(lambda done: done.cancelled() or done.exception())
+
+
+def disturb(cluster, what, members, chance):
+    leader = cluster.leader() if cluster.leader() in members else members[0]
+    others = chance.sample([name for name in members if name != leader], len(members) - 1)
+    half = others[: (len(members) + 1) // 2]  # without them, the leader just lacks a majority
+    if what == "kill two":
+        cluster.kill(leader, *others[:1])
+    elif what == "freeze":
+        cluster.freeze(*half)
+    elif what == "split":
+        cluster.partition({leader, *others[:1]})
+    elif what == "one way":
+        for name in others[1:]:
+            cluster.cut(name, leader, True)
+            cluster.cut(name, others[0], True)
+    elif what == "join":
+        members.append(cluster.add_peer())
+        if cluster.timeline.meta["voters"]:
+            ignore(cluster[leader].group.add_voter(members[-1]))
+    elif what == "leave":
+        for name in chance.choice([half, [leader]]):
+            members.remove(name)
+            cluster[name].group.leave()
+    return leader
+
+
+@cache
+def generated(seed):
+    """Returns a run with faults, members, clients and long pauses, and the looks at it."""
+    chance, looks = random.Random(seed), []
+
+    async def main():
+        quorum = ("members", "bonded")[seed % 2]
+        async with Cluster((4, 5, 3)[seed // 2 % 3], machine=Counter, quorum=quorum, seed=seed) as cluster:
+
+            async def pause(seconds):
+                for _ in range(6):
+                    await cluster.clock.advance(seconds / 6)
+                    looks.append(look_at(cluster))
+
+            members = [peer.id for peer in cluster]
+            cluster.client(every=0.3)
+            await pause(5)
+            for what in [*chance.sample(["kill two", "freeze", "split", "one way"], 4), "join", "leave"]:
+                leader = disturb(cluster, what, members, chance)
+                pinned = cluster.client(every=0.5, peer=leader) if leader in members else None
+                await pause(chance.uniform(5, 9))
+                if what == "kill two":
+                    cluster.restart(leader)
+                    await pause(6)
+                if pinned:
+                    pinned.stop()
+                cluster.recover()
+                await pause(chance.choice([4, 4, 30]))
+            return cluster.timeline
+
+    return run(main), looks
+
+
+class Drawing:
+    """The shapes of a part of a run, and the way back from a pixel to a time or an index."""
+
+    def __init__(self, timeline, start, end, fold):
+        content = content_of(timeline, start, end)
+        folds = fitted(changes_of(timeline, content), start, end, WIDTH, 2.0) if fold else UNFOLDED
+        self.time = Scale(start, end, 0, WIDTH, folds)
+        layout, folds = Layout(content, self.time, HEIGHT), index_folds(folds, content.commits.group)
+        self.index = Scale(*index_range(content.commits, start, end, folds), layout.bottom, layout.top, folds)
+        self.bars, self.middle = list(layout.bars(text_width)), list(layout.commits(self.index, text_width))
+
+    def at(self, x):
+        return self.time.folds.value(self.time.folds.place(self.time.low) + x * self.time.unit)
+
+    def labels(self):
+        """Yields each text in the lanes, with the times at its two ends. The lines of one bar are one text."""
+        found = []
+        for label in (shape for shape in self.bars + self.middle if isinstance(shape, Label) and 0 <= shape.x <= WIDTH):
+            width = 0 if label.align == "upright" else text_width(label.text, label.size)
+            left = label.x - width * {"left": 0, "right": 1}.get(label.align, 0.5)
+            if found and found[-1][0].x == label.x and label.y - found[-1][0].y == pytest.approx(label.size + 2):
+                found[-1][1] += f" {label.text}"
+            else:
+                found.append([label, label.text, left, left + width])
+        return [(text, left, right) for _, text, left, right in found]
+
+    def areas(self, colours):
+        """Returns (left, right, area) for the bars of these colours."""
+        areas = [shape for shape in self.bars if isinstance(shape, Area) and shape.colour.startswith(colours)]
+        return [(area.points[0][0], area.points[1][0], area) for area in areas]
+
+
+@cache
+def drawings(seed):
+    timeline, _ = generated(seed)
+    falls = [fall.time for fall in content_of(timeline, 0, timeline.end).commits.falls[:1]]
+    windows = [(0, timeline.end, True), (0, timeline.end, False), (timeline.end - 45, timeline.end, True)]
+    return [Drawing(timeline, *window) for window in (*windows, *((time - 1, time + 1, False) for time in falls))]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
+    timeline, looks = generated(seed)
+    pale = 0
+    for drawing in drawings(seed):
+        bars = drawing.areas("term")
+        for look in looks:
+            x = drawing.time.pixel(look.time) - 1e-6
+            if 2 < x < WIDTH - 2 and all(abs(x - edge) > 2 for left, right, _ in bars for edge in (left, right)):
+                shown = sorted((area.colour, area.opacity == 1) for left, right, area in bars if left < x < right)
+                assert shown == look.leaders, look.time
+                pale += not all(strong for _, strong in shown)
+    assert pale
+    committed = timeline.committed(corners=False)
+    for bar in content_of(timeline, 0, timeline.end).leaders:
+        if bar.look == "minority":  # answers that were on their way may still commit
+            assert committed.loc[bar.start + 0.1 : bar.end - 1e-6, bar.subject.split()[-1]].nunique() <= 1, bar
+
+
+class Facts:
+    """One method for each kind of label. It gets the times under the label, those near it, and its parts."""
+
+    def __init__(self, timeline, looks):
+        self.timeline, self.looks = timeline, looks
+        self.led, self.roles, self.faults = timeline.leadership(), timeline.roles(), timeline.faults()
+        self.committed, self.events = timeline.committed(corners=False), timeline.events()
+        self.commands = timeline.commands()
+        ends = [(row[3], row[0]) for row in timeline.recorder.rows if row[1] == "command" and row[4] != "reverted"]
+        self.commands["ended"] = self.commands["ident"].map(dict(ends)).fillna(self.commands["submitted"])
+        self.commands.loc[self.commands["outcome"] == "pending", "ended"] = timeline.end
+
+    def during(self, frame, time):
+        return frame[(frame["start"] <= time) & (time <= frame["end"])]
+
+    def leads(self, under, near, name, term=None):
+        for time in under:
+            now = self.during(self.led, time)
+            assert any(name in (None, row.leader) and term in (None, str(row.term)) for row in now.itertuples())
+
+    def gap(self, under, near, duration):
+        assert all(self.during(self.led, time).empty for time in under)
+        start = max([0, *self.led["end"][self.led["end"] < under[0]]])
+        end = min([self.timeline.end, *self.led["start"][self.led["start"] > under[0]]])
+        assert duration in (None, duration_text(end - start))
+
+    def down(self, under, near, names):
+        for time in under:
+            assert re.findall(r"\w+", names) == sorted(self.during(self.roles, time).query("role == 'down'")["peer"])
+
+    def frozen(self, under, near, names):
+        for time in under:
+            assert re.findall(r"\w+", names) == sorted(self.during(self.faults, time).query("verb == 'freeze'")["peer"])
+
+    def links(self, under, near, what):
+        assert all({"split": "partition"}.get(what, what) in set(self.during(self.faults, t)["verb"]) for t in under)
+
+    def behind(self, under, near, names, at=None):
+        for time in under:
+            now, members = self.committed.loc[:time].iloc[-1], set(self.during(self.roles, time)["peer"])
+            group = self.committed.loc[:time].max(axis=None)
+            lagging = {name for name in members if now[name] < group and at in (None, str(now[name]))}
+            count = re.fullmatch(r"(\d+) peers", names)
+            assert len(lagging) >= int(count[1]) if count else set(names.split(", ")) <= lagging
+
+    def restarts(self, under, near, names):
+        assert set(names.split(", ")) <= set(self.faults.query(f"verb == 'restart' and {near} ")["peer"])
+
+    def falls(self, under, near, names, before, after):
+        fell = (self.committed.shift() == int(before)) & (self.committed == int(after))
+        assert set(re.findall(r"\b[a-z]\b", names or "")) <= set(fell.columns[fell.query(near).any()]) != set()
+
+    def members(self, under, near, name, verb):
+        assert name in set(self.events.query(f"kind == '{verb}' and {near}")["peer"])
+
+    def voters(self, under, near, names):
+        assert names.replace("a–d", "a b c d").replace("a–e", "a b c d e").replace("a–f", "a b c d e f") in set(
+            self.timeline.voters().rename(columns={"end": "time"}).query(near.rpartition(" <=")[0])["voters"]
+        )
+
+
+CLAIMS = {
+    r"(\w) leads term (\d+)(?: without a majority)?|(\w)(?:, term| ·) (\d+)": "leads",
+    r"(\w): no majority|no majority()": "leads",
+    r"(?:no leader for|no leader|none)(?: (.+ m?s))?": "gap",
+    r"(\w(?:,? \w)*) down": "down",
+    r"(\w(?:,? \w)*) frozen": "frozen",
+    r"(split).*|.*(cut)": "links",
+    r"(.+?) (?:far behind, )?at (\d+)|(.+) behind": "behind",
+    r"(\w(?:, \w)*) restarts?": "restarts",
+    r"(?:(.+?)(?: falls? back)?: )?(\d+) → (\d+)": "falls",
+    r"(\w) (join|leave)s.*": "members",
+    r"voters: (.+)": "voters",
+}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_each_label_is_true_where_it_stands(seed):
+    facts, checked = Facts(*generated(seed)), Tally()
+    for drawing in drawings(seed):
+        for text, left, right in drawing.labels():
+            under = [drawing.at(left + 1 + (right - left - 2) * part) for part in (0, 0.5, 1)]
+            near = f"{drawing.at(left - 30)} <= time <= {drawing.at(right + 30)}"
+            for pattern, claim in CLAIMS.items():
+                if match := re.fullmatch(pattern, text):
+                    parts = (
+                        match.groups() if claim in ("gap", "falls") else filter(lambda p: p is not None, match.groups())
+                    )
+                    print(text, under)
+                    getattr(facts, claim)(under, near, *(part or None for part in parts))
+                    checked[claim] += 1
+                    break
+    assert checked.keys() >= {"leads", "gap", "down", "links", "members"}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_each_mark_stands_at_its_event(seed):
+    facts = Facts(*generated(seed))
+    for drawing in drawings(seed):
+        inside = f"{drawing.time.low} < time <= {drawing.time.high}"
+        lines = [shape.points[0][0] for shape in drawing.bars if isinstance(shape, Line) and shape.dashed]
+        events = facts.events.query(f"kind in ('join', 'leave', 'changed') and {inside}")
+        assert all(any(abs(drawing.time.pixel(time) - x) < 1e-6 for time in events["time"]) for x in lines)
+        for time in events.query("kind != 'changed'")["time"]:
+            assert any(abs(drawing.time.pixel(time) - x) <= 1 for x in lines)
+        for ring in (shape for shape in drawing.middle if isinstance(shape, Ring)):
+            assert (facts.faults.query("verb == 'restart'")["time"] - drawing.at(ring.x)).abs().min() < 1e-6
+        for arrow in (shape for shape in drawing.middle if isinstance(shape, Line) and shape.colour == "red"):
+            (x, top), (_, tip) = arrow.points
+            before, after = (facts.committed.loc[: drawing.at(x) + step].iloc[-1] for step in (-1e-6, 1e-6))
+            drops = [(drawing.index.pixel(old), drawing.index.pixel(new)) for old, new in zip(before, after)]
+            lowest = facts.committed.loc[drawing.at(x) - 1e-6 : drawing.at(x) + 1e-6].min(axis=None)
+            assert any(top == pytest.approx(old) for old, _ in drops) and lowest < before.max()
+            reached = facts.committed.loc[drawing.at(x) - 1e-6 : drawing.at(x) + 1e-6].to_numpy().flat
+            assert any(tip + 5 == pytest.approx(max(top + 7, drawing.index.pixel(index))) for index in reached)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_lane_of_writes_has_each_wait_and_each_failure(seed):
+    timeline, _ = generated(seed)
+    commands = Facts(*generated(seed)).commands.assign(took=lambda frame: frame["ended"] - frame["submitted"])
+    slow = commands[commands["took"] > 8 * max(timeline.meta["latency"])]
+    failures = commands[commands["outcome"].isin(["offline", "lost", "unknown"])]
+    writes = content_of(timeline, 0, timeline.end).writes
+    covered, counted = 0, Tally()
+    for bar in writes:
+        if bar.look == "wait":
+            within = slow[slow["submitted"].between(bar.start, bar.end)]
+            assert (within["submitted"].min(), within["ended"].max()) == (bar.start, bar.end)
+            assert duration_text(within["took"].max()) in bar.labels[0]
+            assert ("each" in bar.labels[0]) or bar.end - bar.start < within["took"].max() + 0.2
+            covered += len(within)
+        else:
+            within = failures[failures["ended"].between(bar.start, bar.end)]
+            said = {
+                word: int(number) for number, word in re.findall(r"(\d+) (\w+)", bar.labels[0]) if word != "reverted"
+            }
+            words = {"offline": "refused", "unknown": "unanswered", "lost": "lost"}
+            assert said == Tally(words[outcome] for outcome in within["outcome"])
+            counted += said
+    assert covered == len(slow) > 0 and counted.total() == len(failures) > 0
+    for drawing in drawings(seed):
+        for text, left, right in drawing.labels():
+            if re.match(r"(writes )?wait|\d+ (refused|lost|unanswered|reverted|errors)", text):
+                near = [bar for bar in writes if bar.start <= drawing.at(right + 5) and bar.end >= drawing.at(left - 5)]
+                assert any(text in bar.labels for bar in near)
