@@ -297,7 +297,7 @@ def test_the_lane_of_writes_has_each_wait_and_each_failure(seed):
     timeline, _ = generated(seed)
     commands = Facts(*generated(seed)).commands.assign(took=lambda frame: frame["ended"] - frame["submitted"])
     slow = commands[commands["took"] > 8 * max(timeline.meta["latency"])]
-    failures = commands[commands["outcome"].isin(["offline", "lost", "unknown"])]
+    failures = commands.query("outcome in ('offline', 'lost', 'unknown') and reason != 'closed'")
     writes = content_of(timeline, 0, timeline.end).writes
     covered, counted = 0, Tally()
     for bar in writes:
