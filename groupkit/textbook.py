@@ -158,8 +158,8 @@ class Raft(Node):
             self.match[sender] = max(self.match[sender], index)
             self.next[sender] = self.match[sender] + 1
             self.find_committed()
-        elif 0 < index == self.next[sender] - 1:  # the logs differ there: try one entry earlier
-            self.next[sender] = index
+        elif 0 < index == self.next[sender] - 1:  # the logs differ there, or its disk is lost: try one entry earlier
+            self.next[sender], self.match[sender] = index, min(self.match[sender], index - 1)
             self.replicate(sender)
 
     # ---------------------------------------------------------------- commit (5.3, 5.4) and clients (8)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from groupkit.plain import BLANK as BLANK
-from groupkit.plain import Names, Voters
+from groupkit.plain import Names, Voters, short_repr
 from groupkit.plain import Stamp as Stamp
 
 Ident = tuple[str, int]  # (client, its serial number): the identity of a forwarded command (diss. 6.3)
@@ -214,3 +214,20 @@ def common_prefix(runs: Runs, other_runs: Runs) -> int:
         if end != other_end:
             break
     return agreed
+
+
+def check_stored(peer: str, term: int, base: int, entries: Sequence[Any]) -> None:
+    """Raises ``ValueError`` unless Raft can have written this term and these entries, which follow index ``base``."""
+    way_out = "To begin with given logs, use Situation(logs)"
+    for index, entry in enumerate(entries, base + 1):
+        if not isinstance(entry, tuple | list) or len(entry) != 3:
+            raise ValueError(
+                f"the disk of {peer} has {short_repr(entry)} at index {index}, but an entry is (term, command, None). "
+                + way_out
+            )
+        entry_term, _, _ = entry
+        if not isinstance(entry_term, Stamp) and entry_term > term:  # a bonded group may go back to an earlier term
+            raise ValueError(
+                f"the disk of {peer} is in term {term}, but has an entry of term {entry_term} at index {index}: write "
+                f"it with at least that term. {way_out}"
+            )

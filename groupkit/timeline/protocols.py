@@ -30,9 +30,11 @@ class RecordedNodes:
     first_role = "peer"  # of a peer before its first "state" row
     carrying: Mapping[str, str] = {}  # kind of a message -> its field with entries or commands
     messages: tuple[str, ...] = ()  # the kinds that legends explain; pictures write other kinds beside the message
-    verbs = WORLD_VERBS  # the fault verbs that it accepts
     rows = schema.NODE_ROWS  # the kinds of rows that it records, and how those from a file are checked
     payload = staticmethod(schema.node_payload)  # checks the fields of a message from a file
+
+    def __init__(self, raft_verbs: Sequence[str]) -> None:
+        self.verbs = WORLD_VERBS | {verb: DESCRIPTIONS[verb] for verb in raft_verbs}  # the fault verbs that it accepts
 
     def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
         """Returns the term of a message, its answer (yes, no or None), and with ``brief`` its text."""
@@ -77,7 +79,7 @@ class RecordedRaft:
 
 def recorded(recorder: Recorder) -> RecordedRaft | RecordedNodes:
     """Returns the description of the protocol that was recorded. Only groupkit's Raft has a quorum rule."""
-    return RecordedRaft() if recorder.meta.get("quorum") else RecordedNodes()
+    return RecordedRaft() if recorder.meta.get("quorum") else RecordedNodes(recorder.meta.get("raft_verbs", ()))
 
 
 def attributes_of(recorder: Recorder) -> frozenset[str]:

@@ -8,8 +8,9 @@ from typing import Any
 from groupkit.arguments import check_switch, whole
 from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.peer import checked_peers
+from groupkit.cluster.protocols.given_logs import peers_and_node
 from groupkit.experiments.explore.liveness.goal import Goal
-from groupkit.experiments.explore.models.model import Limits, ProtocolModel, Wanted
+from groupkit.experiments.explore.models.model import Limits, NoInvariants, ProtocolModel, Wanted
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.experiments.explore.search import Subject
@@ -20,6 +21,7 @@ from groupkit.raft.config import ALL_RULES, Rules
 def checked_subject(node: Any, peers: Any, rules: Any, ignore: Any, ordered: Any) -> Subject:
     """Returns these arguments as a ``Subject``. It checks ``ignore`` and ``ordered``; ``model_of`` checks the rest."""
     check_switch(ordered, "ordered")
+    peers, node = peers_and_node(peers, node, default=Subject().peers)
     return Subject(node, peers, rules, _checked_names(ignore), ordered)
 
 
@@ -29,8 +31,10 @@ def checked_limits(
     """Returns these arguments as ``Limits``. ``counts`` are losses, duplicates, crashes, timers and down."""
     if settled is not None:
         Goal(settled)  # raises an error if it is no function of the nodes
+    checks = [check for check, _ in checked_invariants(invariants)]
+    of_nodes = subject.node is not None or isinstance(subject.peers, Mapping)
     return Limits(
-        invariants=[check for check, _ in checked_invariants(invariants)],
+        invariants=NoInvariants() if of_nodes and not checks and invariants != () else checks,
         requests=_checked_requests(requests),
         voters=_checked_voters(voters, subject),
         settled=settled,
@@ -45,8 +49,8 @@ def check_down(limits: Limits, model: ProtocolModel) -> None:
             f"down={limits.down} needs settled=goal: for invariants, a peer that stays down is the same as a slow one. "
             "For a crash with a restart, give crashes=1"
         )
-    if limits.down >= len(model.peers):
-        raise ValueError(f"down={limits.down} leaves none of the {len(model.peers)} peers: give a smaller number")
+    if limits.down >= (up := len(model.peers) - len(model.down)):
+        raise ValueError(f"down={limits.down} leaves none of the {up} peers: give a smaller number")
 
 
 def model_of(subject: Subject) -> ProtocolModel:

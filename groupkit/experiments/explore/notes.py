@@ -11,6 +11,7 @@ from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import LONGEST
+from groupkit.invariants import RAFT_SAFETY
 from groupkit.sim.links import USUAL
 from groupkit.timeline.sentences import counted
 
@@ -24,6 +25,8 @@ def assumptions(search: Search) -> Iterator[str]:
     names = ("losses", "duplicates", "crashes", "timers", *(["down"] if goal else []))
     sizes = [counted(len(model.peers), "peer"), counted(len(limits.requests) + len(limits.voters), "request")]
     yield "the limits are " + ", ".join([*sizes, *[f"{name}={getattr(limits, name)}" for name in names]])
+    if model.down:
+        yield "these peers stay down: " + ", ".join(model.down)
     if search.subject.ordered:
         yield "links keep the order of messages: ordered=False tries any order"
     if search.subject.ignore:
@@ -52,12 +55,15 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
         return
     if search.earlier:
         yield f"the search began after the {len(search.earlier)} steps of start: it says nothing about other ways"
+    checks = search.limits.checks(model)
     if search.goal is None or search.limits.invariants:
         yield from search.invariants.notes()
+    if checks and not search.limits.invariants and checks != RAFT_SAFETY:
+        yield f"only one_leader_a_term was checked, since {model.name} has its own term_at: give invariants for its log"
     yield from model.notes()
     yield from _unused_timers(search)
     if verdict == "gave up":
-        yield from model.growing()
+        yield from model.growing([*checks, *filter(None, [search.limits.settled])])
 
 
 def doubts(search: Search, used_random: bool) -> Iterator[str]:

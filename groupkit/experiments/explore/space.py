@@ -181,7 +181,7 @@ class Space:
     def __init__(self, model: ProtocolModel, ordered: bool, with_history: bool, down: Sequence[str] = ()) -> None:
         self.model = model
         self.ordered = ordered
-        self.down = down
+        self.down = tuple(dict.fromkeys([*model.down, *down]))
         self.with_history = with_history
         self._places = {peer: place for place, peer in enumerate(model.peers)}
         self._sides = [Side(peer, place, len(model.peers)) for peer, place in self._places.items()]
@@ -195,6 +195,11 @@ class Space:
         self._plans: list[EventPlan | None] = []  # by the number of ``Left``; None until it is needed
         self._reactions: dict[Action, Reactions] = {}
         self._free_timers = False  # some timer does not count towards the limit
+
+    @property
+    def stops(self) -> int:
+        """The number of peers that steps have stopped. Others may be down from the start."""
+        return len(self.down) - len(self.model.down)
 
     # The first states.
 

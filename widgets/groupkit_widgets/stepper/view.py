@@ -22,7 +22,7 @@ def view(board: Board, positions: Sequence[Position], place: int) -> Data:
     """Returns the position at the index ``place`` as plain data. The positions after it were undone."""
     now, model = positions[place], board.model
     space, stuck = now.judge.space, board.why_goal_unreachable(now, QUICK_SEARCH)
-    left = space.left(now.state)._asdict() | {"down": board.limits.down - len(space.down)}  # of each limit
+    left = space.left(now.state)._asdict() | {"down": board.limits.down - space.stops}  # of each limit
     violation = now.violation or stuck or ""
     notes: list[str] = []
     if violation:

@@ -25,9 +25,9 @@ from groupkit_widgets.stepper.view import view
 class Stepper(Stepping, SavedWidget):
     """Runs a protocol by hand: a click delivers or loses a message, lets a timer run out, or crashes a peer.
 
-    It takes the arguments of ``explore``, or its result: ``Stepper(result)``. It shows the invariants, the peers, a
-    space-time diagram, what the last step did, and what can happen next. Each button is also a method, see
-    ``groupkit.Stepping``.
+    It takes the arguments of ``explore``, or its result: ``Stepper(result)``; also a ``Situation``, or its answer. It
+    shows the invariants, the peers, a space-time diagram, what the last step did, and what can happen next. Each button
+    is also a method, see ``groupkit.Stepping``.
     """
 
     _esm = bundle("stepper.min.js")

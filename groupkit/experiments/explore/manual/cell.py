@@ -8,7 +8,7 @@ from typing import Any
 from groupkit.codegen.preamble import Preamble
 from groupkit.codegen.source_writer import written
 from groupkit.experiments.explore.manual.position import Board
-from groupkit.experiments.explore.models.model import Limits, Wanted
+from groupkit.experiments.explore.models.model import Limits, NoInvariants, Wanted
 from groupkit.experiments.explore.search import Subject
 
 
@@ -42,4 +42,6 @@ def _arguments(board: Board) -> dict[str, Any]:
     given["requests"] = dict(requests) if len(dict(requests)) == len(requests) else requests
     given["voters"] = {peer: list(map(str, value)) for peer, value in asked if isinstance(value, Wanted)}
     defaults = Subject._field_defaults | Limits._field_defaults
+    if isinstance(board.limits.invariants, NoInvariants) and board.model.invariants:
+        given["invariants"], defaults["invariants"] = [], None
     return {name: value for name, value in given.items() if value != defaults[name]}

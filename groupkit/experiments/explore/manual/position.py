@@ -15,8 +15,9 @@ from groupkit.experiments.explore.liveness.timed import FailedLater, TooManyStat
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.space import HandlerFailed, Left, State
+from groupkit.invariants import RAFT_SAFETY
 
-PROPERTIES: Final = {  # the invariants of groupkit's Raft, as figure 3 of the paper names them
+PROPERTIES: Final = {  # Raft's invariants, as figure 3 of the paper names them
     "one_leader_a_term": "Election Safety",
     "committed_entries_equal": "State Machine Safety",
     "leader_has_committed_entries": "Leader Completeness",
@@ -60,7 +61,7 @@ class Board:
         self.subject = subject
         self.limits = limits
         self.left = left
-        self.checks = limits.invariants or model.invariants
+        self.checks = limits.checks(model)
         self.goal = None if limits.settled is None else Goal(limits.settled)
         self._each = [Invariants([check], model.shared) for check in self.checks]  # for a verdict of each
         self._calms: dict[Judge, Calm] = {}
@@ -68,7 +69,7 @@ class Board:
     def titled(self, text: str) -> str:
         """Returns the name of an invariant, or a violation, with the name that Raft's property has in the paper."""
         name, space, rest = text.partition(" ")
-        built_in = [name_of(check) for check in self.checks if check in self.model.invariants]
+        built_in = [name_of(check) for check in self.checks if check in RAFT_SAFETY]
         return PROPERTIES.get(name, name) + space + rest if name in built_in else text
 
     def warnings(self) -> Iterable[str]:
@@ -127,7 +128,7 @@ class Board:
             else:
                 verdicts.append(invariant.broken(nodes, extra, memory))
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
-        if len(space.down) < self.limits.down:
+        if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
         violation = position.violation or why
         return position._replace(state=state, verdicts=verdicts, choices=self._named(actions), violation=violation)

@@ -57,6 +57,17 @@ class Hint:
         return self.text
 
 
+# How a ``Stepping`` begins: its board, how many steps are already taken, and all steps. The others are for ``redo``.
+Opening = tuple[Board, int, Sequence[Action]]
+
+
+class Played:
+    """A result that has steps, other than that of ``explore``: the answer of a ``Situation``."""
+
+    def _opening(self) -> Opening:
+        raise NotImplementedError
+
+
 class Stepping:
     """A protocol by hand: you choose which message arrives, which timer runs out, and who crashes.
 
@@ -64,9 +75,9 @@ class Stepping:
 
     Parameters
     ----------
-    node : type or Exploration, optional
-        A protocol of your own, as for ``explore``; without it, groupkit's own Raft. Or a result of ``explore``, which
-        brings its protocol and its limits: then ``redo()`` follows the steps that were found.
+    node : type, Situation, Exploration or Answer, optional
+        A protocol of your own, as for ``explore``; without it, groupkit's own Raft. Or a result of ``explore`` or the
+        answer of a ``Situation``, which brings its protocol and its limits: then ``redo()`` follows its steps.
     peers, rules, ordered, ignore
         The system, as for ``explore``.
     invariants, settled
@@ -117,12 +128,14 @@ class Stepping:
         progress: bool = False,
     ) -> None:
         check_switch(progress, "progress")
-        result, node = (node, None) if isinstance(node, Exploration) else (None, node)
+        result, node = (node, None) if isinstance(node, Exploration | Played) else (None, node)
         subject = checked_subject(node, peers, rules, ignore, ordered)
         counts = {"losses": losses, "duplicates": duplicates, "crashes": crashes, "timers": timers, "down": down}
         limits = checked_limits(subject, invariants, requests, voters, settled, **counts)
         self._most, self._seconds = whole(most_states, "most_states"), checked_seconds(seconds, "seconds")
         if result is not None and (start is not None or subject != Subject() or limits != Limits()):
+            if isinstance(result, Played):
+                raise TypeError("an answer has its own limits: for others, give the situation in its place")
             raise TypeError("a result of explore has its own limits: for others, give start=result")
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
         self._turn = RLock()  # clicks may arrive on another thread
@@ -233,7 +246,7 @@ class Stepping:
     def _search(self, now: Position, report: Callable[[int, int], None] = lambda *_: None) -> Hint:
         """Searches for the nearest violation from ``now``, and keeps what it finds out."""
         board = self._board
-        limits = board.limits._replace(down=board.limits.down - len(now.judge.space.down))
+        limits = board.limits._replace(down=board.limits.down - now.judge.space.stops)
         try:
             search = Search(now.judge, board.subject, limits, origins=list(board.origins(now)))
         except HandlerFailed as error:
@@ -340,11 +353,9 @@ def _in_common_wording(step: str) -> str:
     return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
 
 
-# How a ``Stepping`` begins: its board, how many steps are already taken, and all steps. The others are for ``redo``.
-Opening = tuple[Board, int, Sequence[Action]]
-
-
-def _from_result(result: Exploration) -> Opening:
+def _from_result(result: Exploration | Played) -> Opening:
+    if isinstance(result, Played):
+        return result._opening()
     left = result._left or allowed(result._model, result._limits)
     way = result._actions or result._earlier
     return _board_for(result, result._limits, left, result._earlier, way), 0, way

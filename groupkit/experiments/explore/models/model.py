@@ -85,6 +85,12 @@ class Wanted(tuple[str, ...]):
     __slots__ = ()
 
 
+class NoInvariants(list[Any]):
+    """The argument ``invariants=[]`` for a user's protocol. Unlike the default, it turns the protocol's own off."""
+
+    __slots__ = ()
+
+
 class Limits(NamedTuple):
     """The arguments of ``explore`` that say what is checked, and how much may happen."""
 
@@ -98,6 +104,10 @@ class Limits(NamedTuple):
     settled: Callable[..., Any] | None = None
     down: int = 0
 
+    def checks(self, model: ProtocolModel) -> Sequence[Callable[..., Any]]:
+        """Returns the invariants that are checked: the given ones, or else those of the protocol."""
+        return self.invariants or (() if isinstance(self.invariants, NoInvariants) else model.invariants)
+
 
 class ProtocolModel(Protocol):
     """A protocol, as a search sees it: what one peer does in one event.
@@ -110,6 +120,7 @@ class ProtocolModel(Protocol):
     hint: str  # what to do if nothing can happen
     shared: Mapping[int, Any]  # objects that several nodes can reach, by their ids
     peers: Sequence[str]  # their names, sorted
+    down: Sequence[str] = ()  # the peers that are down from the start
     states: Numbers  # the local states of all peers; each has ``node`` for ``view``, and ``due`` for ``timers``
     known: dict[tuple[int, Action], Mapping[Action, StepOutcome]]  # the results of ``act``
     seconds: Mapping[int, Mapping[Action, tuple[float, float]]] = {}  # of the timers of each state; empty if not known
@@ -196,8 +207,8 @@ class ProtocolModel(Protocol):
         """Returns the notes that may hide a violation of ``checks``, each with the way out."""
         return {}
 
-    def growing(self) -> Iterable[str]:
-        """Returns sentences about the attributes and fields that made most states new."""
+    def growing(self, checks: Sequence[Callable[..., Any]] = ()) -> Iterable[str]:
+        """Returns sentences about the attributes and fields that made most states new. ``checks`` may read them."""
         return ()
 
     def sentence(self, action: Action) -> str:

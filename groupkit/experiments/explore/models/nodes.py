@@ -30,10 +30,12 @@ from dataclasses import replace
 from traceback import walk_tb
 from typing import Any, Final, NamedTuple
 
+from groupkit.bytecode import attributes_read
 from groupkit.check import Operation
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariants import UnderWay
 from groupkit.cluster.network import nodes_of, run_of
+from groupkit.cluster.protocols.given_logs import GivenLogs
 from groupkit.cluster.protocols.nodes import classes_of
 from groupkit.experiments.explore.live_run import STEP, pass_message
 from groupkit.experiments.explore.models.copies import DICTS, PLAIN, SETS, Copier, content, seen_objects
@@ -51,6 +53,7 @@ from groupkit.experiments.explore.models.model import (
 from groupkit.experiments.explore.randomness.draws import SMALL, ScriptedEvent
 from groupkit.experiments.explore.randomness.outcomes import all_outcomes
 from groupkit.experiments.explore.randomness.samples import EventRun, Samples
+from groupkit.invariants import default_invariants
 from groupkit.nodes.host import NodeHost, NodeMessage, Shared
 from groupkit.nodes.node import Names, Node, empty_copy
 from groupkit.nodes.requests import Attempt
@@ -104,6 +107,8 @@ class NodeModel(ProtocolModel):
         self._shared.echo = False
         self._shared.collect = self._collect
         self._shared.failed = self._failed
+        if isinstance(node, GivenLogs):
+            self._shared.first_start, self.down = node._start, node.down
         self._hosts: dict[str, _Host] = {}
         self._ran: set[tuple[str, str]] = set()  # (peer, kind of message) of the handlers that have run
         self._making: dict[str, ScriptedEvent] = {}  # the first start of each peer, which begins with ``__init__``
@@ -112,6 +117,7 @@ class NodeModel(ProtocolModel):
             with ScriptedEvent(self.peers, {}) as self._making[peer]:
                 self._hosts[peer] = _Host(self._world, Process(peer), makes[peer], near, self._shared, None)
         self.name = ", ".join(sorted({host.protocol for host in self._hosts.values()}))
+        self.invariants = default_invariants(type(host.node) for host in self._hosts.values())
         self._begun: dict[str, Mapping[Action, StepOutcome]] = {}  # the result of ``begin``
         self.known = {}
         self._clock_readers: set[str] = set()  # names of the classes that have read ``self.now``
@@ -360,12 +366,12 @@ class NodeModel(ProtocolModel):
         yield from self.samples()
         yield from self._clock_notes()
 
-    def growing(self) -> Iterator[str]:
+    def growing(self, checks: Sequence[Callable[..., Any]] = ()) -> Iterator[str]:
         """Yields a sentence for each attribute, and each field of a message, that has very many different values."""
-        yield from self._growing_attributes()
+        yield from self._growing_attributes({name for code in code_of(checks) for name in attributes_read(code)})
         yield from self._growing_fields()
 
-    def _growing_attributes(self) -> Iterator[str]:
+    def _growing_attributes(self, checked: set[str]) -> Iterator[str]:
         states = list(self.states.keys())[-SAMPLE:]
         for name in dict.fromkeys(name for _, attributes, *_ in states for name, _ in attributes):
             values = {dict(attributes).get(name) for _, attributes, *_ in states}
@@ -374,10 +380,10 @@ class NodeModel(ProtocolModel):
                 for peer, attributes, *rest in states
             }
             if len(values) >= MANY and len(values) + 3 * len(states_without_it) < 2 * len(states):
-                yield (
-                    f"self.{name} has {len(values):,} different values, so most states are new: if nothing depends on "
-                    f"it, leave it out with ignore={name!r}"
-                )
+                way_out = f"if nothing depends on it, leave it out with ignore={name!r}"
+                if name in checked:
+                    way_out = "an invariant or the goal reads it, so give smaller limits"
+                yield f"self.{name} has {len(values):,} different values, so most states are new: {way_out}"
 
     def _growing_fields(self) -> Iterator[str]:
         messages = list(self._messages.keys())[-SAMPLE:]

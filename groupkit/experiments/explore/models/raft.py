@@ -1,4 +1,4 @@
-"""``RaftModel``: groupkit's own Raft as a search sees it, and three of its safety properties as invariants.
+"""``RaftModel``: groupkit's own Raft as a search sees it.
 
 An event runs on a copy of the protocol's state, the class ``Raft``, without a host. ``_settle`` then does the host's
 part. A change in ``raft/host.py`` may therefore need one here.
@@ -9,7 +9,6 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
-from itertools import combinations
 from typing import Any, Final, NamedTuple
 
 from groupkit.check import Operation
@@ -28,38 +27,15 @@ from groupkit.experiments.explore.models.model import (
     StepOutcome,
     Wanted,
 )
-from groupkit.nodes.node import Nodes
+from groupkit.invariants import RAFT_SAFETY
+from groupkit.invariants import committed_entries_equal as committed_entries_equal  # these three: in pickles of 0.5.0
+from groupkit.invariants import leader_has_committed_entries as leader_has_committed_entries
+from groupkit.invariants import one_leader_a_term as one_leader_a_term
 from groupkit.plain import checked, opened, short_repr
 from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.raft.messages import ChangeVoters, Forward
 from groupkit.raft.protocol import HEARD, LEADER, SPREAD, Raft
 from groupkit.sim import faults, links
-
-
-def one_leader_a_term(nodes: Nodes) -> None:
-    """At most one peer leads in a term (Raft 5.2)."""
-    leaders: dict[int, str] = {}
-    for node in nodes:
-        if node.role == LEADER and leaders.setdefault(node.term, node.id) != node.id:
-            raise AssertionError(f"{leaders[node.term]} and {node.id} both lead in term {node.term}")
-
-
-def committed_entries_equal(nodes: Nodes) -> None:
-    """What two peers have committed at the same index is equal (Raft 5.4.3)."""
-    for node, other in combinations(nodes, 2):
-        both = min(node.committed, other.committed)
-        if node.log[:both] != other.log[:both]:
-            raise AssertionError(f"{node.id} and {other.id} have committed different entries")
-
-
-def leader_has_committed_entries(nodes: Nodes) -> None:
-    """A leader has all entries that were committed up to its term (Raft 5.4)."""
-    for leader in nodes:
-        for node in nodes if leader.role == LEADER else ():
-            if node.term <= leader.term and leader.log[: node.committed] != node.log[: node.committed]:
-                raise AssertionError(
-                    f"{leader.id} leads in term {leader.term} without all entries that {node.id} has committed"
-                )
 
 
 class _RaftState(NamedTuple):
@@ -84,11 +60,7 @@ class RaftModel(ProtocolModel):
     name = "Raft"
     hint = "allow timers=1, so that a peer stands for election"
     shared: Mapping[int, Any] = {}
-    invariants: Sequence[Callable[..., Any]] = (
-        one_leader_a_term,
-        committed_entries_equal,
-        leader_has_committed_entries,
-    )
+    invariants: Sequence[Callable[..., Any]] = RAFT_SAFETY
 
     def __init__(self, peers: Sequence[str], rules: Rules) -> None:
         self.peers = peers

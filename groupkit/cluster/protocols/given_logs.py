@@ -1,0 +1,103 @@
+"""``GivenLogs``: peers of ``textbook.Raft`` that begin with logs. It is what a cluster needs of a ``Situation``.
+
+The given state holds for a peer's first life only. After a restart, a peer has what its disk holds, and does not lead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from groupkit.plain import short_repr
+from groupkit.textbook import Raft
+
+
+class GivenPeer(NamedTuple):
+    """The state with which one peer begins."""
+
+    log: tuple[int, ...] | None  # the term of each entry; None if the log is not given
+    term: int
+    committed: int
+    role: str  # "leader", "follower" or "down"
+
+
+class GivenLogs:
+    """Peers of the class ``node``, each with its first state. The command of a given entry is its term."""
+
+    def __init__(self, peers: Mapping[str, GivenPeer], node: type[Raft]) -> None:
+        self._peers = dict(peers)
+        self.node = node
+        self.down = tuple(name for name, peer in peers.items() if peer.role == "down")
+        self.leader = next((name for name, peer in peers.items() if peer.role == "leader"), None)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, GivenLogs) and (self._peers, self.node) == (other._peers, other.node)
+
+    def __hash__(self) -> int:
+        return hash(frozenset(self._peers.items()))
+
+    def _known_logs(self) -> dict[str, tuple[int, ...]]:
+        """Returns the log of each peer. Raises ``ValueError`` if one of them is not given."""
+        logs = {}
+        for name, peer in self._peers.items():
+            if peer.log is None:
+                raise ValueError(f'the log of {name} is "?", which only past() can use: give its entries')
+            logs[name] = peer.log
+        return logs
+
+    def _classes(self, peers: Any) -> dict[str, type[Raft]]:
+        """Returns the class of each peer. ``peers`` is the argument of ``Cluster``, which must fit."""
+        names = sorted(self._known_logs())
+        if peers != len(names) and not (isinstance(peers, list | tuple) and sorted(peers) == names):
+            raise ValueError(f"the situation has the peers {', '.join(names)}, not peers={short_repr(peers)}")
+        return dict.fromkeys(names, self.node)
+
+    def _start(self, node: Raft) -> None:
+        """Gives a new node its state. This runs as its first handler, in place of ``on_start``."""
+        log, term, committed, role = self._peers[node.id]
+        node.term, node.log = term, [(entry, entry) for entry in log or ()]
+        # Every peer has voted in its term, so that the term cannot get a second leader.
+        node.vote = (self._winner(term) or node.id) if term else None
+        if role != "down":
+            node.on_start()
+        if committed:
+            node.commit(committed)
+        if role == "leader":
+            node.role, node.votes = "candidate", set(node.peers)
+            node.count_votes()
+        elif self.leader is not None and self._peers[self.leader].term == term:
+            node.leader = self.leader
+
+    def _winner(self, term: int) -> str | None:
+        """Returns the leader of a term, or else a peer that can have been it: one with the most entries of the term."""
+        if self.leader is not None and self._peers[self.leader].term == term:
+            return self.leader
+        counts = {name: log.count(term) for name, log in self._known_logs().items() if term in log}
+        return max(counts, key=counts.__getitem__, default=None)
+
+    def _as_meta(self) -> dict[str, Any]:
+        """Returns the first states as JSON data, for the ``meta`` of a recording."""
+        given = [[name, list(log or ()), *rest] for name, (log, *rest) in self._peers.items()]
+        return {"given": given, "textbook": self.node is Raft}
+
+
+def recorded_logs(meta: Mapping[str, Any], node: Any) -> Any:
+    """Returns the argument ``node`` for a replay. If the run began with given logs, ``node`` begins with them, too."""
+    if "given" not in meta or isinstance(node, GivenLogs):
+        return node
+    if node is None and meta.get("textbook"):
+        node = Raft
+    if not (isinstance(node, type) and issubclass(node, Raft)):
+        raise ValueError(
+            f"the recording began with given logs: give its subclass of textbook.Raft, node={meta['protocol']}"
+        )
+    return GivenLogs({name: GivenPeer(tuple(log), *rest) for name, log, *rest in meta["given"]}, node)
+
+
+def peers_and_node(peers: Any, node: Any, default: Any = None) -> tuple[Any, Any]:
+    """Returns these two arguments with a situation as ``node``, wherever it was given. ``default``: that of peers."""
+    if isinstance(peers, GivenLogs):
+        if node is not None:
+            raise TypeError("a situation has the class of its peers: write Situation(logs, node=...)")
+        return len(peers._peers), peers
+    return len(node._peers) if isinstance(node, GivenLogs) and peers == default else peers, node

@@ -1,0 +1,78 @@
+"""Raft's safety properties, as invariants for ``Cluster``, ``storm``, ``explore`` and ``Stepper``.
+
+    >>> from groupkit.invariants import RAFT_SAFETY
+    >>> cluster = Cluster(5, node=textbook.Raft, invariants=RAFT_SAFETY)
+
+They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1, and each entry begins
+with its term and its command. In a cluster with named groups, each group that has these attributes is checked alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from itertools import combinations, product
+from typing import Any, Final
+
+from groupkit.textbook import Raft
+
+__all__ = ["RAFT_SAFETY", "committed_entries_equal", "leader_has_committed_entries", "one_leader_a_term"]
+
+
+def one_leader_a_term(nodes: Sequence[Any]) -> None:
+    """At most one peer leads in a term (Election Safety, Raft 5.2)."""
+    for group in _groups(nodes):
+        leaders: dict[int, str] = {}
+        for node in group:
+            if node.role == "leader" and leaders.setdefault(node.term, node.id) != node.id:
+                raise AssertionError(f"{leaders[node.term]} and {node.id} both lead in term {node.term}")
+
+
+def committed_entries_equal(nodes: Sequence[Any]) -> None:
+    """What two peers have committed at the same index is equal (State Machine Safety, Raft 5.4.3)."""
+    for group in _groups(nodes):
+        for node, other in combinations(group, 2):
+            both = min(node.committed, other.committed)
+            if _differ(node.log[:both], other.log[:both]):
+                raise AssertionError(f"{node.id} and {other.id} have committed different entries")
+
+
+def leader_has_committed_entries(nodes: Sequence[Any]) -> None:
+    """A leader has all entries that were committed up to its term (Leader Completeness, Raft 5.4)."""
+    for group in _groups(nodes):
+        for leader, node in product([node for node in group if node.role == "leader"], group):
+            if node.term <= leader.term and _differ(leader.log[: node.committed], node.log[: node.committed]):
+                raise AssertionError(
+                    f"{leader.id} leads in term {leader.term} without all entries that {node.id} has committed"
+                )
+
+
+RAFT_SAFETY: Final = (one_leader_a_term, committed_entries_equal, leader_has_committed_entries)
+
+
+def default_invariants(classes: Iterable[type]) -> Sequence[Callable[..., Any]]:
+    """Returns what is checked for nodes of these classes if no invariants are given: the textbook has Raft's safety.
+
+    A subclass with its own ``term_at`` has another kind of log, as with snapshots. Its log is not read."""
+    rafts = [cls for cls in classes if issubclass(cls, Raft)]
+    if not rafts:
+        return ()
+    return RAFT_SAFETY if all(cls.term_at is Raft.term_at for cls in rafts) else (one_leader_a_term,)
+
+
+def _groups(nodes: Sequence[Any]) -> Iterable[Sequence[Any]]:
+    """Returns the nodes of each group that runs Raft. Other groups may be clients."""
+    if not nodes or not getattr(nodes[0], "groups", None):
+        return [nodes]
+    groups: dict[tuple[str, ...], list[Any]] = {}
+    for node in nodes:
+        if all(hasattr(node, name) for name in ("role", "term", "log", "committed")):
+            groups.setdefault(tuple(node.peers), []).append(node)
+    return groups.values()
+
+
+def _differ(log: Sequence[Any], other: Sequence[Any]) -> bool:
+    """Whether two logs differ in length, in a term or in a command. None stands for what a peer has not kept."""
+    if log == other:
+        return False
+    parts = (pair for x, y in zip(log, other) if x and y for pair in zip(x[:2], y[:2]))
+    return len(log) != len(other) or any(x != y and x is not None and y is not None for x, y in parts)

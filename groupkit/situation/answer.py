@@ -1,0 +1,119 @@
+"""``Answer``: yes with a story, no with a rule, or neither."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from html import escape
+from typing import TYPE_CHECKING
+
+from groupkit.cluster.protocols.given_logs import GivenLogs
+from groupkit.experiments.explore.manual.stepping import Opening, Played
+from groupkit.situation.picture import Panel, draw, image
+from groupkit.situation.play import Play
+from groupkit.situation.terms import Logs, Turn, listed, log_text
+
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+
+
+class Answer(Played):
+    """The result of ``Situation.overwrite`` and ``Situation.past``. ``Stepper(answer)`` opens the story of a "yes".
+
+    It is true for "yes" and false for "no". If the search gave up, ``bool(answer)`` raises ``ValueError``.
+
+    - ``verdict``: "yes", "no" or "gave up"; ``why`` says more, and for "no" names the rule.
+    - ``story``: for "yes", one line for each term.
+    - ``logs``: the logs of all peers after each line of the story.
+    - ``steps``: the messages, timers and requests with which the story was played in the real handlers.
+    - ``assumptions``: what the answer takes for granted.
+    """
+
+    def __init__(
+        self,
+        verdict: str,
+        why: str,
+        assumptions: Sequence[str] = (),
+        start: GivenLogs | None = None,
+        turns: Sequence[Turn] = (),
+    ) -> None:
+        self.verdict = verdict
+        self.why = why
+        self.assumptions = tuple(assumptions)
+        self.story: list[str] = []
+        self.logs = [dict(turn.logs) for turn in turns]
+        self.steps: list[str] = []
+        self._start = start
+        self._turns = [_with_majority(turn) for turn in turns]
+        self._panels: list[Panel] = []
+        if start is not None:
+            self.steps = self._played().sentences()
+            before: Logs = start._known_logs()
+            if any(before.values()) or not turns:
+                self._panels.append(Panel("now", before, start.leader))
+            for turn in self._turns:
+                self.story.append(f"term {turn.term}: {listed(_events(before, turn))}")
+                self._panels.append(Panel(f"term {turn.term}", turn.logs, turn.leader))
+                before = turn.logs
+
+    def __bool__(self) -> bool:
+        if self.verdict == "gave up":
+            raise ValueError(f"this answer is neither yes nor no: {self.why}")
+        return self.verdict == "yes"
+
+    def _played(self) -> Play:
+        if self._start is None:
+            raise ValueError(f"only a 'yes' has a story, and this answer is {self.verdict!r}: {self.why}")
+        play = Play(self._start)
+        for turn in self._turns:
+            play.turn(turn)
+        return play
+
+    def _opening(self) -> Opening:
+        play = self._played()
+        return play.board(), 0, play.actions
+
+    def plot(self, *, ax: Axes | None = None) -> Axes:
+        """Draws the logs after each term of the story, as figure 8 of the paper does.
+
+        Parameters
+        ----------
+        ax : Axes, optional
+            Where to draw, in place of a new figure.
+
+        Returns
+        -------
+        Axes
+        """
+        if not self._panels:
+            raise ValueError(f"only a 'yes' has a story to draw, and this answer is {self.verdict!r}: {self.why}")
+        return draw(self._panels, ax)
+
+    def __repr__(self) -> str:
+        assumed = [f"assumed: {line}" for line in self.assumptions]
+        return "\n".join([f"{self.verdict}: {self.why}", *[f"  {line}" for line in self.story], *assumed])
+
+    def _repr_html_(self) -> str:
+        story = "".join(f"<li>{escape(line)}</li>" for line in self.story)
+        picture = image(self._panels, "the logs after each term of the story") if story else ""
+        assumed = "".join(f"<div>assumed: {escape(line)}</div>" for line in self.assumptions)
+        headline = f"<div><strong>{self.verdict}:</strong> {escape(self.why)}</div>"
+        return f"<div>{headline}{f'<ul>{story}</ul>' if story else ''}{picture}{assumed}</div>"
+
+
+def _with_majority(turn: Turn) -> Turn:
+    """Returns the turn with only as many voters as its leader needs."""
+    needed = [turn.leader, *[name for name in turn.voters if name != turn.leader][: len(turn.logs) // 2]]
+    return turn._replace(voters=tuple(name for name in turn.logs if name in needed and turn.voters))
+
+
+def _events(before: Logs, turn: Turn) -> Iterator[str]:
+    """Yields what the leader does in its term, as parts of one sentence."""
+    leader, own = turn.leader, turn.logs[turn.leader]
+    yield f"{leader} is elected (votes: {', '.join(turn.voters)})" if turn.voters else f"{leader} still leads"
+    if appended := own[len(before[leader]) :]:
+        yield f"appends {log_text(appended)}"
+    changed = {name: log for name, log in turn.logs.items() if name != leader and log != before[name]}
+    for log in sorted(set(changed.values()), key=len, reverse=True):
+        names = [name for name in changed if changed[name] == log]
+        part = "its log" if log == own else f"its log up to index {len(log)}"
+        yield f"copies {part} to {', '.join(names)}"

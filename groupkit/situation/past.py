@@ -1,0 +1,226 @@
+"""Searches for the terms that lead from empty logs to given ones.
+
+How it works
+------------
+The search goes backwards, one term a step. Its state has a *set* for each peer: the logs that the peer may have at the
+end of this term. At first that is its given log. To go back over a term, it chooses the leader, its log, and voters:
+
+- The leader had its log without the entries of this term.
+- A peer whose set has a part of the leader's log can have got that part in this term. So before, it may have had any
+  log that does not begin with that part.
+- A voter had a log that was not more up to date than the leader's (5.4.1).
+
+A term may also have had no leader. There is a way if no set is empty before term 1. The logs are numbered in the order
+in which voters compare them, and a set is a whole number with a bit for each log.
+
+Entries that vanished again
+---------------------------
+The first search knows only the beginnings of the given logs, which gives the plainest story. But a way may need entries
+that are in no log any more. So a "no" comes from a second search, in which each log may go on with such entries. It
+keeps only the last term of them, and allows all that any such entries could allow. If that finds a way, which may be
+none in Raft, a third search tries single such entries.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from itertools import accumulate, combinations
+from operator import or_
+from typing import Final, Literal, NamedTuple
+
+from groupkit.situation.terms import VOTING, Log, OutOfTime, Turn, common, end, listed, log_text, voters_of
+
+Sets = tuple[int, ...]  # for each peer
+Vanished = Literal["none", "one", "any"]  # how many entries of a log may be in no given log
+LATER_TERMS: Final = 2  # for which a "no" holds beyond the newest entry, if the present term is not given
+
+
+class Question(NamedTuple):
+    """The logs to arrive at; None is any log. Without ``terms``, the present term is open."""
+
+    logs: Mapping[str, Log | None]
+    terms: Mapping[str, int] | None
+    leader: str | None
+
+    @property
+    def newest(self) -> int:
+        """The last term that certainly had a leader."""
+        led = self.terms[self.leader] if self.terms and self.leader else 0
+        return max([led, *[max(log) for log in self.logs.values() if log]])
+
+    @property
+    def last(self) -> int:
+        """The term up to which a "no" holds."""
+        return max(self.terms.values()) if self.terms else self.newest + LATER_TERMS
+
+
+class Move(NamedTuple):
+    """A term with a leader: its place among the peers, its log at the end, and the sets at the end."""
+
+    term: int
+    leader: int
+    log: Log
+    sets: Sets
+
+
+def past(question: Question, seconds: float) -> list[Turn] | str | None:
+    """Returns the terms that lead to the logs; or why there are none; or None if the searches do not decide that.
+
+    The logs must be free of a ``contradiction``. Raises ``OutOfTime``."""
+    until, last = time.process_time() + seconds, question.last
+    farthest = last if question.terms else last + len(question.logs)
+    if (turns := _Search(question, farthest, "none", until).turns()) is not None:
+        return turns
+    generous = _Search(question, last, "any", until)
+    if generous.moves(last) is None:
+        return generous.obstacle()
+    return _Search(question, last, "one", until).turns()
+
+
+class _Search:
+    """One backward search over the terms up to ``last``."""
+
+    def __init__(self, question: Question, last: int, vanished: Vanished, until: float) -> None:
+        self._question, self._last, self._until = question, last, until
+        self._names = list(question.logs)
+        self._terms = [question.terms[name] if question.terms else last for name in self._names]
+        known = {log[:size] for log in question.logs.values() if log for size in range(len(log) + 1)} | {()}
+        self._longest = {log[-1]: log for log in sorted(known, key=len) if log}  # that ends in each term
+        tails: dict[Log, list[Log]] = defaultdict(list)  # a known log -> the same with one entry that vanished again
+        for term in range(1, last + 1) if vanished != "none" else ():
+            for log in [self._longest[term]] if term in self._longest else known:
+                if end(log) < (term + 1, 0):
+                    tails[log].append((*log, term))
+
+        self._logs = sorted(known.union(*tails.values()), key=lambda log: (end(log), log))
+        self._bit = bit = {log: 1 << place for place, log in enumerate(self._logs)}
+        self._up_to = {end(log): 2 * bit[log] - 1 for log in self._logs}  # the logs that are not more up to date
+        by_term = {term: logs for (term, _), logs in self._up_to.items()}
+        self._older = [0, *accumulate((by_term.get(term, 0) for term in range(last + 1)), or_)]  # than each term
+        self._parts = dict.fromkeys(self._logs, 0)  # the logs with which each log begins
+        self._longer = dict.fromkeys(self._logs, 0)  # the logs that begin with each log
+        for log in self._logs:
+            self._check_time()
+            for size in range(len(log) + 1):
+                self._parts[log] |= bit[log[:size]]
+                self._longer[log[:size]] |= bit[log]
+        # What the leader that has written the end of each log had when it was elected:
+        self._elected_with = {log: [log[: log.index(log[-1])]] for log in self._logs if log}
+        for logs in tails.values() if vanished == "any" else ():
+            for place, log in enumerate(logs):  # its last entry stands for several, also of the earlier terms
+                self._parts[log] |= sum(map(bit.__getitem__, logs[:place]))
+                self._longer[log] = 0
+                if log[-1] not in self._longest:
+                    self._elected_with[log] += logs[:place]
+
+        self._tried: set[object] = set()  # states, without the order of the peers
+        self._failed: dict[int, list[int]] = defaultdict(list)  # by term: the largest sets, joined into one number
+        self._able: dict[int, set[int]] = defaultdict(set)  # by term: the peers that could vote in some state
+
+    def _check_time(self) -> None:
+        if time.process_time() > self._until:
+            raise OutOfTime
+
+    def moves(self, last: int) -> list[Move] | None:
+        """Returns moves that arrive at the logs by the term ``last``, or None."""
+        anything = self._older[last + 1]
+        sets = tuple(anything if log is None else self._bit[log] for log in self._question.logs.values())
+        return self._back(last, sets)
+
+    def _back(self, term: int, sets: Sets) -> list[Move] | None:
+        """Returns moves after which each peer has a log of its set at the end of ``term``, or None."""
+        if not term:
+            return []
+        self._check_time()
+        leads = [name == self._question.leader for name in self._names]
+        key = term, *sorted(zip(sets, self._terms, leads))
+        joined = sum(logs << place * len(self._logs) for place, logs in enumerate(sets))
+        failed = self._failed[term]
+        if key in self._tried or any(joined & other == joined for other in failed):
+            return None
+        self._tried.add(key)
+        for move, before in self._choices(term, sets):
+            if (moves := self._back(term - 1, before)) is not None:
+                return [*moves, move] if move else moves
+        failed[:] = [*[other for other in failed if joined & other != other], joined]
+        return None
+
+    def _choices(self, term: int, sets: Sets) -> Iterator[tuple[Move | None, Sets]]:
+        """Yields each way to go back over ``term``, with the sets before it. None is a term without a leader."""
+        older = self._older[term]
+        present = [place for place, reached in enumerate(self._terms) if term <= reached]
+        given = [p for p in present if self._names[p] == self._question.leader and self._terms[p] == term]
+        unchanged = tuple(logs & older for logs in sets)
+        optional = all(unchanged) and not given
+        if optional:
+            yield None, unchanged
+        finals = list(self._question.logs.values())  # the plainest leader is a peer that keeps the entries of the term
+        for leader in given or sorted(present, key=lambda place: -(finals[place] or ()).count(term)):
+            for log in self._each(sets[leader] if all(unchanged) else sets[leader] & ~older):
+                self._check_time()
+                before = list(unchanged)
+                for place in present:
+                    if copied := sets[place] & self._parts[log]:
+                        before[place] |= older & ~self._longer[self._logs[copied.bit_length() - 1]]
+                for elected in self._elected_with[log] if log[-1:] == (term,) else [log]:
+                    before[leader] = self._bit[elected]
+                    if all(before) and not (optional and all(x & y == x for x, y in zip(before, unchanged))):
+                        for voted in self._votes(term, before, present, elected):
+                            yield Move(term, leader, log, sets), voted
+
+    def _votes(self, term: int, sets: list[int], present: list[int], elected: Log) -> Iterator[Sets]:
+        """Yields the sets for each majority that can vote for a candidate with the log ``elected``."""
+        low = self._up_to[end(elected)]
+        able = [place for place in present if sets[place] & low]
+        self._able[term].update(able)
+        unsure = [place for place in able if sets[place] & ~low]  # the others vote with each of their logs
+        missing = len(sets) // 2 + 1 - (len(able) - len(unsure))
+        for voters in combinations(unsure, max(0, missing)):
+            yield tuple(logs & low if place in voters else logs for place, logs in enumerate(sets))
+
+    def _each(self, logs: int) -> Iterator[Log]:
+        while logs:
+            yield self._logs[(logs & -logs).bit_length() - 1]
+            logs &= logs - 1
+
+    def turns(self) -> list[Turn] | None:
+        """Returns a way that ends in the earliest term, or None. A peer gets its final entries as early as it can."""
+        lasts = range(self._question.newest, self._last + 1)
+        moves = next((found for found in map(self.moves, lasts) if found is not None), None)
+        if moves is None:
+            return None
+        turns: list[Turn] = []
+        now: dict[str, Log] = dict.fromkeys(self._names, ())
+        for term, leader, log, sets in moves:
+            after = dict(now)
+            present = {name: now[name] for name, reached in zip(self._names, self._terms) if term <= reached}
+            for name, allowed in zip(self._names, sets):
+                own, final = now[name], self._question.logs[name] or ()
+                copies = [log[:size] for size in range(len(log), common(own, log), -1) if name in present]
+                options = [option for option in (own, *copies) if allowed & self._bit[option]]
+                after[name] = max(options, key=lambda option: (common(option, final), option == own, -len(option)))
+            name = self._names[leader]
+            now = after | {name: log}
+            turns.append(Turn(term, name, voters_of(name, present), now))
+        return turns
+
+    def obstacle(self) -> str:
+        """Returns why no way was found: the earliest election that the search came to, and could not get past."""
+        term, leader = min(term for term, failed in self._failed.items() if failed), self._question.leader
+        if term in self._longest:
+            log = self._elected_with[self._longest[term]][0]
+        elif leader and term == self._terms[self._names.index(leader)]:
+            log = self._question.logs[leader] or ()
+        else:
+            return f"No order of elections gives these logs. {VOTING}"
+        refusing = [
+            name
+            for place, name in enumerate(self._names)
+            if place not in self._able[term] and term <= self._terms[place]
+        ]
+        elected = f"The leader of term {term} was elected with {f'the log {log_text(log)}' if log else 'an empty log'}"
+        if 2 * len(refusing) < len(self._names):
+            return f"{elected}, but the later terms leave no majority that can have voted for it. {VOTING}"
+        return f"{elected}, but by then {listed(refusing)} must have had more up-to-date entries. {VOTING}"

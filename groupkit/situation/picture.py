@@ -1,0 +1,102 @@
+"""Draws logs as figures 7 and 8 of the Raft paper do: a row for each peer, and a panel for each moment."""
+
+from __future__ import annotations
+
+import io
+from base64 import b64encode
+from collections.abc import Collection, Mapping, Sequence
+from html import escape
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.arguments import require
+from groupkit.plain.text import valid_xml
+from groupkit.situation.terms import Log
+from groupkit.timeline.pictures.colours import term_colour
+
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+
+CELL: Final = 0.3  # inches for one entry, which is the unit of both axes
+WIDEST: Final = 32  # cells, after which the panels go on in a new row
+LETTER: Final = 0.3  # the width of a letter, in cells
+
+
+class Panel(NamedTuple):
+    """The logs of one moment."""
+
+    title: str
+    logs: Mapping[str, Log | None]
+    leader: str | None = None
+    down: Collection[str] = ()
+    committed: Mapping[str, int] = {}  # the entries up to this index have a thick border
+    notes: Mapping[str, str] = {}  # behind the logs
+
+    def label(self, name: str) -> str:
+        """Returns the text before the log of a peer."""
+        return name + (" leads" if name == self.leader else " is down" if name in self.down else "")
+
+
+def draw(panels: Sequence[Panel], ax: Axes | None = None, *, new_figure: Any = None) -> Axes:
+    """Draws the panels into ``ax``, or into a figure of their size. ``new_figure`` makes it, by default pyplot."""
+    require("matplotlib")
+    labels = LETTER * max(len(panel.label(name)) for panel in panels for name in panel.logs) + 0.5
+    notes = LETTER * max([0, *[len(note) for panel in panels for note in panel.notes.values()]])
+    columns = max(1, *[len(log or ()) for panel in panels for log in panel.logs.values()])
+    width = max(labels + columns + notes, LETTER * max(len(panel.title) for panel in panels)) + 0.8
+    height = len(panels[0].logs) + 2.2
+    in_row = min(len(panels), max(1, int(WIDEST / width)))
+    size = width * in_row, height * -(-len(panels) // in_row)
+    if ax is None:
+        if new_figure is None:
+            from matplotlib.pyplot import figure as new_figure
+        ax = new_figure(figsize=(size[0] * CELL, size[1] * CELL)).add_axes((0, 0, 1, 1))
+    ax.set(xlim=(0, size[0]), ylim=(size[1], 0), aspect="equal")
+    ax.set_axis_off()
+    box = ax.get_window_extent()
+    font = 9 * min(box.width / size[0], box.height / size[1]) / ax.figure.dpi / CELL
+    for place, panel in enumerate(panels):
+        row, column = divmod(place, in_row)
+        _draw_panel(ax, panel, column * width, labels, row * height, columns, font)
+    return ax
+
+
+def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, columns: int, font: float) -> None:
+    from matplotlib.collections import PatchCollection
+    from matplotlib.patches import Rectangle
+
+    from groupkit.plot.axes import literal, theme_of
+
+    theme, zero, boxes = theme_of(ax), left + labels - 0.5, []  # ``zero`` is the middle of index 0
+
+    def write(x: float, y: float, text: object, colour: str = theme.ink, ha: str = "center", **look: Any) -> None:
+        ax.text(x, y, literal(str(text)), color=colour, ha=ha, va="center_baseline", fontsize=font, **look)
+
+    write(left + 0.2, top + 0.5, panel.title, ha="left", weight="bold")
+    for index in range(1, columns + 1):
+        write(zero + index, top + 1.3, index, alpha=0.6)
+    for row, (name, log) in enumerate(panel.logs.items()):
+        y, colour = top + 2.2 + row, theme.red if name in panel.down else theme.ink
+        write(zero + 0.3, y, panel.label(name), colour, "right", weight="bold" if name == panel.leader else "normal")
+        write(zero + columns + 0.7, y, panel.notes.get(name, ""), ha="left", alpha=0.7)
+        if log is None:
+            write(zero + 1, y, "?")
+        for index, term in enumerate(log or (), 1):
+            border = 2.0 if index <= panel.committed.get(name, 0) else 0.6
+            look = {"facecolor": term_colour(term, theme.dark), "edgecolor": theme.ink}
+            boxes.append(Rectangle((zero + index - 0.44, y - 0.39), 0.88, 0.78, linewidth=border, **look))
+            write(zero + index, y, term, theme.on_term)
+    ax.add_collection(PatchCollection(boxes, match_original=True))
+
+
+def image(panels: Sequence[Panel], description: str) -> str:
+    """Returns the panels as an HTML image; "" if matplotlib is not installed."""
+    if find_spec("matplotlib") is None:
+        return ""
+    from matplotlib.figure import Figure
+
+    figure: Any = draw(panels, new_figure=Figure).figure
+    file = io.BytesIO()
+    figure.savefig(file, format="svg", metadata={"Date": None})
+    data = b64encode(valid_xml(file.getvalue().decode()).encode()).decode()
+    return f'<img alt="{escape(description)}" src="data:image/svg+xml;base64,{data}">'

@@ -1,0 +1,148 @@
+"""Plays elections and whole terms message by message, in the real handlers of the nodes."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+from groupkit.cluster.invariants import UnderWay
+from groupkit.cluster.protocols.given_logs import GivenLogs, GivenPeer
+from groupkit.experiments.explore.arguments import checked_subject, model_of
+from groupkit.experiments.explore.manual.position import Board
+from groupkit.experiments.explore.models.model import Action, Limits, StepOutcome
+from groupkit.experiments.explore.space import Left
+from groupkit.situation.terms import Log, Logs, Turn
+from groupkit.textbook import Raft
+
+SPARE: Final = 2  # losses, timers and crashes beyond those of a story, so that a stepper can leave it
+MOST_MESSAGES: Final = 20_000  # that follow one event
+
+
+class OneEntryAtATime(Raft):
+    """The textbook's Raft, but a leader sends a single entry in each message, as figure 2 of the paper allows.
+
+    A story uses this class if a follower gets only a part of the entries that the leader was elected with.
+    """
+
+    def replicate(self, server: str) -> None:
+        """Send the next entry that the server lacks; if there is none, a heartbeat."""
+        prev = self.next[server] - 1
+        self.send(
+            server, "append_entries", term=self.term, prev_index=prev, prev_term=self.term_at(prev),
+            entries=self.log[prev : prev + 1], committed=self.committed,
+        )  # fmt: skip
+
+    def on_appended(self, sender: str, term: int, ok: bool, index: int) -> None:
+        """After a success, go on with the next entry."""
+        super().on_appended(sender, term, ok, index)
+        if ok and self.role == "leader" and self.next[sender] <= len(self.log):
+            self.replicate(sender)
+
+
+def needs_single_entries(logs: Logs, turns: Sequence[Turn]) -> bool:
+    """Whether a follower gets less than the textbook's leader would send, which is its whole log."""
+    for turn in turns:
+        if any(log != logs[name] and len(log) < len(logs[turn.leader]) for name, log in turn.logs.items()):
+            return True
+        logs = turn.logs
+    return False
+
+
+class Play:
+    """A run from given logs in which the caller decides each event. ``actions`` are steps for a ``Stepping``."""
+
+    def __init__(self, start: GivenLogs) -> None:
+        self._subject = checked_subject(start, 3, None, (), True)
+        self._model = model_of(self._subject)
+        self._states: dict[str, int] = {}
+        self._under_way: deque[Action] = deque()
+        self.actions: list[Action] = []
+        for action in self._model.starts(()):
+            self._keep(action.peer, self._model.outcome(-1, action))
+
+    def node(self, name: str) -> Any:
+        """Returns the node of a peer as it is now."""
+        return self._model.view(self._states[name])
+
+    def log(self, name: str) -> Log:
+        """Returns the terms in the log of a peer."""
+        return tuple(term for term, _ in self.node(name).log)
+
+    def _keep(self, peer: str, outcome: StepOutcome) -> None:
+        if outcome.error:
+            raise RuntimeError(outcome.error)
+        self._states[peer] = outcome.state
+        sent = [Action("deliver", to, number, peer) for to, number in outcome.sent]
+        self._under_way += [action for action in sent if action.peer not in self._model.down]
+
+    def _take(self, action: Action) -> None:
+        if action.kind != "lose":
+            action, outcome = next(iter(self._model.outcomes(self._states[action.peer], action).items()))
+            self._keep(action.peer, outcome)
+        self.actions.append(action)
+
+    def pass_messages(self, arrives: Callable[[UnderWay], bool]) -> None:
+        """Delivers or loses each message, and those that follow from it, until none is on its way."""
+        for _ in range(MOST_MESSAGES):
+            if not self._under_way:
+                return
+            action = self._under_way.popleft()
+            message = self._model.under_way((action.sender, action.peer), action.number)
+            self._take(action if arrives(message) else action._replace(kind="lose"))
+        raise RuntimeError(f"the peers of {self._model.name} still answer each other after {MOST_MESSAGES:,} messages")
+
+    def time_out(self, name: str) -> None:
+        """Lets the election timer of a peer run out. A leader has none, so it crashes and restarts first."""
+        if self.node(name).role == "leader":
+            self._take(Action("restart", name))
+        timers = [timer for timer, _ in self._model.timers(self._states[name])]
+        named = [timer for timer in timers if self._model.describe(timer).startswith("the timer start_election ")]
+        if len(named or timers) != 1:
+            raise TypeError(f"{name} has no election timer: {self._model.name} has to set one for self.start_election")
+        self._take(*named or timers)
+
+    def turn(self, turn: Turn) -> None:
+        """Plays one term. Raises ``RuntimeError`` unless the handlers arrive at its logs."""
+        term, leader, voters, logs = turn
+
+        def arrives(message: UnderWay) -> bool:
+            if message.kind == "request_vote":
+                return message.dst in voters
+            return message.kind != "append_entries" or self.log(message.dst) != logs[message.dst]
+
+        while self.node(leader).term < term:
+            self.pass_messages(lambda message: False)
+            self.time_out(leader)
+        self.pass_messages(arrives)
+        for _ in logs[leader][len(self.log(leader)) :]:
+            self._take(self._model.request(leader, term))
+            self.pass_messages(arrives)
+        if self.node(leader).role != "leader" or any(self.log(name) != log for name, log in logs.items()):
+            raise RuntimeError(f"the handlers do not repeat {turn}: this is a mistake in groupkit")
+
+    def sentences(self) -> list[str]:
+        """Returns the steps in words."""
+        return list(map(self._model.sentence, self.actions))
+
+    def board(self) -> Board:
+        """Returns a board on which the steps are possible, and a few more."""
+        counts = Counter(action.kind for action in self.actions)
+        losses, crashes, timers = (counts[kind] + SPARE for kind in ("lose", "restart", "timer"))
+        requests = tuple(action for action in self.actions if action.kind == "request")
+        limits = Limits(losses=losses, crashes=crashes, timers=timers)
+        return Board(self._model, self._subject, limits, Left(requests, losses, crashes, timers))
+
+
+def election(given: GivenLogs, candidate: str) -> tuple[list[str], bool]:
+    """Returns who votes for a candidate in a new term, and whether it wins."""
+    term = max(peer.term for peer in given._peers.values())
+    followers = {
+        name: GivenPeer(log, term, committed, role.replace("leader", "follower"))
+        for name, (log, _, committed, role) in given._peers.items()
+    }
+    play = Play(GivenLogs(followers, given.node))
+    play.time_out(candidate)
+    play.pass_messages(lambda message: message.kind != "append_entries")
+    voters = [name for name in followers if play.node(name).term > term and play.node(name).vote == candidate]
+    return voters, play.node(candidate).role == "leader"

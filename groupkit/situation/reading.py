@@ -1,0 +1,151 @@
+"""Reads logs as people type and paste them. What could be read in two ways is refused, with the reason."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Iterable, Mapping, Set
+from typing import Any, Final
+
+from groupkit.arguments import is_whole
+from groupkit.cluster.peer import checked_peers
+from groupkit.plain import short_repr
+from groupkit.situation.terms import Log
+
+MOST: Final = 200  # the highest term, and the longest log: a story has steps for each term and each entry
+EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a text with lines such as "S1: 1 1 3"'
+EMPTY: Final = re.compile(r"[-–—_.∅]?|empty( log)?|none", re.IGNORECASE)  # a cell without an entry
+RULE: Final = re.compile(r"(```|~~~).*|[-=+|:\s\u2500-\u257f]*[-=\u2500-\u257f]{2}[-=+|:\s\u2500-\u257f]*")
+HEADING: Final = re.compile(r"(log[ _]?)?(index|indexes|indices|idx)|(log|peer|server|node|name)s?", re.IGNORECASE)
+SETTING: Final = re.compile(r"\b(terms?|leads|down|crashed|commit(ted)?( ?index)?)\b|.\bleader|leader\b.|\*", re.I)
+NAMED: Final = [
+    re.compile(r"(?P<name>[^:=]*?)\s*(?::|=|->|→)(?P<log>.*)"),  # S1: 1 1
+    re.compile(r"\(?(?P<name>[^\W\d]\w*)\)(?P<log>.*[\d?].*|(?<=\(.\)).*|(?<=^.\)).*)"),  # (a) 1 1
+    re.compile(r"(?P<name>[^\W\d][^|\t;,]*?) *[|\t;,](?P<log>.*)(?<!^)"),  # a row of a table
+    re.compile(r"(?P<name>[^\W\d]\w*)(?P<log>\s.*|$)"),  # S1 1 1
+]
+
+
+def read_logs(logs: Any) -> dict[str, Log | None]:
+    """Returns the log of each peer, in the given order. None is any log."""
+    if isinstance(logs, Mapping):
+        rows = list(logs.items())
+    elif isinstance(logs, str):
+        rows = _rows_of_text(logs)
+    elif isinstance(logs, Iterable) and not isinstance(logs, Set | bytes) and not hasattr(logs, "columns"):
+        rows = [_named(_plain(log)) if isinstance(log, str) else (None, log) for log in logs]
+    else:
+        raise TypeError(f"logs takes one log for each peer, {EXAMPLE}; not {short_repr(logs)}")
+    if not rows:
+        raise ValueError(f"there is no log: give one for each peer, {EXAMPLE}")
+    names = [name for name, _ in rows]
+    if all(name is None for name in names):
+        names = checked_peers(len(rows))
+    elif None in names:
+        unnamed = short_repr(rows[names.index(None)][1])
+        raise ValueError(f"{unnamed} has no name, but other logs have one: write each like 'S1: 1 1 3'")
+    checked_peers(names)
+    texts = [log.strip() for _, log in rows if isinstance(log, str)]
+    glued = [text for text in texts if re.fullmatch(r"[1-9]{2,}", text)]
+    if glued and not any(re.search(r"\d\D+\d", text) for text in texts):
+        raise ValueError(
+            f"{glued[0]!r} can be one entry or several: write {' '.join(glued[0])!r}, or as a list [{glued[0]}]"
+        )
+    return {str(name): _log(name, log) for name, (_, log) in zip(names, rows)}
+
+
+def _plain(text: str) -> str:
+    """Returns text without invisible characters, and with the usual forms of spaces, digits and bars."""
+    text = unicodedata.normalize("NFKC", text).replace("│", "|")
+    return "".join(letter for letter in text if unicodedata.category(letter) != "Cf")
+
+
+def _rows_of_text(text: str) -> list[tuple[Any, Any]]:
+    """Returns the name, or None, and the log of each line. Comments, rules and a heading are left out."""
+    lines = [line.partition("#")[0] for line in _plain(text).strip().splitlines() if not line.lstrip().startswith("#")]
+    if len(lines) == 1:
+        lines = [line or "-" for line in re.split(r"\s*[/;]\s*|,\s*(?=[^\W\d]\w*\s*:)", lines[0])]
+        if len(lines) == 1 and _named(lines[0])[0] is None and text.strip():
+            raise ValueError(f"{text!r} is one log: give one for each peer, such as [{text.strip()!r}, '?', '?']")
+    lines = "\n".join(line for line in lines if not RULE.fullmatch(line.strip())).strip("\n").splitlines()
+    rows = [_named(line) for line in lines if line.strip()]
+    if rows and _is_heading(*rows[0], rows[1:]):
+        del rows[0]
+    if rows and rows[0][0] is None and not all(map(str.strip, lines)):
+        raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
+    for line in lines[len(lines) - len(rows) :] if any(":" in line for line in lines) else ():
+        if line.strip() and ":" not in line and not re.fullmatch(r"\s*\w+\s*", line):
+            raise ValueError(f"the line {line.strip()!r} has no colon, as the others have: write it like 'S1: 1 1 3'")
+    return rows
+
+
+def _is_heading(name: str | None, log: str, others: list[tuple[str | None, str]]) -> bool:
+    """Whether the first row has the indexes. Raises ``ValueError`` if they do not count from 1."""
+    if name is None and (not others or any(other is None for other, _ in others)):
+        return False
+    if name and not HEADING.fullmatch(name):
+        return False
+    numbers = [int(number) for number in re.findall(r"\d+", log)]
+    if numbers != list(range(1, len(numbers) + 1)):
+        raise ValueError(
+            f"the first line has the numbers {log.strip()!r}. If they are indexes, a log begins at index 1: add the "
+            "earlier entries, or remove this line. If it is a log, give it a name like 'S1:'"
+        )
+    return True
+
+
+def _named(line: str) -> tuple[str | None, str]:
+    """Returns the name with which a line begins, or None; and the rest of it."""
+    line = re.sub(r"^\s*(?:[-*•>]\s+(?=[^\W\d]))?\|?\s*", "", line)
+    if not EMPTY.fullmatch(line.strip("()[] ")):
+        for pattern in NAMED:
+            if match := pattern.fullmatch(line):
+                name = match["name"].strip("\"' ")
+                if SETTING.search(name):
+                    raise ValueError(
+                        f"the line {line.strip()!r} says more than a name and a log: give the rest as term=, leader=, "
+                        "down= or committed="
+                    )
+                return name or None, match["log"]
+    return None, line
+
+
+def _log(name: str, given: Any) -> Log | None:
+    if isinstance(given, str):
+        text = _plain(given).strip(" \n\r\"'")
+        if text.strip("\t|,; ") == "?":
+            return None
+        terms = _terms_of_text(name, text)
+    elif isinstance(given, Iterable) and not isinstance(given, Set | Mapping | bytes):
+        terms = [entry[0] if isinstance(entry, tuple) and len(entry) == 2 else entry for entry in given]
+    else:
+        raise TypeError(
+            f"the log of {name} is {short_repr(given)}: give a text or a list for each peer, {EXAMPLE}. "
+            '"" is an empty log, and "?" any log'
+        )
+    for index, term in enumerate(terms, 1):
+        if not is_whole(term) or not 1 <= term <= MOST:
+            raise ValueError(
+                f"index {index} of {name} is {short_repr(term)}: write the term of each entry, a whole number from 1 "
+                f"to {MOST}, such as '1 1 3'"
+            )
+    if len(terms) > MOST:
+        raise ValueError(f"the log of {name} has {len(terms)} entries, and at most {MOST} are possible: shorten it")
+    return tuple(map(int, terms))
+
+
+def _terms_of_text(name: str, text: str) -> list[Any]:
+    """Returns the terms in the text of a log; what is no number stays text. Empty cells may only come last."""
+    text = re.sub(r"^[\[(]|[\])][,;]?$", "", re.sub(r"\] *\[", ",", text.strip())).strip("| ")
+    if EMPTY.fullmatch(text):
+        return []
+    cells = [word for cell in re.split(r"[,;|\t]", text) for word in cell.split() or [""]]
+    while cells and EMPTY.fullmatch(cells[-1]):
+        cells.pop()
+    for index, cell in enumerate(cells, 1):
+        if EMPTY.fullmatch(cell):
+            raise ValueError(
+                f"the log of {name} has a gap at index {index}, which Raft cannot have: a follower takes an entry only "
+                "if it has the one before (5.3)"
+            )
+    return [int(cell) if re.fullmatch(r"[0-9]{1,9}", cell) else cell for cell in cells]
