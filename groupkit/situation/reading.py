@@ -17,13 +17,13 @@ EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a text with lines such as 
 EMPTY: Final = re.compile(r"[-–—_.∅]?|empty( log)?|none", re.IGNORECASE)  # a cell without an entry
 RULE: Final = re.compile(r"(```|~~~).*|[-=+|:\s\u2500-\u257f]*[-=\u2500-\u257f]{2}[-=+|:\s\u2500-\u257f]*")
 HEADING: Final = re.compile(r"(log[ _]?)?(index|indexes|indices|idx)|(log|peer|server|node|name)s?", re.IGNORECASE)
-SETTING: Final = re.compile(r"\b(terms?|leads|down|crashed|commit(ted)?( ?index)?)\b|.\bleader|leader\b.|\*", re.I)
-NAMED: Final = [
-    re.compile(r"(?P<name>[^:=]*?)\s*(?::|=|->|→)(?P<log>.*)"),  # S1: 1 1
-    re.compile(r"\(?(?P<name>[^\W\d]\w*)\)(?P<log>.*[\d?].*|(?<=\(.\)).*|(?<=^.\)).*)"),  # (a) 1 1
-    re.compile(r"(?P<name>[^\W\d][^|\t;,]*?) *[|\t;,](?P<log>.*)(?<!^)"),  # a row of a table
-    re.compile(r"(?P<name>[^\W\d]\w*)(?P<log>\s.*|$)"),  # S1 1 1
-]
+TITLE: Final = re.compile(r"(figure|fig\.|question|exercise|example)\b.*", re.IGNORECASE)
+SETTING: Final = re.compile(r"term\b|\bcommit|\b(leads|down|crashed)\b|.\bleader\b|\bleader\b.|\*", re.IGNORECASE)
+FORMS: Final = {  # of a line that begins with a name
+    "colon": re.compile(r"(?P<name>[^:=]*?)\s*(?::|=|->|→)(?P<log>.*)"),  # Server 1: 1 1
+    "short": re.compile(r"\(?(?P<name>[^\W\d_]+\d+|[^\W\d_]|[Ll]eader)(?:[).]|(?= +[^ |;,]|$))(?P<log>.*)"),  # (a) 1 1
+    "table": re.compile(r"(?P<name>[^\W\d][^|\t;,]*?) *(?:[|\t;]|(?<! \d)(?<! \d\d),)(?P<log>.*)"),  # S1 | 1 | 1
+}
 
 
 def read_logs(logs: Any) -> dict[str, Log | None]:
@@ -68,14 +68,17 @@ def _rows_of_text(text: str) -> list[tuple[Any, Any]]:
         if len(lines) == 1 and _named(lines[0])[0] is None and text.strip():
             raise ValueError(f"{text!r} is one log: give one for each peer, such as [{text.strip()!r}, '?', '?']")
     lines = "\n".join(line for line in lines if not RULE.fullmatch(line.strip())).strip("\n").splitlines()
-    rows = [_named(line) for line in lines if line.strip()]
+    filled = [line for line in lines if line.strip()]
+    rows = list(map(_named, filled))
     if rows and _is_heading(*rows[0], rows[1:]):
-        del rows[0]
+        del rows[0], filled[0]
     if rows and rows[0][0] is None and not all(map(str.strip, lines)):
         raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
-    for line in lines[len(lines) - len(rows) :] if any(":" in line for line in lines) else ():
-        if line.strip() and ":" not in line and not re.fullmatch(r"\s*\w+\s*", line):
-            raise ValueError(f"the line {line.strip()!r} has no colon, as the others have: write it like 'S1: 1 1 3'")
+    without = [line.strip() for line in filled if not FORMS["colon"].fullmatch(line)]
+    if 0 < len(without) < len(filled):
+        raise ValueError(f"the line {without[0]!r} has no colon, as others have: write it like 'S1: 1 1 3', or remove it")
+    if any(name and HEADING.fullmatch(name) for name, _ in rows):
+        raise ValueError("only the first line can have the indexes: remove the other such lines")
     return rows
 
 
@@ -97,22 +100,25 @@ def _is_heading(name: str | None, log: str, others: list[tuple[str | None, str]]
 def _named(line: str) -> tuple[str | None, str]:
     """Returns the name with which a line begins, or None; and the rest of it."""
     line = re.sub(r"^\s*(?:[-*•>]\s+(?=[^\W\d]))?\|?\s*", "", line)
-    if not EMPTY.fullmatch(line.strip("()[] ")):
-        for pattern in NAMED:
-            if match := pattern.fullmatch(line):
-                name = match["name"].strip("\"' ")
-                if SETTING.search(name):
-                    raise ValueError(
-                        f"the line {line.strip()!r} says more than a name and a log: give the rest as term=, leader=, "
-                        "down= or committed="
-                    )
-                return name or None, match["log"]
+    if TITLE.fullmatch(line):
+        raise ValueError(f"{line.strip()!r} can be a title or a log: remove the line, or give the peer another name")
+    for form, pattern in FORMS.items():
+        if match := pattern.fullmatch(line):
+            name, log = match["name"].strip("\"' "), match["log"]
+            if SETTING.search(name):
+                raise ValueError(
+                    f"the line {line.strip()!r} says more than a name and a log: give the rest as term=, leader=, "
+                    "down= or committed="
+                )
+            return name or None, f"_{log}" if form == "table" and re.match(r" *[|\t;,]", log) else log
+    if re.match(r"[^\W\d_]", line) and not EMPTY.fullmatch(line.strip()):
+        raise ValueError(f"the line {line.strip()!r} has no colon behind its name: write it like 'S1: 1 1 3'")
     return None, line
 
 
 def _log(name: str, given: Any) -> Log | None:
     if isinstance(given, str):
-        text = _plain(given).strip(" \n\r\"'")
+        text = re.sub("[\"']", "", _plain(given)).strip()
         if text.strip("\t|,; ") == "?":
             return None
         terms = _terms_of_text(name, text)
@@ -139,6 +145,8 @@ def _terms_of_text(name: str, text: str) -> list[Any]:
     text = re.sub(r"^[\[(]|[\])][,;]?$", "", re.sub(r"\] *\[", ",", text.strip())).strip("| ")
     if EMPTY.fullmatch(text):
         return []
+    if re.search(r"\d +\d", text):  # then tabs only align the columns
+        text = text.replace("\t", " ")
     cells = [word for cell in re.split(r"[,;|\t]", text) for word in cell.split() or [""]]
     while cells and EMPTY.fullmatch(cells[-1]):
         cells.pop()

@@ -94,7 +94,7 @@ def test_what_the_next_election_does_not_show():
 def test_a_search_that_gave_up_is_neither_true_nor_false():
     for answer in (FIGURE_8C.past(seconds=1e-12), Situation(FIGURE_7).overwrite(1, seconds=1e-12)):
         assert answer.verdict == "gave up"
-        with pytest.raises(ValueError, match="neither yes nor no.*seconds="):
+        with pytest.raises(ValueError, match=r"neither yes nor no.*seconds="):
             bool(answer)
 
 

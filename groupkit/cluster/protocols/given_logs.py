@@ -48,7 +48,7 @@ class GivenLogs:
     def _classes(self, peers: Any) -> dict[str, type[Raft]]:
         """Returns the class of each peer. ``peers`` is the argument of ``Cluster``, which must fit."""
         names = sorted(self._known_logs())
-        if peers != len(names) and not (isinstance(peers, list | tuple) and sorted(peers) == names):
+        if not isinstance(peers, list | tuple) or sorted(peers) != names:
             raise ValueError(f"the situation has the peers {', '.join(names)}, not peers={short_repr(peers)}")
         return dict.fromkeys(names, self.node)
 
@@ -99,5 +99,7 @@ def peers_and_node(peers: Any, node: Any, default: Any = None) -> tuple[Any, Any
     if isinstance(peers, GivenLogs):
         if node is not None:
             raise TypeError("a situation has the class of its peers: write Situation(logs, node=...)")
-        return len(peers._peers), peers
-    return len(node._peers) if isinstance(node, GivenLogs) and peers == default else peers, node
+        peers, node = default, peers
+    if isinstance(node, GivenLogs) and peers in (default, len(node._peers)):
+        return sorted(node._peers), node
+    return peers, node

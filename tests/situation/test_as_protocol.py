@@ -1,0 +1,161 @@
+"""A ``Situation`` works wherever a protocol does, and the textbook is checked for Raft's safety."""
+
+import pytest
+
+from groupkit import Cluster, MemoryLog, Node, Situation, Stepping, Timeline, explore, fork, replay, run, storm
+from groupkit.invariants import RAFT_SAFETY
+from groupkit.textbook import Raft
+from groupkit.timeline.pictures.json_data import whole_run
+from tests.helpers import virtual
+from tests.page import Page
+
+
+class AnyVote(Raft):
+    def grants_vote(self, candidate, term, last_index, last_term):
+        return True
+
+
+class LongestLog(Raft):
+    def grants_vote(self, candidate, term, last_index, last_term):
+        return term == self.term and self.vote in (None, candidate) and last_index >= len(self.log)
+
+
+def terms(node):
+    return [term for term, _ in node.log]
+
+
+@virtual
+async def test_the_given_state_holds_for_the_first_life_and_down_is_down():
+    given = Situation(["1 3", "1 2", "1"], leader="a", down="b", committed=1)
+    cluster = Cluster(given, invariants=RAFT_SAFETY, strict=True)
+    assert (cluster.leader(), cluster["b"].alive, cluster["c"].node.committed) == ("a", False, 1)
+    assert await cluster["a"].request("x") == 3
+    cluster.restart("b")
+    assert terms(cluster["b"].node) == [1, 2]
+    cluster.kill("a")
+    cluster.restart("a")
+    assert (cluster["a"].node.role, terms(cluster["a"].node)) == ("follower", [1, 3, 3])
+    cluster.kill("b")
+    cluster.restart("b", wipe=True)
+    assert cluster["b"].node.log == []
+    with pytest.raises(ValueError, match="the situation has the peers a, b, c, not peers=5"):
+        Cluster(5, node=given)
+
+
+@pytest.mark.parametrize("node", [Raft, LongestLog])
+@virtual
+async def test_forks_and_saved_runs(node, tmp_path):
+    cluster = Cluster(Situation("S2: 1 1\nS1: 1 2\nS3: 1", down="S3", node=node), seed=3)
+    cluster.timeout_now("S2")
+    assert cluster["S2"].node.role == "candidate"
+    await cluster.clock.advance(1)
+    cluster.timeline.save(tmp_path / "run")
+    loaded, options = Timeline.load(tmp_path / "run"), {} if node is Raft else {"node": node}
+    assert replay(loaded, **options).timeline.digest() == cluster.timeline.digest()
+    assert "Let its election timer run out" in Page(whole_run(loaded)).menus["S1"]
+    other = fork(cluster.timeline, without=cluster.timeline.faults().query("verb == 'timeout_now'"))
+    assert [(terms(peer.node), peer.node.role, peer.alive) for peer in other][1:] == [
+        ([1, 1], "follower", True),
+        ([1], "follower", False),
+    ]
+    if node is not Raft:
+        with pytest.raises(ValueError, match="began with given logs: give its subclass .*node=LongestLog"):
+            replay(loaded)
+
+
+def test_5_4_1_other_rules_in_elections_explore_and_the_copied_cell():
+    given = Situation(["5 6 7", "5 8", "5 8"], committed={"b": 2}, node=LongestLog)
+    assert list(given.elections()["can win"]) == [True] * 3 != list(Situation(given.logs).elections()["can win"])
+    with pytest.raises(TypeError, match=r"For those of LongestLog, use explore\(given"):
+        given.past()
+    result = explore(given, timers=1)
+    assert "a leads in term 9 without all entries that b has committed" in result.why
+    play = Stepping(result)
+    play.redo(len(result.steps))
+    assert "Leader Completeness" in repr(play) and "assert play.violation ==" in play.as_cell()
+    exec(play.as_cell(), {})
+
+
+def test_peers_that_are_down_do_nothing_in_a_search():
+    given = Situation(["1 1", "1", "1"], down="a")
+    play = Stepping(peers=given, timers=1, crashes=1)
+    play.take("the timer start_election of b")
+    assert [node.id for node in play.nodes] == ["b", "c"] and not any(" a" in f" {step}"[:9] for step in play.choices)
+    assert explore(given, timers=1, invariants=[lambda nodes: len(nodes) == 2 and len(nodes["b"].log) == 1])
+    assert explore(given, timers=0, settled=lambda nodes: any(node.role == "leader" for node in nodes))
+
+
+@pytest.mark.slow
+def test_storms_and_their_cells():
+    logs = ["5 6 7", "5 8", "5 8"]
+    assert storm(1, peers=Situation(logs, down="c"), seconds=2)
+    given = Situation(logs, committed={"b": 2}, node=LongestLog)
+    failed = next(result for seed in range(9) if not (result := storm(seed, node=given, seconds=1)))
+    assert "leader_has_committed_entries" in failed.harm and repr(given) in failed.cell
+    assert "import LongestLog" in failed.cell
+
+
+def test_5_2_the_textbook_is_checked_unless_invariants_are_given():
+    assert "one_leader_a_term does not hold" in explore(AnyVote, timers=2).why
+    play = Stepping(AnyVote, timers=2, invariants=[])
+    play.take(*explore(AnyVote, timers=2).steps)
+    assert not play.violation and "invariants=[]" in play.as_cell()
+    assert explore(AnyVote, peers=2, timers=2, invariants=[])
+
+
+def test_right_subclasses_of_other_shapes_still_hold():
+    class Snapshots(Raft):
+        """Drops what it has applied."""
+
+        dropped = 0
+
+        def term_at(self, index):
+            return 0 if self.dropped else super().term_at(index)
+
+        def commit(self, index):
+            super().commit(index)
+            if self.committed:
+                self.log, self.dropped = [], 1
+
+    class Witness(Raft):
+        def take(self, prev_index, entries):
+            super().take(prev_index, [(term, None) for term, _ in entries])
+
+    class Client(Node):
+        role = "leader"
+
+    result = explore(Snapshots, peers=2, timers=1, requests={"a": "x"})
+    assert result and "only one_leader_a_term was checked" in str(result)
+    assert explore(Witness, peers=2, timers=2, requests={"a": "x"})
+    assert explore(peers={"x": {"a": Raft}, "y": {"b": Raft}, "clients": {"c": Client}}, timers=2)
+
+
+def test_5_3_late_refusals_keep_next_above_match():
+    def ahead(nodes):
+        return all(node.next[peer] > node.match[peer] for node in nodes for peer in node.next if peer != node.id)
+
+    assert explore(Situation(["1 1", ""], leader="a"), duplicates=2, ordered=False, timers=0, invariants=[ahead])
+
+
+@virtual
+async def test_a_leader_repairs_a_follower_that_has_lost_its_disk():
+    cluster = Cluster(Situation(["1 1", "1 1", "1 1"], leader="a"))
+    await cluster.clock.advance(0.1)
+    cluster.kill("b")
+    cluster.restart("b", wipe=True)
+    await cluster.clock.advance(0.14)
+    assert (terms(cluster["b"].node), cluster["b"].node.term) == ([1, 1], 1)
+
+
+@pytest.mark.parametrize(
+    "term, entry, text", [(1, (2, None, None), "is in term 1, but has an entry of term 2"), (2, (2, "x"), "an entry is")]
+)
+def test_a_disk_that_raft_cannot_have_written_is_refused(term, entry, text):
+    disks = {name: MemoryLog() for name in "abc"}
+    disks["b"].write(term, None, [(1, [entry])], None)
+
+    async def main():
+        Cluster(3, storage=disks.get)
+
+    with pytest.raises(ValueError, match=f"the disk of b .*{text}.*Situation"):
+        run(main)

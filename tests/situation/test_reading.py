@@ -1,0 +1,109 @@
+"""``Situation`` reads logs as people type and paste them, and refuses what is ambiguous or impossible."""
+
+import pickle
+import re
+
+import numpy as np
+import pytest
+from matplotlib.figure import Figure
+
+from groupkit import Counter, Situation
+
+LOGS = {"S1": (1, 1, 12), "S2": (), "S3": (1, 2)}
+LINES = ["S1: 1 1 12", "S2:", "S3: 1 2"]
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        LINES,
+        {"S1": "1, 1, 12", "S2": "", "S3": np.array([1, 2])},
+        {"S1": [(1, "x"), (1, "y"), (12, "z")], "S2": [], "S3": "[1,2]"},
+        *[between.join(LINES) for between in ("\n", "\r\n", "\n\n    ", "; ", " / ", ", ", "\n- ")],
+        "\ufeffS1\uff1a1\u00a01\u200b 12\nS2: (empty)\nS3: 1 2 _  # slow",
+        "Logs:\n```\nS1 = [1, 1, 12]\nS2 = []\nS3 = [1][2]\n```",
+        "index: 1 2 3\n------------\nS1:    1 1 12\nS2:    -\nS3:    1 2",
+        "   1 2 3\nS1 1 1 12\nS2\nS3 1 2",
+        "\t1\t2\t3\nS1\t1\t1\t12\nS2\t\t\t\nS3\t1\t2\t\n",
+        "peer;1;2;3\nS1;1;1;12\nS2;;;\nS3;1;2;",
+        "| log index | 1 | 2 | 3 |\n|:--|---|---|---|\n| S1 | 1 | 1 | 12 |\n| S2 | | | |\n| S3 | 1 | 2 | |",
+        "S1 1,1,12\nS2\nS3 1, 2",
+        "S1:\t\t1 1\t\t12\nS2:\nS3:\t1 2",
+        "(S1) 1 1 12\n(S2)\n(S3) 1 2",
+        '"S1": "1 1 12",\n"S2": "",\n"S3": "1 2",',
+    ],
+)
+def test_each_form_gives_the_same_logs(given):
+    assert Situation(given).logs == LOGS
+
+
+def test_logs_without_names():
+    for given in ("1 2 3\n-\n?", "1 2 3 / (empty) / ?", ["1 2 3", "", "?"], "(a) 1 2 3\n(b)\n(c) ?"):
+        assert Situation(given).logs == {"a": (1, 2, 3), "b": (), "c": None}
+    assert list(Situation("Server 2: 1\nleader: 1\nServer 1: 1").logs) == ["Server 2", "leader", "Server 1"]
+
+
+@pytest.mark.parametrize(
+    "logs, options, text",
+    [
+        ("1 1 3", {}, "is one log: give one for each peer"),
+        ("", {}, "there is no log"),
+        ([1, 1, 3], {}, "the log of a is 1: give a text or a list"),
+        ({"1", "1 2"}, {}, "logs takes one log for each peer"),
+        (["113", "11", "1"], {}, "'113' can be one entry or several"),
+        (["1 _ 3", "1"], {}, "gap at index 2"),
+        ("S1,1,,3\nS2,1,,", {}, "gap at index 2"),
+        ("S1\t\t1\t3\nS2\t1", {}, "gap at index 1"),
+        ("| S1 | | 1 |\n| S2 | 1 | |", {}, "gap at index 1"),
+        (["0 1", "1"], {}, "index 1 of a is 0"),
+        (["1 ? 3", "1"], {}, "index 2 of a is '?'"),
+        ([[1.5], [True]], {}, "index 1 of a is 1.5"),
+        ("1 1\n\n1 2", {}, "an empty line can be an empty log or a space"),
+        ("S1: 1\nS2: 1\n1 2", {}, "has no colon"),
+        ("ann 1, 1\nbob 1, 2", {}, "has no colon behind its name"),
+        ("Q1\nS1: 1\nS2: 1", {}, "has no colon"),
+        ("Figure 7\nS1 1\nS2 1", {}, "'Figure 7' can be a title or a log"),
+        ("S1: 1\nS1: 1 2", {}, "'S1' is given twice"),
+        ("    10 11 12\nS1: 3\nS2: 3 3 4", {}, "a log begins at index 1"),
+        ("S1 (leader): 1\nS2: 1", {}, "give the rest as term=, leader="),
+        ("S1: 1\nS2: 1\ncommitIndex: 1", {}, "give the rest as term=, leader="),
+        ("S1: 1\nS2: 1\ncurrentTerm: 1", {}, "give the rest as term=, leader="),
+        ("S1: 1\nS2: 1\nindex: 1", {}, "only the first line can have the indexes"),
+        (["1 2", "1"], {"term": 1}, "a has an entry of term 2, so it cannot be in term 1"),
+        (["1 2", "1", "1"], {"term": {"b": 1, "c": 1}}, "a majority is in that term"),
+        (["1", "1 2", "1"], {"leader": "a"}, "If a was just elected, give term=3"),
+        (["1", "1"], {"leader": "c"}, "leader names 'c', and the peers are a, b"),
+        (["1", "1"], {"leader": "a", "down": "a"}, "a is down, so it does not lead"),
+        (["1", "1"], {"down": ["a", "b"]}, "leave at least one"),
+        (["1", "2"], {"committed": 1}, "say whose entries are committed"),
+        (["1", "1"], {"committed": {"a": 2}}, "its log ends at index 1"),
+        (["1", "1"], {"node": Counter}, "textbook.Raft or a subclass"),
+    ],
+)
+def test_what_is_refused(logs, options, text):
+    with pytest.raises((TypeError, ValueError), match=re.escape(text)):
+        Situation(logs, **options)
+
+
+@pytest.mark.parametrize(
+    "ask, text",
+    [
+        (lambda: Situation(["1", "?"]).elections(), "only past() can use"),
+        (lambda: Situation(["2 1", "2"]).entries(), "Raft cannot arrive at these logs. The term falls"),
+        (lambda: Situation(["1", "2", ""]).overwrite(1), "give term=1 or term=2"),
+        (lambda: Situation(["1", "1"]).overwrite(0), "indexes count from 1"),
+        (lambda: Situation.random(0, peers=2), "from 3 to 15"),
+    ],
+)
+def test_questions_that_are_refused(ask, text):
+    with pytest.raises(ValueError, match=re.escape(text)):
+        ask()
+
+
+def test_text_pickle_and_picture_keep_all():
+    given = Situation({"$x$": [12], "<b>": [12], "c": ""}, term={"c": 3}, leader="$x$", down="c", committed=1)
+    assert eval(repr(given)) == pickle.loads(pickle.dumps(given)) == given != Situation(given.logs)
+    assert Situation(str(Situation(LOGS, leader="S1"))).logs == LOGS
+    assert "<b>" not in given._repr_html_() + given.past()._repr_html_()
+    texts = [text.get_text() for text in given.plot(ax=Figure().subplots()).texts]
+    assert {r"\$x\$ leads", "c is down", "12", "term 12, committed 1", "term 3"} <= set(texts)
