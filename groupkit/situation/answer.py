@@ -7,7 +7,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from groupkit.cluster.protocols.given_logs import GivenLogs
-from groupkit.experiments.explore.manual.stepping import Opening, Played
+from groupkit.experiments.explore.manual.stepping import Opening, Story
 from groupkit.situation.picture import Panel, draw, image
 from groupkit.situation.play import Play
 from groupkit.situation.terms import Logs, Turn, listed, log_text
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 
-class Answer(Played):
+class Answer(Story):
     """The result of ``Situation.overwrite`` and ``Situation.past``. ``Stepper(answer)`` opens the story of a "yes".
 
     It is true for "yes" and false for "no". If the search gave up, ``bool(answer)`` raises ``ValueError``.

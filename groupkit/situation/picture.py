@@ -83,7 +83,7 @@ def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, 
             write(zero + 1, y, "?")
         for index, term in enumerate(log or (), 1):
             border = 2.0 if index <= panel.committed.get(name, 0) else 0.6
-            look = {"facecolor": term_colour(term, theme.dark), "edgecolor": theme.ink}
+            look: dict[str, Any] = {"facecolor": term_colour(term, theme.dark), "edgecolor": theme.ink}
             boxes.append(Rectangle((zero + index - 0.44, y - 0.39), 0.88, 0.78, linewidth=border, **look))
             write(zero + index, y, term, theme.on_term)
     ax.add_collection(PatchCollection(boxes, match_original=True))

@@ -76,7 +76,9 @@ def _rows_of_text(text: str) -> list[tuple[Any, Any]]:
         raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
     without = [line.strip() for line in filled if not FORMS["colon"].fullmatch(line)]
     if 0 < len(without) < len(filled):
-        raise ValueError(f"the line {without[0]!r} has no colon, as others have: write it like 'S1: 1 1 3', or remove it")
+        raise ValueError(
+            f"the line {without[0]!r} has no colon, as others have: write it like 'S1: 1 1 3', or remove it"
+        )
     if any(name and HEADING.fullmatch(name) for name, _ in rows):
         raise ValueError("only the first line can have the indexes: remove the other such lines")
     return rows

@@ -316,6 +316,9 @@ META: Final[dict[str, Check]] = {
     "latencies": several(fields(name, name, seconds, seconds)),
     "places": lambda places: [(name(place), names(peers)) for place, peers in table(places).items()],
     "cluster": flag,
+    "given": several(fields(name, several(whole), whole, whole, one_of("leader", "follower", "down"))),
+    "textbook": flag,
+    "raft_verbs": several(one_of("timeout_now")),
     "apps": several(text),
     "origin": several(text),
     "reactions": lambda found: [seconds(time) for time in table(found).values()],  # see runtime/reactions.py

@@ -59,7 +59,7 @@ async def test_forks_and_saved_runs(node, tmp_path):
         ([1], "follower", False),
     ]
     if node is not Raft:
-        with pytest.raises(ValueError, match="began with given logs: give its subclass .*node=LongestLog"):
+        with pytest.raises(ValueError, match=r"began with given logs: give its subclass .*node=LongestLog"):
             replay(loaded)
 
 
@@ -148,7 +148,8 @@ async def test_a_leader_repairs_a_follower_that_has_lost_its_disk():
 
 
 @pytest.mark.parametrize(
-    "term, entry, text", [(1, (2, None, None), "is in term 1, but has an entry of term 2"), (2, (2, "x"), "an entry is")]
+    "term, entry, text",
+    [(1, (2, None, None), "is in term 1, but has an entry of term 2"), (2, (2, "x"), "an entry is")],
 )
 def test_a_disk_that_raft_cannot_have_written_is_refused(term, entry, text):
     disks = {name: MemoryLog() for name in "abc"}

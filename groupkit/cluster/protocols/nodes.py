@@ -17,6 +17,7 @@ from groupkit.cluster import html_tables
 from groupkit.cluster.client_history import NodeHistory, operation_of
 from groupkit.cluster.errors import NodeFailed, Offline, OutcomeUnknown, OutcomeUnknownTimeout, Refused
 from groupkit.cluster.peer import checked_peers
+from groupkit.cluster.protocols.given_logs import GivenLogs, recorded_logs
 from groupkit.cluster.run import record_offline
 from groupkit.cluster.waits import obstacles
 from groupkit.cluster.waits.when import ELECTION_ATTRIBUTES
@@ -67,6 +68,8 @@ class NodeProtocol:
         recorder = run.recorder_for(GROUP, self._recorder_meta)
         self._shared = Shared(self._groups, world.built.extremes())
         self._shared.failed = self._node_failed
+        given = self.machine if isinstance(self.machine, GivenLogs) else None
+        self._shared.first_start = given._start if given else None
         for name, make in self._factories.items():
             own_group = next((names for names in self._groups.values() if name in names), Names(self._factories))
             host = NodeHost(world, world.processes[name], make, own_group, self._shared, recorder)
@@ -79,9 +82,13 @@ class NodeProtocol:
             recorder.meta["attributes"] = sorted(
                 {name for host in self.hosts.values() for name in _drawn_attributes(host)}
             )
+            if verbs := sorted({verb for host in self.hosts.values() for verb in host.raft_verbs}):
+                recorder.meta["raft_verbs"] = verbs
         for host in self.hosts.values():
             if host.running:
                 host.begin()
+        for name in given.down if given else ():
+            faults.kill(world, name)
 
     def _recorder_meta(self) -> dict[str, Any]:
         """Returns the ``meta`` of the recorder: how the cluster was made, as JSON data."""
@@ -93,6 +100,7 @@ class NodeProtocol:
             "protocol": ", ".join(sorted({getattr(make, "__name__", "a function") for make in factories})),
             **self._run.world.built.as_meta(),
             "cluster": True,
+            **(self.machine._as_meta() if isinstance(self.machine, GivenLogs) else {}),
         }
 
     # -- one peer
@@ -327,6 +335,8 @@ def classes_of(peers: Any, node: Any) -> tuple[dict[str, Callable[[], Any]], dic
     """Returns the class or function that makes each peer's node, and the peers of each named group.
 
     ``peers`` and ``node`` are the arguments of ``Cluster``. Wrong ones raise an error."""
+    if isinstance(node, GivenLogs):
+        return {**node._classes(peers)}, {}
     if not isinstance(peers, Mapping):
         return dict.fromkeys(checked_peers(peers), _checked_class(node, "node")), {}
     if node is not None:
@@ -391,7 +401,7 @@ def arguments_of(timeline: Timeline, peers: list[str], machine: Any, node: Any) 
         raise TypeError(
             f"this run is one of {name}, which has no state machine: leave out machine={short_repr(machine)}"
         )
-    node = timeline.recorder.machine if node is None else node
+    node = recorded_logs(timeline.meta, timeline.recorder.machine if node is None else node)
     if node is None:
         raise ValueError(
             f"the recording is of a protocol {name!r}, which is not here: give its class, or the dict that Cluster "

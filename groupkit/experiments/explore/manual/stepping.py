@@ -61,7 +61,7 @@ class Hint:
 Opening = tuple[Board, int, Sequence[Action]]
 
 
-class Played:
+class Story:
     """A result that has steps, other than that of ``explore``: the answer of a ``Situation``."""
 
     def _opening(self) -> Opening:
@@ -128,13 +128,13 @@ class Stepping:
         progress: bool = False,
     ) -> None:
         check_switch(progress, "progress")
-        result, node = (node, None) if isinstance(node, Exploration | Played) else (None, node)
+        result, node = (node, None) if isinstance(node, Exploration | Story) else (None, node)
         subject = checked_subject(node, peers, rules, ignore, ordered)
         counts = {"losses": losses, "duplicates": duplicates, "crashes": crashes, "timers": timers, "down": down}
         limits = checked_limits(subject, invariants, requests, voters, settled, **counts)
         self._most, self._seconds = whole(most_states, "most_states"), checked_seconds(seconds, "seconds")
         if result is not None and (start is not None or subject != Subject() or limits != Limits()):
-            if isinstance(result, Played):
+            if isinstance(result, Story):
                 raise TypeError("an answer has its own limits: for others, give the situation in its place")
             raise TypeError("a result of explore has its own limits: for others, give start=result")
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
@@ -353,8 +353,8 @@ def _in_common_wording(step: str) -> str:
     return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
 
 
-def _from_result(result: Exploration | Played) -> Opening:
-    if isinstance(result, Played):
+def _from_result(result: Exploration | Story) -> Opening:
+    if isinstance(result, Story):
         return result._opening()
     left = result._left or allowed(result._model, result._limits)
     way = result._actions or result._earlier
