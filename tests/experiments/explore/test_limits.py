@@ -124,6 +124,10 @@ def in_time(nodes):
     return not nodes["a"].late
 
 
+def counts_up(nodes):
+    return all(node.count >= 0 for node in nodes)
+
+
 def forgets_return(nodes):
     len(nodes) == 2  # noqa: B015
 
@@ -134,9 +138,13 @@ def forgets_return(nodes):
         ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.now, which stands still: what"),
         ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.random, and only samples of random()"),
         ({"node": Raft, "requests": {"a": 1}}, "no timer ran out: timers=1 allows one"),
-        ({"node": Raft, "requests": {"a": 1}}, "there are no invariants: only an exception in a handler"),
+        ({"node": Raft, "invariants": [], "requests": {"a": 1}}, "there are no invariants: only an exception in a"),
         ({"node": Raft, "timers": 1, "invariants": [forgets_return]}, "forgets_return cannot fail: it returns nothing"),
         ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "with ignore='count'"),
+        (
+            {"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400, "invariants": [counts_up]},
+            "so most states are new: an invariant or the goal reads it",
+        ),
         ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "the field 'number' of 'ping' has"),
     ],
 )
