@@ -19,7 +19,7 @@ from groupkit.timeline.analysis.steps import Steps
 
 # Pixels
 WIDTH: Final = 16.0  # of a fold
-READABLE: Final = 34.0  # an election that is so wide has room for its duration
+READABLE: Final = 42.0  # for the shortest election timeout; then the gap after a crash has room for its duration
 
 MARGINS: Final = (1 / 2, 1 / 4, 1 / 8)  # of an election; the first that leaves it readable is taken
 SHORTEST: Final = 1.5  # elections between two changes with a fold; so an ordinary election has none

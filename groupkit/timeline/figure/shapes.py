@@ -111,11 +111,11 @@ class Scale:
     def ticks(self, apart: float, room: float, least: float = 0.0) -> list[float]:
         """Returns round values from 0 on that are about ``apart`` pixels apart, and differ by at least ``least``.
 
-        Each part between two folds gets one first. None is nearer than ``room`` pixels to another.
+        First each part between two folds gets one, the widest first. No two are nearer than ``room`` pixels.
         """
         edges = [self.low, *(min(max(edge, self.low), self.high) for edge in self.folds.values), self.high]
         parts = []
-        for number, (low, high) in enumerate(pairwise(edges)):
+        for number, (low, high) in sorted(enumerate(pairwise(edges)), key=lambda part: -round(self.apart(*part[1]), 3)):
             pixels, folded = self.apart(low, high), number % 2
             if high > low and (not folded or pixels > 2 * apart):
                 unit = (high - low) / pixels if folded else self.unit

@@ -11,6 +11,7 @@ from groupkit.timeline.figure.folds import READABLE, Folds, fitted
 from groupkit.timeline.figure.story import changes_of, election_time
 from groupkit.timeline.recording import Recording
 
+LABELLED: Final = 30.0  # pixels in which a bar has room for a duration
 GAIN: Final = 1.5  # folds are worth reading if they make a second so many times as wide
 
 
@@ -37,7 +38,7 @@ class View(NamedTuple):
     def hides_an_outage(self, width: float) -> bool:
         """Whether an outage is too narrow to be read without folds, and folds would make it wider."""
         seconds = self.end - self.start
-        if not self.is_crowded(width) or all(outage / seconds * width >= READABLE for outage in self.outages):
+        if not self.is_crowded(width) or all(outage / seconds * width >= LABELLED for outage in self.outages):
             return False
         return seconds >= GAIN * (self.folds(width).place(self.end) - self.start)
 

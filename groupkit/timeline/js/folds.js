@@ -7,7 +7,7 @@ import { firstAfter } from "./drawing.js";
 /** @typedef {[first: number, last: number]} Stretch */
 
 export const WIDTH = 16;
-export const READABLE = 34;
+export const READABLE = 42;
 const MARGINS = [1 / 2, 1 / 4, 1 / 8];
 const SHORTEST = 1.5;
 const MOST_FOR_FOLDS = 0.4;

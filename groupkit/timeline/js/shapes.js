@@ -74,9 +74,8 @@ export class Scale {
   /** @type {(apart: number, room: number, least?: number) => number[]} */
   ticks(apart, room, least = 0) {
     const edges = [this.low, ...this.folds.values.map((edge) => clamp(edge, this.low, this.high)), this.high];
-    const parts = edges.slice(1).map((high, number) => {
-      const [low, folded] = [edges[number], number % 2];
-      const pixels = this.apart(low, high);
+    const pieces = edges.slice(1).map((high, number) => ({ low: edges[number], high, folded: number % 2, pixels: this.apart(edges[number], high) }));
+    const parts = pieces.sort((one, other) => Math.round(other.pixels * 1000) - Math.round(one.pixels * 1000)).map(({ low, high, folded, pixels }) => {
       if (high <= low || (folded && pixels <= 2 * apart)) return [];
       return roundValues(Math.max(0, low), high, Math.max(least, apart * (folded ? (high - low) / pixels : this.unit)), least);
     });
