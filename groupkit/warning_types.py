@@ -24,6 +24,10 @@ class InvariantWarning(RuntimeWarning):
     """An invariant seems unable to fail."""
 
 
+class MachineWarning(RuntimeWarning):
+    """A state machine may not work as before after a restart."""
+
+
 class NodeWarning(RuntimeWarning):
     """A method of a ``Node`` class seems to have a mistake, such as a missing ``self``."""
 

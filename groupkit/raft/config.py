@@ -75,10 +75,16 @@ class ConsensusConfig:
         self, names = super().__new__(cls), [*cls.__match_args__[: len(values)], *settings]
         if "_unnamed" in settings:
             del names[names.index("_unnamed") :]
+            vars(self)["_is_copy"] = True  # until ``__post_init__``
         vars(self)["_unnamed"] = settings.get("_unnamed", OF_THE_CLUSTER).difference(names)
         return self
 
-    def __post_init__(self, unnamed_in_original: frozenset[str]) -> None:
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if own := vars(cls).get("__post_init__"):  # it does not expect ``_unnamed``
+            cls.__post_init__ = lambda self, _=None, *values: own(self, *values)  # type: ignore[method-assign]
+
+    def __post_init__(self, *_: object) -> None:
         put = object.__setattr__  # the class is frozen
         for name in ("heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"):
             put(self, name, _interval(getattr(self, name), name))
@@ -103,8 +109,8 @@ class ConsensusConfig:
                 stacklevel=3,
             )
         put(self, "voters", _names(self.voters))
-        unnamed = vars(self)["_unnamed"]
-        put(self, "quorum_named", self.quorum is not None and "quorum" not in unnamed & unnamed_in_original)
+        unnamed, is_copy = vars(self)["_unnamed"], vars(self).pop("_is_copy", False)
+        put(self, "quorum_named", self.quorum is not None and not (is_copy and "quorum" in unnamed))
         put(self, "_unnamed", unnamed - {"quorum"} if self.quorum_named else unnamed | {"quorum"})
         if not self.quorum_named:
             put(self, "quorum", Quorum.BONDED if self.voters is None else Quorum.MEMBERS)

@@ -133,3 +133,16 @@ def test_a_config_shows_its_settings_and_defaults() -> None:
     assert ConsensusConfig().quorum is Quorum.BONDED
     assert ConsensusConfig(0.5, 0.15, 10, 2.0, 0.5, 3.0).delay_named
     assert inspect.signature(ConsensusConfig).parameters["bootstrap_delay"].default == 3.0
+
+
+@pytest.mark.parametrize("decorate", [lambda cls: cls, dataclasses.dataclass(frozen=True)])
+def test_a_subclass_of_a_config_can_check_its_settings(decorate: Any) -> None:
+    @decorate
+    class Quick(ConsensusConfig):
+        def __post_init__(self) -> None:
+            super().__post_init__()
+            assert self.election_timeout < 10
+
+    assert not dataclasses.replace(Quick(), election_timeout=1.0).quorum_named
+    with pytest.raises(AssertionError):
+        Quick(election_timeout=20)

@@ -6,7 +6,7 @@ from functools import partial
 import numpy as np
 import pytest
 
-from groupkit import Cluster, Counter, StateMachine, Timeline, run
+from groupkit import Cluster, Counter, MachineWarning, StateMachine, Timeline, run
 
 
 class Hall(StateMachine):
@@ -88,6 +88,14 @@ def test_a_function_is_called_again_only_if_a_copy_would_cut_a_tie(tie):
 
     run(main)
     assert len(made) == (7 if tie in ("closure", "default", "partial of a method") else 3)
+
+
+def test_a_pool_that_has_no_machine_for_the_ties_of_a_restart_gets_a_warning():
+    async def main():
+        await restart_all(Cluster(3, machine=[Hall() for _ in range(3)].pop, seed=1), [0])
+
+    with pytest.warns(MachineWarning, match="attributes of its Hall, which are no longer tied"):
+        run(main)
 
 
 def test_a_restart_takes_no_machine_from_a_pool():
