@@ -68,6 +68,27 @@ def test_next_change_and_the_focus_of_buttons_that_go(notebook):
     assert nb.text(".gk-drawer button") == "Copy as cell"
 
 
+def test_a_click_on_the_bar_of_a_fault_forks_without_it(notebook):
+    nb = notebook([CRASH], shared=True)
+    nb.run_cell(0)
+    wait_attribute(nb, "[data-peer=d]", "data-role", "down")
+    nb.locator(".gk-timeline").scroll_into_view_if_needed()
+    box = nb.locator(".gk-timeline").bounding_box()
+    x, y = box["x"] + box["width"] * 0.5, box["y"] + box["height"] - 48
+    nb.page.mouse.move(x, y)
+    nb.wait_text(".gk-timeline .gk-tip", "d down.* Click to")
+    tip = nb.locator(".gk-timeline .gk-tip").bounding_box()
+    assert tip["y"] + tip["height"] < y - 8
+    nb.page.mouse.click(x, y)
+    nb.click("Without this")
+    nb.wait_text(".gk-origin", "without the kill of d at 6 s")
+    assert value(nb, ".gk", "data-now") == "6.000000" and value(nb, "[data-peer=d]", "data-role") == "leader"
+    nb.click("Back to the original")
+    wait_attribute(nb, "[data-peer=d]", "data-role", "down")
+    nb.locator(".gk-timeline").press("m")
+    assert focused(nb) == "Without this"
+
+
 def test_drag_try_another_future_and_come_back(notebook):
     cells = [CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)", BUSY]
     nb = notebook(cells, shared=True)

@@ -1,10 +1,12 @@
 // The figure of a run in a page: leaders, the committed index and faults on one time axis. A click, a drag or an arrow
-// key shows the cluster as it was then. groupkit/timeline/figure/__init__.py says how the figure is made.
+// key shows the cluster as it was then, and a click on a fault offers a fork without it.
+// groupkit/timeline/figure/__init__.py says how the figure is made.
 
 import { indexAt, indexRange } from "./commit_lane.js";
-import { formatTime, h, listNames, setAttribute, setData, setText } from "./drawing.js";
+import { clamp, formatTime, h, listNames, pointIn, setAttribute, setData, setText } from "./drawing.js";
 import { Layout, NAMES, TICKS, isFault, withDuration } from "./figure_layout.js";
 import { indexFolds } from "./folds.js";
+import { Menu } from "./menu.js";
 import { BOLD, FONT, SMALL, Scale, area, label, line, measureOn, paint, range, rectangle } from "./shapes.js";
 import { entryAt } from "./state.js";
 import { TimePanel, drawCursor, zoomButtons } from "./time_axis.js";
@@ -16,6 +18,7 @@ import { TimePanel, drawCursor, zoomButtons } from "./time_axis.js";
 
 const RIGHT = 42; // pixels beside the lanes, for the last index and the buttons that zoom
 const MOST_BARS = 160; // pixels of a figure that has only bars
+const AIM = 4; // pixels by which a click may miss a bar, or move while the button is down
 
 /**
  * What the figure shows, up to the time `now`. `content_of` in groupkit/timeline/figure/content.py does the same.
@@ -64,7 +67,7 @@ export class FigurePanel extends TimePanel {
    * @param {any} axis
    */
   constructor(store, requestDraw, axis, name = "timeline") {
-    const purpose = "Leaders, commits and faults over time. Arrow keys look back; plus and minus zoom";
+    const purpose = "Leaders, commits and faults over time. Arrow keys look back; plus and minus zoom; M opens the menu of the faults";
     super(store, requestDraw, axis, { class: `gk-${name}`, role: "slider", tabindex: "0", "aria-label": purpose, "aria-valuemin": "0" });
     this.store = store;
     /** @type {number[] | null} the indexes that the middle lane spans */
@@ -72,6 +75,45 @@ export class FigurePanel extends TimePanel {
     this.addTip();
     this.element = h("div", { class: `gk-panel gk-figure gk-${name}-panel` }, zoomButtons(this.box, axis), this.box);
     this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
+    this.menu = new Menu(this.element, store);
+    /** @type {Layout | null} of the last drawing */
+    this.layout = null;
+    this.canvas.addEventListener("pointerdown", (/** @type {PointerEvent} */ event) => this.press(event));
+  }
+
+  /**
+   * A press on a fault opens its menu, unless it becomes a drag.
+   * @param {PointerEvent} event
+   */
+  press(event) {
+    const bar = this.faultAt(pointIn(this.canvas, event));
+    this.canvas.onpointerup = (/** @type {PointerEvent} */ { clientX }) => {
+      if (bar && Math.abs(clientX - event.clientX) <= AIM) this.openMenu([bar], pointIn(this.element, event));
+    };
+  }
+
+  /**
+   * The bar of a fault at this point, if a fork can leave it out.
+   * @param {number[]} point
+   * @returns {Bar | undefined}
+   */
+  faultAt([x, y]) {
+    if (!this.layout || !this.store.canFork) return undefined;
+    const { time, faultRows, faultEdges } = this.layout;
+    const bars = faultRows[faultEdges.findIndex(([top, bottom]) => top - 1 <= y && y <= bottom + 1)] ?? [];
+    const within = (/** @type {number} */ miss) => bars.find(({ start, end }) => time.clipped(start) - miss <= x && x <= time.clipped(end) + miss);
+    return within(0) ?? within(AIM);
+  }
+
+  /**
+   * @param {Bar[]} bars of faults
+   * @param {number[]} point
+   */
+  openMenu(bars, [x, y]) {
+    if (!bars.length || !this.store.canFork) return;
+    const title = bars.map(({ labels, start }) => `${labels[0]}, from ${formatTime(start)}`).join("\n");
+    const items = bars.map((bar) => [`Without this${bars.length > 1 ? `: ${bar.labels[0]}` : ""}`, () => this.store.forkWithout(bar)]);
+    this.menu.open(title, x, Math.max(0, y - 24 - 40 * bars.length), items); // above the bar
   }
 
   hasData() {
@@ -90,7 +132,10 @@ export class FigurePanel extends TimePanel {
     else if (event.key === "ArrowRight") store.lookAt(later >= store.now() ? null : later);
     else if (event.key === "End") store.lookAt(null);
     else if (event.key === "Home") store.lookAt(store.oldest);
-    else return;
+    else if (["m", "M", "ContextMenu"].includes(event.key)) {
+      const time = store.viewTime ?? axis.now;
+      this.openMenu(this.content().faults.filter(({ start, end }) => start <= time && time <= end), [axis.x(time), this.layout?.bottom ?? 0]);
+    } else return;
     event.preventDefault();
   }
 
@@ -104,7 +149,8 @@ export class FigurePanel extends TimePanel {
     if (!content.commits) this.box.style.height = `${Math.min(MOST_BARS, new Layout(content, time, Infinity, options).wanted) + TICKS}px`;
     const context = this.begin();
     const measure = measureOn(context, theme);
-    const layout = new Layout(content, time, (this.height ?? 0) - TICKS, options);
+    const layout = (this.layout = new Layout(content, time, (this.height ?? 0) - TICKS, options));
+    this.menu.update();
     paint(context, theme, layout.foldMarks(measure));
     if (content.commits) {
       const folds = indexFolds(time.folds, (moment) => indexAt(store.history.group, moment));
@@ -145,28 +191,46 @@ export class FigurePanel extends TimePanel {
   }
 
   /**
-   * Marks the time that the other panels show.
+   * Marks the time that the other panels show, with a handle that invites a drag.
    * @type {(context: CanvasRenderingContext2D, theme: any, height: number) => void}
    */
   drawPresent(context, theme, height) {
-    drawCursor(context, this.axis, theme, height);
+    const { axis, store } = this;
+    drawCursor(context, axis, theme, height);
+    const x = clamp(axis.x(store.viewTime ?? axis.now), axis.left, axis.right);
+    /** @type {Point[]} */
+    const oval = range(0, 24).map((step) => [x + 12 * Math.cos((step * Math.PI) / 12), height + 7 * Math.sin((step * Math.PI) / 12)]);
+    const arrows = [-1, 1].map((way) => area([[x + 2 * way, height - 4], [x + 8 * way, height], [x + 2 * way, height + 4]], "paper"));
+    paint(context, theme, [area(oval, "accent"), ...arrows]);
   }
 
   /**
    * A line at the pointer, and the facts of that time: also those whose labels had no room.
    * @type {(context: CanvasRenderingContext2D, theme: any, layout: Layout) => void}
    */
-  drawPointer(context, theme, { content, time, height }) {
-    const [x] = this.pointer ?? [-1];
-    const inside = x >= time.first && x <= time.clipped(content.now);
+  drawPointer(context, theme, { content, time, top, bottom, height }) {
+    const [x, y] = this.pointer ?? [-1, -1];
+    const fault = this.faultAt([x, y]);
+    const inside = x >= time.first && x <= time.clipped(content.now) && !this.menu.element;
+    this.canvas.style.cursor = fault ? "pointer" : "";
     setAttribute(this.tip, "data-open", inside ? "yes" : "no");
     if (!inside) return;
     paint(context, theme, [line([[x, 0], [x, height]], "accent", 1)]);
     const moment = this.axis.time(x);
     const bars = [...(content.leaders ?? []), ...content.faults].filter(({ start, end }) => start <= moment && moment < end);
     const facts = bars.map((bar) => withDuration(bar, bar.labels[0])).join("; ");
-    setText(this.tip, [`${formatTime(moment)}${facts && ": "}${facts}`, ...(content.commits ? [describeCommit(this.store, moment)] : [])].join(". "));
-    setAttribute(this.tip, "style", x > time.last * 0.6 ? `right:${this.box.clientWidth - x + 8}px` : `left:${x + 8}px`);
+    const commit = content.commits ? [describeCommit(this.store, moment)] : [];
+    setText(this.tip, [`${formatTime(moment)}${facts && ": "}${facts}`, ...(fault ? ["Click to try the run without this"] : commit)].join(". "));
+    // It stands below or above the lane that the pointer is in.
+    const below = y < (top + bottom) / 2;
+    const vertical = below ? `top:${y < top ? top : y + 16}px` : `top:auto;bottom:${height + TICKS - (y > bottom ? bottom : y - 8)}px`;
+    const left = clamp(x - this.tip.offsetWidth / 2, 0, Math.max(0, this.box.clientWidth - this.tip.offsetWidth));
+    setAttribute(this.tip, "style", `width:max-content;left:${left}px;${vertical}`);
+  }
+
+  close() {
+    this.menu.close(false);
+    super.close();
   }
 
   // The text alternative.
