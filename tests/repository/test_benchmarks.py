@@ -5,7 +5,7 @@ import json
 import pytest
 
 from benchmarks import __main__ as command
-from benchmarks import cases, etcd, floor, measure, pysyncobj_group, search, tables, watch
+from benchmarks import cases, etcd, floor, measure, pysyncobj_group, search, situations, tables, watch
 from benchmarks.measure import Case, Meter, Result, Series
 from groupkit import Cluster, Rules, run
 
@@ -179,6 +179,10 @@ def test_an_unwatched_cluster_sees_no_violation_that_a_watched_one_sees():
             return bool(cluster.violations)
 
         assert run(main) is seen
+
+
+def test_the_questions_about_given_logs_are_answered():
+    assert ": met {" in situations.line("five peers", [situations.invented(0)], goal=1000)
 
 
 def test_explore_finds_what_is_compared_with_tlc():

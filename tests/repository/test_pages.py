@@ -24,7 +24,7 @@ PAGES = [
     f"{name}.md"
     for name in ("apps", "disks", "guide", "histories", "machines", "members", "what-if", "when", "widgets")
 ]
-PAGES += ["finding-mistakes.md", "own-exercises.md", "protocols.md", "real-systems.md", "stepper.md"]
+PAGES += ["finding-mistakes.md", "logs.md", "own-exercises.md", "protocols.md", "real-systems.md", "stepper.md"]
 TEXTS = {page.name: page.read_text(encoding="utf-8") for page in (ROOT / "docs").glob("*.md")}
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
