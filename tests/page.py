@@ -13,12 +13,19 @@ JS = Path(html_page.__file__).parents[1] / "js"
 READ = """
 import { createInterface } from "node:readline";
 import { indexAt, indexRange } from "$JS/commit_lane.js";
-import { contentOf } from "$JS/figure.js";
+import { changesOf, contentOf } from "$JS/figure.js";
 import { Layout } from "$JS/figure_layout.js";
 import { fitted, indexFolds } from "$JS/folds.js";
 import { Scale } from "$JS/shapes.js";
 import { faultItems } from "$JS/faults.js";
 import { Store } from "$JS/store.js";
+import { TimeAxis } from "$JS/time_axis.js";
+globalThis.matchMedia = () => ({ matches: true });
+const storyOf = (store) => {
+  const axis = new TimeAxis(store);
+  axis.fit(400, 0, 0, changesOf(store));
+  return { start: axis.start, end: axis.end, folds: axis.folds.folds, group: store.history.group };
+};
 const stores = [];
 const menuOf = ({ meta }, peer) =>
   Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
@@ -42,6 +49,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
     led: periods(history.leaderships), down: periods(history.downtimes),
     failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
+    story: frame?.pace && storyOf(store),
     shapes: frame?.figure && shapesOf(store, frame.figure),
   }));
 });
@@ -84,6 +92,7 @@ def node():
 class Page:
     """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
     ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
+    ``story``: the axis of a live figure of 400 pixels, and the committed index that it has;
     ``shapes``: of the figure, if the frame has ``figure``, (start, end, width, height, changes or None)."""
 
     opened = 0

@@ -1,0 +1,114 @@
+"""Whatever users do with the axes of a figure, each bar and mark stays at its time and index."""
+
+import io
+import pickle
+import random
+import re
+
+import pytest
+from matplotlib import pyplot as plt
+from matplotlib.patches import Circle
+from matplotlib.text import Text
+
+from groupkit import plot
+from tests.plot.long_runs import long_run
+
+NO_TICKS = {"xtick.bottom": False, "ytick.left": False, "font.size": 12}  # as in seaborn's theme
+
+
+@pytest.fixture(autouse=True)
+def close():
+    yield
+    plt.close("all")
+
+
+def leaders_in(lanes):
+    """The leaders that the labels of one run name, each with its term and the data coordinates of the label."""
+    for text in lanes.findobj(Text):
+        if match := re.match(r"(\w)(?: leads term|, term| ·) (\d+)", text.get_text()):
+            middle = text.get_window_extent().get_points().mean(axis=0)
+            yield match[1], int(match[2]), *lanes.axes.transData.inverted().transform(middle)
+
+
+def check(lanes, timeline):
+    ax, led = lanes.axes, timeline.leadership()
+    named = list(leaders_in(lanes))
+    assert named
+    for leader, term, time, _ in named:
+        assert (leader, term) in [(row.leader, row.term) for row in led.itertuples() if row.start < time < row.end]
+    rings = [ax.transData.inverted().transform(r.get_transform().transform((0, 0))) for r in lanes.findobj(Circle)]
+    roles, committed = timeline.roles(), timeline.committed(corners=False)
+    restarts = [(row.end, committed[row.peer].asof(row.start)) for row in roles.itertuples() if row.role == "down"]
+    assert rings and all(pytest.approx(tuple(ring), abs=0.01) in restarts for ring in rings)
+    assert all(label.get_window_extent().y0 >= 0 for label in ax.get_xticklabels()), "the time axis is in the figure"
+
+
+HABITS = {
+    "twinx": lambda ax: ax.twinx().plot([50, 60], [0, 1]),
+    "twiny": lambda ax: ax.twiny(),
+    "log x": lambda ax: ax.set_xscale("log"),
+    "log y": lambda ax: ax.set_yscale("log"),
+    "symlog y": lambda ax: ax.set_yscale("symlog"),
+    "invert x": lambda ax: ax.invert_xaxis(),
+    "invert y": lambda ax: ax.invert_yaxis(),
+    "zoom": lambda ax: ax.set_xlim(60, 260),
+    "no legend": lambda ax: ax.get_legend().remove(),
+    "resize": lambda ax: ax.figure.set_size_inches(11, 5),
+}
+
+
+@pytest.mark.parametrize("seed", [0, 2, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, *range(3, 20)))])
+def test_bars_and_marks_follow_the_axes(seed):
+    timeline, _ = long_run(1)
+    habits = [list(HABITS)[seed // 2], *random.Random(seed).sample(list(HABITS), 2)]
+    with plt.rc_context(NO_TICKS if seed % 3 == 0 else {}):
+        ax = timeline.plot(fold=seed % 2 == 0)
+        for habit in dict.fromkeys(habits):
+            HABITS[habit](ax)
+        title = ax.set_title("One failover")
+        ax.figure.draw_without_rendering()
+    check(ax.artists[0], timeline)
+    assert all(other.bbox.bounds == pytest.approx(ax.bbox.bounds) for other in ax.figure.axes)
+    assert title.get_window_extent().y0 >= max(text.get_window_extent().y1 for text in ax.artists[0].findobj(Text))
+
+
+@pytest.mark.slow
+def test_a_second_run_in_the_same_axes_in_a_twin_or_in_an_inset():
+    (one, _), (other, _) = long_run(1), long_run(5)
+    for where in (lambda ax: ax, lambda ax: ax.twinx(), lambda ax: ax.inset_axes((0.1, 0.2, 0.7, 0.8))):
+        ax = plot.committed(one, figsize=(11, 7))
+        second = plot.committed(other, ax=where(ax))
+        ax.figure.draw_without_rendering()
+        check(ax.artists[0], one)
+        check(second.artists[-2], other)
+        assert second in ax.child_axes or ax.lines[0].get_color() != second.lines[-1].get_color()
+
+
+def test_runs_that_share_their_rows_have_each_bar_in_the_row_of_its_peer():
+    _, sides = plt.subplots(2, sharey=True, figsize=(12, 7))
+    for ax, seed in zip(sides, (1, 2)):
+        plot.leadership(long_run(seed)[0], ax=ax, fold=True)
+    sides[0].figure.draw_without_rendering()
+    rows = [label.get_text() for label in sides[0].get_yticklabels()]
+    bars = [bar for ax in sides for bar in leaders_in(ax.artists[0])]
+    assert len(bars) == 7 and all(rows[round(y)] == leader for leader, _, _, y in bars)
+
+
+def test_the_legend_is_hidden_and_a_users_legend_has_only_their_lines():
+    ax = long_run(1)[0].plot()
+    assert not ax.get_legend().get_visible()
+    ax.axvline(40)
+    assert [line.get_color() for line in ax.legend(["crash"]).get_lines()] == [ax.lines[-1].get_color()]
+
+
+@pytest.mark.slow
+def test_a_folded_figure_is_pickled_cleared_and_drawn_again():
+    timeline, _ = long_run(1)
+    (ax,) = pickle.loads(pickle.dumps(timeline.plot().figure)).axes
+    ax.figure.savefig(io.BytesIO(), format="pdf", bbox_inches="tight")
+    ax.figure.draw_without_rendering()
+    check(ax.artists[0], timeline)
+    ax.clear()
+    timeline.plot(ax=ax).figure.draw_without_rendering()
+    assert ax.get_xscale() == "linear"
+    check(ax.artists[0], timeline)
