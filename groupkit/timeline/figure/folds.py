@@ -23,6 +23,7 @@ READABLE: Final = 42.0  # for the shortest election timeout; then the gap after 
 
 MARGINS: Final = (1 / 2, 1 / 4, 1 / 8)  # of an election; the first that leaves it readable is taken
 SHORTEST: Final = 1.5  # elections between two changes with a fold; so an ordinary election has none
+SHORT: Final = 4  # a stretch of fewer elections is folded only if need be, and if it shrinks so many times
 MOST_FOR_FOLDS: Final = 0.4  # of the width
 FEW: Final = 2  # a fold is at least as high as so many of its commits
 
@@ -87,7 +88,8 @@ def fitted(changes: Sequence[float], start: float, end: float, width: float, ele
         each = max(WIDTH / 4, min(WIDTH, width * MOST_FOR_FOLDS / max(1, len(stretches))))
         seconds, pixels, chosen = end - start, width, []
         for first, last in stretches:  # the longest first, while a fold is narrower than its stretch
-            if (last - first) * pixels / seconds <= each:
+            wide, readable = (last - first) * pixels / seconds, election * pixels / seconds >= READABLE
+            if wide <= each or (last - first < SHORT * election and (readable or wide <= SHORT * each)):
                 break
             seconds, pixels = seconds - (last - first), pixels - each
             chosen.append((first, last))

@@ -10,6 +10,7 @@ export const WIDTH = 16;
 export const READABLE = 42;
 const MARGINS = [1 / 2, 1 / 4, 1 / 8];
 const SHORTEST = 1.5;
+const SHORT = 4;
 const MOST_FOR_FOLDS = 0.4;
 const FEW = 2;
 
@@ -66,7 +67,8 @@ export function fitted(changes, start, end, width, election) {
     let [seconds, pixels] = [end - start, width];
     const chosen = [];
     for (const [first, last] of stretches) {
-      if (((last - first) * pixels) / seconds <= each) break;
+      const [wide, readable] = [((last - first) * pixels) / seconds, (election * pixels) / seconds >= READABLE];
+      if (wide <= each || (last - first < SHORT * election && (readable || wide <= SHORT * each))) break;
       [seconds, pixels] = [seconds - (last - first), pixels - each];
       chosen.push([first, last]);
     }
