@@ -16,6 +16,7 @@ from groupkit.arguments import seconds
 from groupkit.plain import PeerId, checked, opened
 from groupkit.runtime.handles import Handle
 from groupkit.sim.faults import name_of
+from groupkit.sim.world import EARLY
 
 if TYPE_CHECKING:
     from groupkit.cluster.protocols.nodes import NodeProtocol
@@ -82,7 +83,6 @@ class Client(Handle):
     def _write(self) -> None:
         if not self.running:
             return
-        world = self._run.world
         if not self._can_connect(self._peer):
             self._move_on()
         self._writes += 1
@@ -90,11 +90,11 @@ class Client(Handle):
         command = self._protocol.client_command(self._peer, self._command, self._writes)
         give_up = self._protocol.write(self._peer, command, self._finish)
         if self._waiting:
-            world.at(world.now + self._timeout, self._time_out, self._writes, partial(give_up, self._timeout))
+            self._after(self._timeout, partial(self._time_out, self._writes, give_up))
 
-    def _time_out(self, write: int, give_up: Callable[[], None]) -> None:
+    def _time_out(self, write: int, give_up: Callable[[float], None]) -> None:
         if self._waiting and write == self._writes:
-            give_up()
+            give_up(self._timeout)
             self._finish(False)
 
     def _finish(self, succeeded: bool) -> None:
@@ -102,8 +102,12 @@ class Client(Handle):
         self._waiting = False
         if not succeeded:
             self._move_on()
+        self._after(self._every, self._write)
+
+    def _after(self, delay: float, action: Callable[[], None]) -> None:
+        """Plan an event. It comes a little early, so that no rounding error delays a sleep of the same moment."""
         world = self._run.world
-        world.at(world.now + self._every, self._write)
+        world.at(max(world.now, round(world.now + delay, 9) - EARLY), action)
 
     def _move_on(self) -> None:
         """Turn to the next peer by name that is up, unless this client has to stay or there is none."""

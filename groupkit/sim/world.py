@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 TRIM_EVERY: Final = 20_000  # events between two checks of the recorders' sizes
 SAME: Final = 1e-9  # s: times that differ by less are one moment. The sum of ten times 0.1 is not exactly 1.0
+EARLY: Final = 1e-12  # s: what comes so much earlier delays no sleep of its moment by a rounding error
 Event = tuple[float, int, Callable[..., None], tuple[Any, ...]]  # (time, serial number, function, arguments)
 ALARM_TIME: Final = 2  # the index of the time in an entry of ``World.alarms``
 
@@ -135,6 +136,7 @@ class World:
         self.serial = 0  # the last serial number that was given to an event, a message or a drop rule
         self.heap: list[Event] = []
         self.events = 0  # how many have run: with the time, the exact place of an input in the run
+        self.runs = 0  # how often ``run_events`` was called: between two calls, no event had a chance to run
         self.alarms: list[tuple[int, int, float, Callable[[], None]]] = []  # a heap: nanosecond, number, time, action
         self._alarm_number = 0
         self._moments: dict[int, float] = {}  # see ``moment``: by nanosecond
@@ -198,6 +200,7 @@ class World:
         """Run events and alarms as ``run`` does, without the calls of a playback."""
         heap, alarms, left, events_before = self.heap, self.alarms, most, self.events
         until += SAME
+        self.runs += 1
         self.woken = False
         self.busy = True
         try:
@@ -237,6 +240,12 @@ class World:
                 for recorder in self.recorders:
                     recorder.trim()
         return most - left
+
+    def due_alarms(self, time: float) -> list[Callable[[], None]]:
+        """Returns the actions of the alarms that are due by ``time``, in their order."""
+        if not self.alarms or self.alarms[0][ALARM_TIME] > time + SAME:
+            return []
+        return [action for *_, action in sorted(alarm for alarm in self.alarms if alarm[ALARM_TIME] <= time + SAME)]
 
     def ring_alarm(self, until: float) -> bool:
         """Run the next alarm alone, if it is due by ``until``. Returns whether it was."""

@@ -7,10 +7,14 @@ run the events, and it makes each call in between. Calls are not events, so they
 Several events can have the same time. Within such a moment, the order follows these rules:
 
 - While the run is as recorded, a call has exactly its recorded place. So the run has the digest of the recording.
-- A fork keeps these places as long as it can, since its change may have no effect.
-- Once a call finds another number of events before it, the recorded places mean nothing. From then on, each call comes
-  after all events and timeouts of its moment, as it would after a ``clock.sleep``.
+- In a changed run, each call comes after all events and timeouts of its moment, as it would after a ``clock.sleep``.
+- A call that an event may have caused (``runtime/reactions.py``) keeps its place as long as all calls have found their
+  recorded number of events before them, since the change may have no effect.
 - Calls that followed each other directly still do.
+
+Two things do not show in the recorded places, so an input "wake" stands before such a call. Its caller has waited,
+although no event has run since the last call: in a changed run there may be one. Or its sleep has ended before so many
+timeouts of the same moment.
 """
 
 from __future__ import annotations
@@ -30,7 +34,7 @@ from groupkit.cluster.errors import ChangeFailed, GroupTerminated
 from groupkit.cluster.groups.member import Member
 from groupkit.cluster.network import nodes_of, raft_of, run_of
 from groupkit.cluster.replays.origin import ForkNotes, reactions_of
-from groupkit.cluster.run import REQUEST_VERBS, TIMEOUT_VERBS, VERBS
+from groupkit.cluster.run import REQUEST_VERBS, TIMEOUT_VERBS, VERBS, timeout_mark
 from groupkit.plain.revival import revived
 from groupkit.runtime.futures import on_new_wait
 from groupkit.sim import links
@@ -43,7 +47,7 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Input, Recorder
 
 FORK_VERBS: Final = frozenset({"reseed", "skip_random_faults", "stop_random_faults"})
-OTHER_VERBS: Final = frozenset({"add_peer", "leave", "at", "offline", "undrop", "client", "stop_client"})
+OTHER_VERBS: Final = frozenset({"add_peer", "leave", "at", "offline", "undrop", "wake", "client", "stop_client"})
 KNOWN_VERBS: Final = frozenset({*VERBS, *REQUEST_VERBS, *TIMEOUT_VERBS, *FORK_VERBS, *OTHER_VERBS})
 IMPOSSIBLE_CALL_ERRORS: Final = (UnknownPeer, links.NotInFlight, ChangeFailed, GroupTerminated, ValueError)
 
@@ -122,6 +126,7 @@ class Playback:
         self._reactions = self._run.pump.reactions
         self.extend(calls)
         self._reactions.found.update(reactions_of(recording, last_request(self._calls)))
+        self._reacted_until = max(self._reactions.found.values()) if "reactions" in recording.meta else math.inf
         self.notes = self._run.notes = ForkNotes(recording, self._recorder, self._reactions)
 
     def extend(self, calls: Iterable[Call]) -> None:
@@ -190,13 +195,16 @@ class Playback:
             return world.run_events(call.time - 2 * SAME, most)
         if self._event_comes_first():
             return world.run_events(call.time, 1)
-        # In a changed run, the timeouts of this moment come before the call, too.
-        if self.changed and not (self._follows_directly() or self._event_is_due()) and world.ring_alarm(call.time):
+        is_outdated = self.changed and call.verb in TIMEOUT_VERBS  # the timeouts of a changed run come by themselves
+        if self.changed and not is_outdated and self._alarm_comes_first():
+            world.ring_alarm(call.time)
             return 0
         world.now = max(world.now, call.time)
         self._calls.popleft()
         if not self._calls:
             world.playback = None
+        if is_outdated:
+            return 0
         self.make(call.verb, *call.arguments)
         self._last = call
         self._in_step = self._in_step and world.events == call.events
@@ -207,9 +215,16 @@ class Playback:
         world, call = self._world, self._calls[0]
         self.changed |= len(self._recorder.inputs) != self._input_count  # the user has made a call
         has_its_place = self._in_step and world.events == call.events
-        if self.changed and world.now < call.time - SAME:  # nothing of this moment can have led to the call
-            has_its_place = False
+        if self.changed and (world.now < call.time - SAME or call.time > self._reacted_until + SAME):
+            has_its_place = False  # no event of this moment can have led to the call
         return self._event_is_due() and not has_its_place and not self._follows_directly()
+
+    def _alarm_comes_first(self) -> bool:
+        """Whether an alarm of the moment of the next call, such as a timeout, runs before that call."""
+        call = self._calls[0]
+        due = [] if self._follows_directly() or self._event_is_due() else self._world.due_alarms(call.time)
+        later_timeouts = call.arguments[0] if call.verb == "wake" else 0
+        return bool(due) and (due[0] is not timeout_mark or due.count(timeout_mark) > later_timeouts)
 
     def _event_is_due(self) -> bool:
         """Whether an event is left in the moment of the next call."""
@@ -222,7 +237,7 @@ class Playback:
     def _follows_directly(self) -> bool:
         """Whether nothing has happened in the recording between the last call and the next one."""
         call, last = self._calls[0], self._last
-        return (call.events, call.time) == (last.events, last.time)
+        return (call.events, call.time) == (last.events, last.time) and call.verb != "wake"
 
     def make(self, verb: str, *arguments: Any) -> None:
         """Make one call now. If it has become impossible, ``timeline.origin`` says so."""
@@ -237,6 +252,8 @@ class Playback:
                 self._do_action(cluster, *arguments, was_down=True)
             elif verb in TIMEOUT_VERBS:
                 self._give_up(cluster, verb, arguments)
+            elif verb == "wake":
+                self._recorder.inputs.append((self._world.events, self._world.now, verb, *arguments))
             elif verb == "client":
                 self._start_client(cluster, *revived(arguments, cluster.machine))
             elif verb == "stop_client":

@@ -109,7 +109,8 @@ def replay(
         meta["calls_end"] = timeline.meta["calls_end"]
     if stop < timeline.end and timeline.origin:  # the other sentences may be about later times
         meta["origin"] = [*headings(recording), *filter(None, [timeline.caveat])]
-    if left_out := len(recording.inputs) + len(list(recording.upcoming)) - len(calls):
+    later_calls = [*calls_of(recording.inputs[len(calls) :]), *recording.upcoming]
+    if left_out := sum(verb != "wake" for _, _, verb, _ in later_calls):
         if left_out == 1:
             later = "1 later call of the recording is"
         else:

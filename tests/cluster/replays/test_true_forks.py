@@ -1,0 +1,280 @@
+"""A fork equals its script with that change, or says that it may not. The other answer is always a live run."""
+
+import asyncio
+import pickle
+from contextlib import suppress
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, CommandError, ConsensusConfig, Counter, Rules, Timeline, fork, replay, textbook
+from tests.cluster.replays.test_fork import finished, same
+from tests.helpers import INC, virtual
+
+END = 12.0
+
+
+def script(seed):
+    """The peers, and the lines of one or two tasks. Many calls, timeouts, faults and writes share a moment."""
+    random = Random(seed)
+    peers, pauses = "abcde"[: random.choice([1, 3, 3, 5])], random.choice([[0.25, 0.5, 1.0], [0, 0.25, 0.5]])
+
+    def lines():
+        for _ in range(12):
+            yield random.choice(["sleep", "sleep", "advance"]), random.choice(pauses)
+            for _ in range(random.randrange(3)):
+                yield "write", random.choice(peers), random.choice([None, 0.5, 1.0])
+            peer = random.choice(peers)
+            if random.random() < 0.15:
+                yield (
+                    "client",
+                    random.choice([0.1, 0.25]),
+                    random.choice([None, peer]),
+                    INC(1),
+                    random.choice([None, 0.5]),
+                )
+            if random.random() < 0.05:
+                yield ("stop",)
+            if random.random() < 0.3:
+                fault = random.choice(["kill", "restart", "freeze", "thaw", "isolate"]), peer
+                yield ("at", random.choice(pauses), *fault) if random.random() < 0.3 else fault
+
+    return peers, [list(lines()) for _ in range(random.randint(1, 2))]
+
+
+async def played(seed, node, skipped=None):
+    """Returns the run of a script without the line ``skipped``, and the time and the verb of each other line."""
+    (peers, tasks), effects = script(seed), {}
+    cluster = Cluster(list(peers), seed=seed, **({"node": node} if node else {"machine": Counter}))
+
+    async def task(number):
+        for place, (verb, *arguments) in enumerate(tasks[number]):
+            if (number, place) == skipped:
+                continue
+            now = cluster.clock.now
+            effects[number, place] = (now + arguments[0], arguments[1]) if verb == "at" else (now, verb)
+            if verb in ("sleep", "advance"):
+                await getattr(cluster.clock, verb)(*arguments)
+            elif verb == "write":
+                peer, timeout = cluster[arguments[0]], arguments[1]
+                (peer.request if node else peer.group.execute)(INC(1), timeout=timeout)
+            elif verb == "stop":
+                [client.stop() for client in cluster.clients[:1]]
+            else:
+                getattr(cluster, verb)(*arguments)
+
+    await asyncio.gather(*map(task, range(len(tasks))))
+    return await finished(cluster, END + 1), effects
+
+
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 300), marks=pytest.mark.long)], ids=str)
+@virtual
+async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):
+    for seed in seeds:
+        node = textbook.Raft if seed % 8 == 7 else None
+        recording, effects = await played(seed, node)
+        rows = [row for row in recording.faults().itertuples() if [*effects.values()].count((row.time, row.verb)) == 1]
+        for row in Random(seed).sample(rows, min(1, len(rows))):
+            (line,) = [line for line, effect in effects.items() if effect == (row.time, row.verb)]
+            forked, (truth, _) = await finished(fork(recording, without=[row]), END + 1), await played(seed, node, line)
+            assert forked.digest() == truth.digest() and not forked.caveat, (seed, forked.diff(truth))
+            assert forked.commands().equals(truth.commands())
+            same(await finished(replay(forked), END + 1), forked)
+
+
+@pytest.mark.parametrize("early", [False, True], ids=["no event between two calls", "a sleep ends before a timeout"])
+@virtual
+async def test_the_order_within_one_moment_is_that_of_the_script(early):
+    async def run(kill):
+        cluster = Cluster(3, machine=Counter, seed=7)
+        await cluster.clock.sleep(3)
+        cluster.cut("a", "b"), cluster.cut("a", "c")
+        if kill:
+            cluster.kill("a")
+        sleep = cluster.clock.sleep(0.5 * early)
+        cluster["a"].group.execute(INC(1), timeout=0.5)
+        await sleep
+        cluster["a"].group.execute(INC(2))
+        return await finished(cluster, 4)
+
+    recording = await run(True)
+    same(await finished(fork(recording, without=recording.faults().iloc[-1]), 4), await run(False))
+
+
+async def awaits(cluster, group):
+    await group.execute(INC(1))
+
+
+async def retries(cluster, group):
+    try:
+        await group.execute(INC(1))
+    except CommandError:
+        cluster["c"].group.execute(INC(1))
+
+
+async def gathers(cluster, group):
+    await asyncio.gather(group.execute(INC(1)), cluster.clock.sleep(0.01))
+
+
+async def polls(cluster, group):
+    write = group.execute(INC(1))
+    await cluster.clock.sleep(0.1)
+    if not write.done():
+        group.execute(INC(1))
+
+
+async def calls_back(cluster, group):
+    group.execute(INC(1)).add_done_callback(lambda _: cluster.timeline.end < END and group.execute(INC(2)))
+
+
+async def waits_for_leader(cluster, group):
+    cluster[await cluster.when().leader_elected()].group.execute(INC(1))
+
+
+async def blind(cluster, group):
+    group.execute(INC(1))
+
+
+def looks(look):
+    async def write(cluster, group):
+        if look(cluster, group):
+            group.execute(INC(1))
+
+    return write
+
+
+LOOKS = [
+    lambda cluster, group: cluster.leader() == "a",
+    lambda cluster, group: cluster.status().leader == "a",
+    lambda cluster, group: group.leader() == "a",
+    lambda cluster, group: group.term() == 1,
+    lambda cluster, group: cluster["a"].alive,
+    lambda cluster, group: cluster["b"].node.leader == "a",
+]
+
+
+async def story(write, fault, peer="b"):
+    """A loop calls ``write`` from 3 s on. At 4.1 s, ``fault`` hits the leader a."""
+    cluster = Cluster(3, machine=Counter, seed=7)
+    await cluster.when().leader_elected()
+    await cluster.clock.advance(3 - cluster.clock.now)
+
+    async def loop():
+        while cluster.clock.now < 8:
+            with suppress(CommandError):
+                await write(cluster, cluster[peer].group)
+            await cluster.clock.sleep(0.25)
+
+    task = asyncio.create_task(loop())
+    await cluster.clock.sleep(1.1)
+    if fault:
+        getattr(cluster, fault)(cluster.leader())
+    await cluster.clock.advance(END - cluster.clock.now)
+    cluster.leader()
+    timeline = cluster.timeline.until(END)
+    task.cancel()
+    await cluster.close()
+    return timeline
+
+
+@pytest.mark.parametrize(("fault", "peer"), [("kill", "b"), ("kill", "a"), ("freeze", "a")])
+@pytest.mark.parametrize(
+    "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]
+)
+@virtual
+async def test_with_any_client_a_fork_is_true_or_says_once_that_it_may_not_be(write, fault, peer, caplog):
+    faulty, healthy = await story(write, fault, peer), await story(write, None, peer)
+    removed, added = fork(faulty, without=faulty.faults()), fork(healthy, 4.1)
+    assert not added.timeline.caveat
+    getattr(added, fault)("a")
+    for forked, truth in ((removed, healthy), (added, faulty)):
+        await forked.clock.advance(END - forked.clock.now)
+        assert forked.timeline.origin.count("cluster.client()") == bool(forked.timeline.caveat) == (write is not blind)
+        assert forked.timeline.caveat or forked.timeline.digest() == truth.digest()
+    assert caplog.text.count("keep their old times") == (0 if write is blind else 2)
+
+
+@virtual
+async def test_the_note_and_the_end_of_the_calls_stay_with_a_fork(tmp_path):
+    (await story(awaits, "kill")).save(tmp_path / "run")
+    recording = Timeline.load(tmp_path / "run")
+    assert not any(one.timeline.caveat for one in (fork(recording, 3), fork(recording, 9, seed=1), replay(recording)))
+    assert not fork(recording, 5, without="all").timeline.caveat and fork(recording, 5, seed=1).timeline.caveat
+    (await finished(fork(recording, without=recording.faults()), END)).save(tmp_path / "fork")
+    forked = Timeline.load(tmp_path / "fork")
+    for timeline in (forked, replay(forked).timeline, fork(forked, 5).timeline):
+        assert timeline.origin.count(forked.caveat) == 1 and "old times" in timeline._repr_html_()
+        assert timeline.meta["calls_end"] == recording.commands().submitted.max()
+
+
+@virtual
+async def test_a_fork_of_a_run_with_a_client_is_quiet_and_has_that_client(caplog):
+    cluster = Cluster(3, machine=Counter, seed=7)
+    client = cluster.client()
+    cluster.kill(await cluster.when().leader_elected())
+    await cluster.clock.sleep(5)
+    cluster.leader(), client.stop()
+    other = fork(cluster.timeline, without=cluster.timeline.faults())
+    (recorded,), own = other.clients, other.client()
+    await other.clock.advance(6)
+    assert other.timeline.origin == "A fork at 2.33 s, without the kill of a at 2.33 s." and not caplog.text
+    assert other.clients == [own] and not recorded.running
+
+
+@virtual
+async def test_a_fork_of_a_fresh_fork_keeps_the_calls_that_were_still_to_come(tmp_path):
+    recording = await story(blind, "kill")
+    for options in ({"at": 3.5}, {"without": recording.faults()}, {"at": 3.5, "seed": 1}):
+        fresh = fork(recording, **options)
+        fresh.timeline.save(tmp_path / "fork")
+        kept = [fresh.timeline, Timeline.load(tmp_path / "fork"), pickle.loads(pickle.dumps(fresh.timeline))]
+        again = [fork(timeline, at) for timeline, at in zip(kept, [None, None, 1])]
+        truth = await finished(fresh, END)
+        for other in again:
+            same(await finished(other, END), truth)
+    assert (await finished(fork(fork(recording, 3.5).timeline, without="all"), END)).faults().empty
+
+
+@virtual
+async def test_the_origin_says_what_is_true_of_this_fork(caplog):
+    cluster = Cluster(3, seed=7, config=ConsensusConfig(heartbeat_interval=0.25), rules=Rules().without("pre_vote"))
+    for _ in range(2):
+        await cluster.clock.sleep(5)
+        cluster.kill(cluster.leader())
+    run = await finished(cluster, END)
+    first, second = run.faults().itertuples()
+    assert fork(run, without=run.faults().query("verb == 'crash'")).timeline.origin == (
+        "A fork at 12 s. No fault is left out, since without= has no row. The verbs of this run are 'kill'."
+    )
+    assert "The verbs of this run are 'kill'" in caplog.text
+    assert (await finished(fork(run, without=[first]), END)).origin.endswith(
+        f"The kill of {second.peer} at 10 s hit the leader in the recording, but no longer does."
+    )
+    assert (await finished(fork(run, 9, without=[second]), END)).origin.count("leader") == 0
+
+    slow = fork(run, config=ConsensusConfig(election_timeout=3.0), rules=Rules()).timeline
+    assert slow.origin.startswith("A fork at 0 s, with pre_vote=True and ")
+    assert "election_timeout=3.0" in slow.origin and "heartbeat_interval=" in slow.origin
+    quick = fork(slow, config=ConsensusConfig(election_timeout=1.0, heartbeat_interval=0.25))
+    assert quick.timeline.origin == "A fork at 0 s, with pre_vote=True and election_timeout=1.0 from the start."
+    assert "replay" not in fork(replay(run, until=1).timeline).timeline.origin
+
+
+@virtual
+async def test_faults_that_followed_a_wait_are_said_to_keep_their_times():
+    cluster = Cluster(3, seed=7)
+    cluster.kill(leader := await cluster.when().leader_elected())
+    await cluster.when().leader_changed()
+    cluster.restart(leader)
+    faults = cluster.timeline.faults()
+    assert "Later calls keep their old times" in fork(cluster.timeline, without=faults.iloc[0]).timeline.origin
+    assert "old times" not in fork(cluster.timeline, without=faults.iloc[1]).timeline.origin
+
+
+@virtual
+async def test_save_writes_what_the_name_says_or_refuses(tmp_path):
+    timeline = await finished(Cluster(1), 1)
+    timeline.save(tmp_path / "run.html")
+    assert (tmp_path / "run.html").read_text(encoding="utf-8").lower().startswith("<!doctype html")
+    with pytest.raises(ValueError, match=r"save\(\) writes no .png file: use timeline.plot\(\).figure.savefig"):
+        timeline.save(tmp_path / "run.png")

@@ -1,0 +1,175 @@
+"""``cluster.client()``, and that ``commands()`` has every call. The forks of clients are in ``replays/``."""
+
+from contextlib import suppress
+from random import Random
+
+import pytest
+
+from groupkit import (
+    Cluster,
+    CommandError,
+    ConsensusConfig,
+    Counter,
+    KeyValue,
+    Node,
+    NoOp,
+    Register,
+    StateMachine,
+    Timeline,
+    check,
+    textbook,
+)
+from tests.helpers import INC, led, others, virtual
+
+
+@pytest.mark.parametrize("machine", [Counter, KeyValue, NoOp, Register])
+@virtual
+async def test_a_client_writes_waits_and_pauses_until_it_is_stopped(machine):
+    cluster = Cluster(3, machine=machine)
+    client, other = cluster.client(every=0.5), cluster.client(peer=cluster["c"])
+    assert cluster.clients == [client, other] and (client.peer, other.peer) == ("a", "c")
+    await cluster.clock.sleep(6)
+    client.stop(), client.stop()
+    await cluster.clock.sleep(2)
+    writes = cluster.timeline.commands().query("origin == 'a'")
+    assert set(writes.outcome) == {"committed"} and 5.4 < writes.submitted.max() < 6
+    assert (writes.submitted.shift(-1) - writes.committed).dropna().tolist() == pytest.approx([0.5] * (len(writes) - 1))
+    assert cluster.clients == [other] and not client.running and "stopped" in repr(client)
+    await cluster.close()
+    other.stop()
+    assert cluster.clients == []
+
+
+@pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
+@pytest.mark.parametrize("options", [{"machine": Register}, {"node": textbook.Raft}], ids=["Raft", "nodes"])
+@virtual
+async def test_a_client_leaves_a_peer_that_fails_unless_it_was_given_that_peer(fault, options):
+    cluster = Cluster(3, seed=1, **options)
+    client = cluster.client()
+    await cluster.clock.sleep(4)
+    failed = client.peer
+    staying = cluster.client(peer=failed)
+    getattr(cluster, fault)(failed)
+    await cluster.clock.sleep(8)
+    late = cluster.timeline.commands().query("submitted > 4.1")
+    assert staying.peer == failed != client.peer and len(late.query("origin == @failed")) >= 2
+    assert late.query("origin == @failed").latency.isna().all() and late.latency.count() > 10
+
+
+@pytest.mark.parametrize("seed", [0, 1, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 30)]])
+@virtual
+async def test_no_write_is_repeated_and_each_outcome_is_true(seed):
+    cluster = Cluster(3, machine=Register, seed=seed)
+    client = cluster.client(timeout=Random(seed).choice([0.02, 0.5, None]))
+    cluster.random_faults(seed)
+    await cluster.clock.sleep(30)
+    client.stop(), cluster.recover()
+    await cluster.clock.sleep(15)
+    logged = [repr(command) for _, command in cluster[cluster.leader()].node.log if repr(command) != "BLANK"]
+    writes = cluster.timeline.commands().set_index("command").outcome
+    assert writes.index.is_unique and len(logged) == len(set(logged)) and "pending" not in set(writes)
+    assert set(writes[writes == "committed"].index) <= set(logged)
+    assert set(writes[logged]) <= {"committed", "unknown"}
+    assert check.linearizable(cluster.history(), check.RegisterModel)
+
+
+@virtual
+async def test_the_default_timeout_follows_the_election_timeout():
+    cluster = Cluster(3, config=ConsensusConfig(election_timeout=0.75, election_timeout_jitter=0.25))
+    cluster.freeze("a")
+    cluster.client()
+    await cluster.clock.sleep(2)
+    first, second = cluster.timeline.commands().head(2).itertuples()
+    assert (first.reason, second.origin, second.submitted) == ("no_answer", "b", pytest.approx(1.5 + 0.2))
+
+
+@virtual
+async def test_a_client_leaves_a_peer_that_has_left():
+    cluster, leader = await led(3)
+    gone = others(cluster, leader)[0]
+    cluster.client(peer=gone), cluster.client()
+    cluster[gone].group.leave()
+    await cluster.clock.sleep(1)
+    outcomes = cluster.timeline.commands().groupby("origin", observed=True).outcome.agg(set)
+    assert outcomes.pop(gone) == {"offline"} and "committed" in outcomes.item()
+
+
+class Bank(StateMachine):
+    def apply(self, command, ctx):
+        command.append("changed")
+
+
+class Silent(Node):
+    pass
+
+
+class Even(Node):
+    def on_client_request(self, request, value):
+        if value % 2:
+            self.refuse(request, "odd")
+        elif value:
+            self.answer(request, value)
+
+
+@virtual
+async def test_wrong_arguments_are_refused_and_start_nothing():
+    counter, bank, mixed = Cluster(3, machine=Counter), Cluster(1, machine=Bank), Cluster({"a": Silent, "b": Even})
+    for call, error, text in [
+        (lambda: counter.client(0), ValueError, "every is a finite number of seconds, more than 0"),
+        (lambda: counter.client(1e-9), ValueError, "every is at least 0.000001 seconds"),
+        (lambda: counter.client(timeout=-1), ValueError, "timeout is a finite number"),
+        (lambda: counter.client(peer="z"), LookupError, "'z'"),
+        (lambda: counter.client(command="x"), TypeError, "Counter does not take 'x'"),
+        (lambda: bank.client(command=lambda: 1), TypeError, "the command"),
+        (bank.client, TypeError, r"no example command for Bank: give one, client\(command=...\)"),
+        (mixed.client, TypeError, "no example request for Even"),
+        (lambda: mixed.client(peer="a", command=2), TypeError, "Silent takes no requests"),
+    ]:
+        with pytest.raises(error, match=text):
+            call()
+    assert not any(cluster.clients or cluster.recorder.inputs for cluster in (counter, bank, mixed))
+    assert mixed.client(command=2).peer == "b"
+
+
+@virtual
+async def test_calls_to_a_peer_that_is_down_are_in_commands_and_in_history(tmp_path):
+    cluster, leader = await led(3)
+    for number in range(16):
+        if number == 8:
+            cluster.kill(leader)
+        with suppress(CommandError):
+            await cluster[leader].group.execute(INC(number))
+    cluster.timeline.save(tmp_path / "run")
+    for timeline in (cluster.timeline, Timeline.load(tmp_path / "run")):
+        assert timeline.commands().outcome.tolist() == ["committed"] * 8 + ["offline"] * 8
+        assert timeline.commands().why.iloc[-1] == f"{leader} is down"
+
+
+@virtual
+async def test_each_request_to_a_node_is_in_commands():
+    cluster = Cluster(2, node=Even)
+    cluster.kill("b")
+    for peer, value, timeout in [("a", 2, None), ("a", 1, None), ("b", 2, None), ("a", 0, 0.5), ("a", 0, None)]:
+        cluster[peer].request(value, timeout)
+    await cluster.clock.sleep(1)
+    writes = cluster.timeline.commands()
+    assert writes.outcome.tolist() == ["answered", "refused", "offline", "unknown", "pending"]
+    assert writes.why[1] == "the node refused it: 'odd'" and writes.latency.count() == 1
+
+
+@pytest.mark.slow
+@virtual
+async def test_the_end_of_a_run_has_the_calls_that_were_under_way_as_the_whole_run_has_them(tmp_path):
+    cluster = Cluster(3, machine=Counter, seed=3)
+    cluster.client(), cluster.client(0.1, "c", timeout=10)
+    cluster.random_faults(3)
+    await cluster.clock.sleep(20)
+    whole, straddling = cluster.timeline.commands().query("ident > 0").set_index("ident"), 0
+    for seconds in range(1, 20, 3):
+        cluster.timeline.last(seconds).save(tmp_path / "end")
+        part = Timeline.load(tmp_path / "end").commands().query("ident > 0").set_index("ident")
+        assert part.equals(whole.loc[part.index]) and set(whole.query("committed > 20 - @seconds").index) <= {
+            *part.index
+        }
+        straddling += (part.submitted < 20 - seconds).sum()
+    assert straddling > 1
