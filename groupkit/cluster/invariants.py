@@ -21,6 +21,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
+from functools import partial
 from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, isgeneratorfunction, isroutine, signature
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NoReturn
@@ -101,6 +102,8 @@ class InvariantMonitor:
         self._broken: set[int] = set()  # the invariants that do not hold now
         self._answers: dict[int, int] = {}  # how many answers the clients had at the last check
         self._continued: dict[int, ContinuedCheck] = {}  # for each ``Linearizable``
+        # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
+        self.first_broken: tuple[Any, AssertionError | None] | None = None
         # The checks in which a storm looks for calls of the real clock. That is slow, and most checks are alike.
         self._watched = cycle([True] + [False] * 12)
 
@@ -153,17 +156,19 @@ class InvariantMonitor:
             more["messages"] = [UnderWay(sent.src, sent.dst, sent.kind, sent.payload) for sent in in_flight]
         if "history" in wanted:
             more["history"] = self._protocol.history()
-        world = self._run.world
+        world, asserts = self._run.world, list[AssertionError]()
         if world.writing and position not in self._answers:
-            why = _why_violated_during_writes(check, nodes, more, world)
+            why = _why_violated_during_writes(partial(why_violated, check, more=more, asserts=asserts), nodes, world)
             if not why:  # without all nodes, this does not show that a violation has ended
                 return
         else:
-            why = why_violated(check, nodes, more)
+            why = why_violated(check, nodes, more, asserts)
         if not why:
             self._broken.discard(position)
         elif position not in self._broken:
             self._broken.add(position)
+            if self._run.strict and self.first_broken is None:
+                self.first_broken = check, asserts[-1] if asserts else None
             self._run.report_broken_invariant(name_of(check), why)
 
     def _continued_check(self, position: int, check: Any, wanted: frozenset[str]) -> Invariant:
@@ -178,8 +183,8 @@ class InvariantMonitor:
         return self._continued[position], frozenset()
 
 
-def _why_violated_during_writes(check: Any, nodes: Nodes, more: dict[str, Any], world: World) -> str:
-    """Returns the result of ``why_violated`` while some nodes wait for slow disks.
+def _why_violated_during_writes(why_not: Callable[[Nodes], str], nodes: Nodes, world: World) -> str:
+    """Returns ``why_not(nodes)``, the reason why an invariant does not hold, while some nodes wait for slow disks.
 
     A crash would undo the state of those nodes, so an invariant that keeps state must not see it yet. The invariant
     first gets only the other nodes. If it fails twice with them, it may need all nodes, and gets them.
@@ -187,10 +192,10 @@ def _why_violated_during_writes(check: Any, nodes: Nodes, more: dict[str, Any], 
     safe = {node.id: node for node in nodes if node.id not in world.writing}
     others = Nodes(safe.values(), world.processes.keys() - safe.keys())
     with suppress(Exception):
-        why = why_violated(check, others, more) if safe else ""
-        if not why or not why_violated(check, others, more):  # an invariant with state may fail only once
+        why = why_not(others) if safe else ""
+        if not why or not why_not(others):  # an invariant with state may fail only once
             return why
-    return why_violated(check, nodes, more)
+    return why_not(nodes)
 
 
 def _resolve_if_true(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], nodes: Nodes) -> bool:
@@ -224,8 +229,13 @@ class UnderWay:
         return f"<{self.kind} {self.src} -> {self.dst}>"
 
 
-def why_violated(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) -> str:
-    """Returns the reason why an invariant does not hold, or "" if it holds. ``more`` has its other arguments."""
+def why_violated(
+    check: Callable[..., Any], nodes: Nodes, more: dict[str, Any], asserts: list[AssertionError] | None = None
+) -> str:
+    """Returns the reason why an invariant does not hold, or "" if it holds. ``more`` has its other arguments.
+
+    A failed assert is added to ``asserts``.
+    """
     name = name_of(check)
     try:
         result = check(nodes, **more)
@@ -233,6 +243,8 @@ def why_violated(check: Callable[..., Any], nodes: Nodes, more: dict[str, Any]) 
     except NodeDown:
         return ""
     except AssertionError as error:
+        if asserts is not None:
+            asserts.append(error)
         text = str(error).partition("\n")[0]  # pytest adds lines to the messages of asserts
         return f"{name} does not hold: {text}" if text else f"{name} does not hold"
 

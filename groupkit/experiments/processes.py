@@ -34,14 +34,22 @@ class _Worker(SpawnProcess):
     So the script needs no ``if __name__ == "__main__"``. cloudpickle sends the parts of it that the scenario uses.
     """
 
+    hash_seed: int | None = None  # its PYTHONHASHSEED; None for that of the environment
+
     def start(self) -> None:
-        main = sys.modules["__main__"]
+        main, variable = sys.modules["__main__"], os.environ.get("PYTHONHASHSEED")
+        if self.hash_seed is not None:  # multiprocessing passes no environment of its own
+            os.environ["PYTHONHASHSEED"] = str(self.hash_seed)
         sys.modules["__main__"] = ModuleType("__main__")  # multiprocessing looks there for the path of the script
         _hold_interrupts(True)  # the worker inherits this: Ctrl-C during its imports would print a traceback
         try:
             super().start()
         finally:
             sys.modules["__main__"] = main
+            if variable is None:
+                os.environ.pop("PYTHONHASHSEED", None)
+            else:
+                os.environ["PYTHONHASHSEED"] = variable
             _hold_interrupts(False)
 
 
@@ -54,13 +62,15 @@ def _hold_interrupts(hold: bool) -> None:
 class _Workers(SpawnContext):
     """Makes the worker processes of a pool, and can end them. A kernel has threads, so they are not forked."""
 
-    def __init__(self) -> None:
+    def __init__(self, hash_seed: int | None) -> None:
         super().__init__()
+        self._hash_seed = hash_seed
         self._started: list[_Worker] = []
 
     def Process(self, *arguments: Any, **options: Any) -> _Worker:  # type: ignore[override]
         """Returns a new worker process. The pool calls this method."""
         self._started.append(_Worker(*arguments, **options))
+        self._started[-1].hash_seed = self._hash_seed
         return self._started[-1]
 
     def terminate(self) -> None:
@@ -71,13 +81,15 @@ class _Workers(SpawnContext):
 
 
 @contextmanager
-def own_processes(runs: int, interruptible: Callable[..., Any] | None = None) -> Iterator[Executor]:
+def own_processes(
+    runs: int, interruptible: Callable[..., Any] | None = None, hash_seed: int | None = None
+) -> Iterator[Executor]:
     """Yields a pool with one process for each core, but not more processes than ``runs``.
 
     No process is left after the ``with`` block, even after an interrupt. Ctrl-C raises ``KeyboardInterrupt`` in a
-    worker only while that runs the function ``interruptible``.
+    worker only while that runs the function ``interruptible``. ``hash_seed`` is the workers' ``PYTHONHASHSEED``.
     """
-    workers = _Workers()
+    workers = _Workers(hash_seed)
     pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker, (interruptible,))
     try:
         yield pool

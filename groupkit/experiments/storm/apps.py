@@ -15,7 +15,6 @@ from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from inspect import isawaitable, isfunction
-from traceback import walk_tb
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.arguments import check_function
@@ -27,8 +26,8 @@ from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.real_world import RealCalls
 from groupkit.experiments.storm.script import CALM, Culprit
+from groupkit.experiments.storm.trace import trace_of_error
 from groupkit.plain import short_repr
-from groupkit.plain.user_code import UserCode
 from groupkit.printing import silence
 from groupkit.runtime.apps.context import clock_watcher
 from groupkit.runtime.apps.task_errors import is_excusable
@@ -66,7 +65,7 @@ class WrongSetup(TypeError):
 class Apps:
     """The apps of one run. The constructor calls ``setup(cluster)``, unless that is None.
 
-    ``checked`` is the name of the check that ``setup`` returned. ``doubt`` says why nothing can fail, or is "".
+    ``check`` is what ``setup`` returned, and ``checked`` its name. ``doubt`` says why nothing can fail, or is "".
     """
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
@@ -80,10 +79,10 @@ class Apps:
             )
         # ``lambda cluster: cluster.on_leader(job)`` returns an app, which is no check.
         apps = returned if isinstance(returned, list | tuple) and returned else [returned]
-        self._check = None if all(isinstance(app, App | None) for app in apps) else returned
-        if self._check is not None:
-            check_function(self._check, "setup returns nothing, or a function that checks the end: return lambda: ...")
-        self.checked = "" if self._check is None else name_of(self._check).replace("<lambda>", "the check of setup")
+        self.check = None if all(isinstance(app, App | None) for app in apps) else returned
+        if self.check is not None:
+            check_function(self.check, "setup returns nothing, or a function that checks the end: return lambda: ...")
+        self.checked = "" if self.check is None else name_of(self.check).replace("<lambda>", "the check of setup")
         self.doubt = NO_APP if setup is not None and not cluster.apps else ""
 
     async def finish(self) -> None:
@@ -92,8 +91,8 @@ class Apps:
             return
         await self._cluster.clock.advance(CALM)
         try:
-            if self._check is not None:
-                await self._check_end(self._check)
+            if self.check is not None:
+                await self._check_end(self.check)
         except CheckFailed:
             await self._check_unread()  # the likely cause
             raise
@@ -188,11 +187,7 @@ def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
 
 def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> Culprit:
     """Returns the ``Culprit`` of an exception. A smaller storm has the same failure if its culprit is equal."""
-    frames = walk_tb(error.__traceback__)
-    user_lines = [
-        (frame.f_code.co_name, number) for frame, number in frames if frame.f_globals.get("__name__") in UserCode()
-    ]
-    return Culprit(part, type(error).__name__, line=line, where=user_lines[-1] if user_lines else None)
+    return Culprit(part, type(error).__name__, line=line, where=trace_of_error(error).where)
 
 
 def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -> Storm:

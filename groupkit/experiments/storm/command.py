@@ -1,7 +1,8 @@
 """``groupkit storm``: many storms over a class in a file, on all cores, for continuous integration.
 
-Each worker process loads the user's file itself, and runs storms without shrinking them. Then the main process runs the
-first seed that failed again, shrinks it, and prints it as a script. A pass counts only if something was checked.
+Each worker process loads the user's file itself, and runs storms without shrinking them. Then one more worker runs the
+first seed that failed again, shrinks it, and writes its report. All workers have the same ``PYTHONHASHSEED``, by
+default 0, so the same command gives the same result. A pass counts only if something was checked.
 """
 
 from __future__ import annotations
@@ -10,6 +11,8 @@ import argparse
 import json
 import os
 import re
+import shlex
+import subprocess
 import sys
 import time
 from collections.abc import Iterator, Sequence
@@ -26,12 +29,15 @@ from groupkit.codegen.import_paths import load_file, short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
 from groupkit.experiments.storm.apps import NO_APP
+from groupkit.experiments.storm.hash_seeds import own_hash_seed
 from groupkit.experiments.storm.recovery import answer_counts, checked_text
+from groupkit.experiments.storm.report import report, with_variable
 from groupkit.experiments.storm.unchecked import cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import StateMachine
+from groupkit.runtime.notebook.interrupts import catch_interrupts
 from groupkit.warning_types import StormWarning
 from groupkit.whole_files import write_whole
 
@@ -60,6 +66,14 @@ class SeedResult(NamedTuple):
     note: str
     doubt: str
     check: str
+
+
+class Failure(NamedTuple):
+    """The first storm that failed, after it was shrunk. All texts are "" if none has failed."""
+
+    harm: str = ""
+    script: str = ""
+    report: str = ""
 
 
 class CheckSummary(NamedTuple):
@@ -92,19 +106,19 @@ def main(arguments: Sequence[str]) -> int:
         results = list(_run_all(task, given.seeds))
         checked = _summary(task, results)
         failed_seed = next((result.seed for result in results if result.harm), None)
-        script = "" if failed_seed is None else _storm(task, failed_seed, shrink=True).script
+        failure = Failure() if failed_seed is None else _shrink_in_worker(task, failed_seed)
     except (Exception, SystemExit) as error:  # of an argument, or of the user's functions
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
-    print(_table(task, results, checked, script, time.monotonic() - begun), flush=True)
+    print(_table(task, results, checked, failure, time.monotonic() - begun), flush=True)
     for kind, texts in (("warning", checked.warnings), ("error", checked.errors)):
         for text in texts:
             print(f"{kind}: {text}", file=sys.stderr)
     try:
         if given.json:
-            write_whole(given.json, _as_json(task, results, checked, script))
+            write_whole(given.json, _as_json(task, results, checked, failure))
         if given.junit:
-            write_whole(given.junit, _as_junit(task, results, checked, script))
+            write_whole(given.junit, _as_junit(task, results, checked, failure))
     except OSError as error:
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
@@ -147,7 +161,7 @@ def _seeds(text: str) -> range:
 
 
 def _run_all(task: StormTask, seeds: range) -> Iterator[SeedResult]:
-    with own_processes(len(seeds)) as pool:
+    with own_processes(len(seeds), hash_seed=own_hash_seed() or 0) as pool:
         yield from pool.map(partial(_run_one, task), seeds, chunksize=max(1, min(10, len(seeds) // 20)))
 
 
@@ -157,6 +171,29 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
     seconds = time.monotonic() - begun
     answered, asked = answer_counts(result.cluster)
     return SeedResult(seed, result.harm, seconds, answered, asked, result.note, result.doubt, result.check)
+
+
+def _shrink_in_worker(task: StormTask, seed: int) -> Failure:
+    """Returns the failure of a seed. The first Ctrl-C ends only the shrinking, in the worker."""
+    with own_processes(1, _shrink_one, own_hash_seed() or 0) as pool, catch_interrupts():
+        return pool.submit(_shrink_one, task, seed).result()
+
+
+def _shrink_one(task: StormTask, seed: int) -> Failure:
+    result = _storm(task, seed, shrink=True)
+    if result:
+        return Failure(report=f"storm {seed} held when it ran again: it depends on something other than its seed")
+    again = with_variable(_command(task, seed), own_hash_seed() or None)
+    return Failure((result if result.shown is None else result.shown).harm, result.script, report(result, again))
+
+
+def _command(task: StormTask, seed: int) -> str:
+    """Returns the command that runs the storm of this one seed."""
+    words = ["groupkit", "storm", f"{short_path(task.path)}:{task.subject}", "--seeds", f"{seed}-{seed}"]
+    for name, value in {**task.names, **task.options}.items():
+        if value is not None:
+            words += [f"--{name}", ",".join(value) if isinstance(value, list) else str(value)]
+    return subprocess.list2cmdline(words) if os.name == "nt" else shlex.join(words)
 
 
 def _storm(task: StormTask, seed: int, *, shrink: bool) -> Any:
@@ -258,8 +295,10 @@ def _misnamed(given: dict[str, Any], defined: dict[str, Any]) -> Iterator[str]:
                 yield f"{name} is not used: rename it to {wanted}"
 
 
-def _table(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, script: str, seconds: float) -> str:
-    """Returns what the command prints: the seeds that failed, and the script of the first one."""
+def _table(
+    task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, failure: Failure, seconds: float
+) -> str:
+    """Returns what the command prints: the seeds that failed, and the report of the first one."""
     subject = f"{task.subject} ({os.path.basename(task.path)})"
     failed = [result for result in results if result.harm]
     counts = checked_text(checked.invariants, checked.answered, checked.asked)
@@ -267,14 +306,15 @@ def _table(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary
         return f"{len(results)} storms over {subject} ran, but checked too little to pass.\n{counts}"
     if not failed:
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
+    failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)  # with the time and the peer of its report
     lines = [" seed  what broke", *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:SHOWN]]]
     if len(failed) > SHOWN:
         lines.append(f"       and {len(failed) - SHOWN} more; --json FILE has all of them")
     lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {subject} failed, in {seconds:.1f} s.")
-    return "\n".join([*lines, f"The failure of seed {failed[0].seed}, as short as was found:\n", script])
+    return "\n".join([*lines, f"The failure of seed {failed[0].seed}, as short as was found:\n", failure.report])
 
 
-def _as_json(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, script: str) -> str:
+def _as_json(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, failure: Failure) -> str:
     storms = [
         {"seed": result.seed, "held": not result.harm, "harm": result.harm, "seconds": round(result.seconds, 3)}
         for result in results
@@ -286,12 +326,13 @@ def _as_json(task: StormTask, results: Sequence[SeedResult], checked: CheckSumma
         "failed": failed,
         **checked._asdict(),
         "storms": storms,
-        "script": script,
+        "script": failure.script,
+        "report": failure.report,
     }
     return json.dumps(data, indent=1, ensure_ascii=False) + "\n"
 
 
-def _as_junit(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, script: str) -> bytes:
+def _as_junit(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, failure: Failure) -> bytes:
     failed = [result for result in results if result.harm]
     spent = f"{sum(result.seconds for result in results):.3f}"
     errors = len(checked.errors)
@@ -301,8 +342,10 @@ def _as_junit(task: StormTask, results: Sequence[SeedResult], checked: CheckSumm
         facts = {"classname": task.subject, "name": f"seed {result.seed}", "time": f"{result.seconds:.3f}"}
         case = ElementTree.SubElement(suite, "testcase", facts)
         if result.harm:
-            failure = ElementTree.SubElement(case, "failure", {"message": _for_xml(result.harm)})
-            failure.text = _for_xml(script if result is failed[0] else result.harm)
+            is_first = result is failed[0]
+            message = _for_xml((is_first and failure.harm) or result.harm)
+            element = ElementTree.SubElement(case, "failure", {"message": message})
+            element.text = _for_xml(failure.report) if is_first else message
     for text in checked.errors:
         case = ElementTree.SubElement(suite, "testcase", {"classname": task.subject, "name": text.partition(":")[0]})
         ElementTree.SubElement(case, "error", {"message": text})

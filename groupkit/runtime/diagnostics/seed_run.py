@@ -5,6 +5,7 @@ seed was chosen."""
 
 from __future__ import annotations
 
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -22,4 +23,5 @@ class SeedRun:
     errors: list[PendingError] = field(default_factory=list)  # the first that is still pending fails the test
 
 
+in_storm = ContextVar("groupkit_in_storm", default=False)  # the plugin leaves its logs to the storm's report
 running: SeedRun | None = None  # None outside of tests with the mark ``seeds``

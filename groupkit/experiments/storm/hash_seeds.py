@@ -1,0 +1,143 @@
+"""Finds the ``PYTHONHASHSEED`` with which a new process repeats a failed storm.
+
+Python hashes texts with a secret that is drawn for each process, so the order of a set of texts differs between
+processes. A process cannot change its secret, and no ``PYTHONHASHSEED`` gives one that was drawn. So if the user's code
+has sets, the storm is run again in new processes with the hash seeds 0, 1, 2 and so on, until it fails in one.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import os
+import pickle
+import sys
+import textwrap
+import warnings
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.experiments.explore.models.global_state import Outside
+from groupkit.experiments.processes import own_processes
+from groupkit.plain.user_code import under_test
+from groupkit.printing import silence
+from groupkit.runtime.event_loop import pyodide
+
+if TYPE_CHECKING:
+    from groupkit.experiments.storm.play import Storm
+
+AT_ONCE: Final = 3  # hash seeds that are tried together
+MOST: Final = 12  # hash seeds that are tried
+LONGEST: Final = 300  # seconds of wall time that a new process may take
+_VARIABLE: Final = os.environ.get("PYTHONHASHSEED", "")  # a later change has no effect on this process
+_is_new_process = False  # it may import a module that prints a storm, and must not start further processes
+
+
+class HashSeed(NamedTuple):
+    """The hash seed that repeats a failure, or None. ``note`` says what else the new processes have shown."""
+
+    seed: int | None = None
+    note: str = ""
+    decides: bool = False  # the storm went another way in some process
+
+
+def own_hash_seed() -> int | None:
+    """Returns the ``PYTHONHASHSEED`` of this process, or None if its secret was drawn."""
+    given = "" if sys.flags.ignore_environment else _VARIABLE
+    return int(given) if given.isdecimal() and bool(int(given)) == sys.flags.hash_randomization else None
+
+
+def start(call: Callable[[], Any], hash_seed: int, stack: ExitStack) -> Future[bytes]:
+    """Starts ``call()`` in a new process, which ends with ``stack``. The future has the pickled result."""
+    import cloudpickle
+
+    pickled = cloudpickle.dumps(call)
+    return stack.enter_context(own_processes(1, hash_seed=hash_seed)).submit(_call, pickled)
+
+
+def in_new_process(call: Callable[[], Storm], hash_seed: int) -> Storm:
+    """Returns the result of ``call()`` from a new process with this hash seed."""
+    if pyodide.IN_BROWSER:
+        raise RuntimeError("hash_seed needs a new process, which a browser cannot start: leave it out")
+    with ExitStack() as stack:
+        result: Storm = pickle.loads(start(call, hash_seed, stack).result())
+    return result
+
+
+def _call(pickled: bytes) -> bytes:
+    import cloudpickle
+
+    global _is_new_process
+    _is_new_process = True
+    with silence(logs=True), warnings.catch_warnings(action="ignore"):
+        return bytes(cloudpickle.dumps(pickle.loads(pickled)()))
+
+
+def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
+    """Returns the hash seed for a storm that has failed. ``again`` is a partial of ``storm`` with its arguments."""
+    if _is_new_process or pyodide.IN_BROWSER or not failed.repeats or not _has_sets(again.keywords):
+        return HashSeed()
+    own = own_hash_seed()
+    outcomes: dict[int, tuple[str, ...]] = {}
+    try:
+        for first in range(0, MOST, AT_ONCE):
+            with ExitStack() as stack:
+                call = partial(_outcome, again, None if failed.shown is None else failed.smallest)
+                runs = {seed: start(call, seed, stack) for seed in range(first, first + AT_ONCE)}
+                outcomes |= {seed: pickle.loads(run.result(LONGEST)) for seed, run in runs.items()}
+            if own is not None or any(map(all, outcomes.values())):
+                break
+    except Exception as error:  # such as an argument that cannot be pickled
+        why = f"not checked whether the failure depends on the order of a set: a new process gave {error!r}"
+        return HashSeed(own, why if own is None else "")
+    ours = tuple(map(_verdict, [failed, *([] if failed.shown is None else [failed.shown])]))
+    if own is not None:
+        outcomes = {own: ours, **outcomes}
+    failing = [seed for seed, verdicts in outcomes.items() if all(verdicts)]
+    holding = [seed for seed, verdicts in outcomes.items() if not all(verdicts)]
+    if not failing:
+        return HashSeed(None, f"none of {MOST} new processes has repeated the failure: it needs something of this one")
+    if ours in outcomes.values() and len(set(outcomes.values())) == 1:
+        return HashSeed(failing[0])
+    how = f"holds with {holding[0]}" if holding else "fails in another way with others"
+    note = f"the run depends on the order of a set, or on hash(): it fails with PYTHONHASHSEED={failing[0]}, and {how}"
+    return HashSeed(failing[0], note, decides=True)
+
+
+def _outcome(again: Callable[[], Storm], smallest: Any) -> tuple[str, ...]:
+    """Returns the verdicts of a whole storm, and of its ``smallest`` plan if it has one."""
+    first = again()
+    return tuple(map(_verdict, [first, *([] if smallest is None else [replace(first, smallest=smallest).shrunk()])]))
+
+
+def _verdict(storm: Storm) -> str:
+    return "" if storm else f"{storm.time:.6f} {storm.trace.where}"
+
+
+def _has_sets(arguments: Mapping[str, Any]) -> bool:
+    """Whether the user's functions, or those that they use, make or name a set, or call ``hash``."""
+    given = [*filter(callable, under_test([arguments, *arguments["invariants"]]))]
+    bound = [getattr(function, "keywords", None) for function in arguments.values()]  # of a partial
+    found = Outside(given, {"the arguments": [given, bound]}).shared.values()
+    return any(isinstance(value, set | frozenset) or _makes_set(value) for value in found)
+
+
+def _makes_set(function: Any) -> bool:
+    if not inspect.isfunction(function):
+        return False
+    with suppress(OSError, SyntaxError):  # its source is not known, or is a part of a line
+        return any(map(_is_set, ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function))))))
+    return not {"set", "frozenset", "hash"}.isdisjoint(function.__code__.co_names)
+
+
+def _is_set(node: ast.AST) -> bool:
+    match node:
+        case ast.Set() | ast.SetComp() | ast.Name("set" | "frozenset" | "hash"):
+            return True
+        case ast.BinOp(left, _, right):  # such as ``sent.keys() - answered``
+            return any(getattr(getattr(side, "func", None), "attr", "") in ("keys", "items") for side in (left, right))
+    return False

@@ -1,0 +1,112 @@
+"""The report of a failed storm. A notebook, ``groupkit storm`` and pytest print the same one.
+
+All its times, peers and values belong to one run: the shrunk one if there is one, which is also that of the script.
+Only the warnings come from the first run, since that alone is watched.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.cluster.network import run_of
+from groupkit.experiments.storm.trace import value_text
+from groupkit.plain import attributes
+from groupkit.raft.host import RaftHost
+from groupkit.runtime.notebook.interrupts import in_notebook
+from groupkit.timeline.sentences import sentence
+
+if TYPE_CHECKING:
+    from groupkit.cluster.cluster import Cluster
+    from groupkit.experiments.storm.play import Storm
+
+LAST_EVENTS: Final = 12  # that a report shows, and as many printed lines
+LAST_FAULTS: Final = 30  # a storm that was not shrunk has hundreds
+BAR_TITLE: Final = "shrinking storm"  # of the progress bar, which a report replaces
+MOST_STATES: Final = 5  # different states of peers that a report shows
+
+
+def report(storm: Storm, again: str = "") -> str:
+    """Returns the report of a failed storm. ``again`` is the line that repeats it. Only the script has empty lines."""
+    run = storm if storm.shown is None else storm.shown
+    failure = run.harm.removesuffix(f"\n{run.doubt}")
+    _, _, explanation = run.trace.error.partition("\n")
+    error = run.trace.error if explanation not in failure else run.trace.error.partition("\n")[0]
+    warnings = [*storm.doubt.splitlines(), *filter(None, [storm.hashing.note])]
+    lines = [
+        str(storm.plan),
+        *_shrunk_to(storm),
+        f"FAILED: {failure}",
+        *[f"warning: {text}" for text in warnings],
+        *([f"again: {again}"] if again else []),
+        *_section("where", [*run.trace.text.splitlines(), *error.splitlines()]),
+        *_section("the state at the end", run.states),
+        *_section(_events_heading(storm), run.events),
+    ]
+    text = "\n".join(line or " " for line in "\n".join(lines).splitlines())
+    return f"{text}\nas a cell:\n\n{storm.cell}" if in_notebook() else f"{text}\nas a script:\n\n{storm.script}"
+
+
+def _section(heading: str, lines: Sequence[str]) -> list[str]:
+    return [f"{heading}:", *[f"  {line}" for line in lines]] if lines else []
+
+
+def _shrunk_to(storm: Storm) -> Iterator[str]:
+    if storm.shown is not None:
+        plan = storm.shown.plan
+        peers = f" on {_count(plan.peers, 'peer')}" if plan.peers != storm.plan.peers else ""
+        yield f"shrunk to {_count(len(plan.actions), 'action')}{peers}; all below belongs to that run"
+    if storm.note:
+        yield storm.note
+
+
+def _count(number: int, thing: str) -> str:
+    return f"{number} {thing}{'' if number == 1 else 's'}"
+
+
+def _events_heading(storm: Storm) -> str:
+    faults = "the faults" if storm.smallest is None else "the faults of the shrunk run"
+    at_end = (storm if storm.shown is None else storm.shown).at_end
+    return f"{faults}, and the last lines of the apps" if at_end else f"{faults}, and the last events"
+
+
+def with_variable(command: str, hash_seed: int | None) -> str:
+    """Returns a command for a shell with this ``PYTHONHASHSEED``, unless that is None."""
+    if hash_seed is None:
+        return command
+    variable = f"PYTHONHASHSEED={hash_seed}"
+    return f"set {variable}&& {command}" if os.name == "nt" else f"{variable} {command}"
+
+
+def last_events(rows: Sequence[Any], at_end: bool) -> tuple[str, ...]:
+    """Returns the sentences of a run that has failed: its faults, what it has printed or logged, and its last events.
+
+    If the failure showed only ``at_end``, long after its cause, the last events say nothing and are left out.
+    """
+    faults = [place for place, (_, kind, *_) in enumerate(rows) if kind == "fault"]
+    printed = [place for place, (_, kind, *_) in enumerate(rows) if kind == "print"]
+    last = () if at_end else range(len(rows))[-LAST_EVENTS:]
+    places = sorted({*faults[-LAST_FAULTS:], *printed[-LAST_EVENTS:], *last})
+    return tuple(_event_line(rows[place]) for place in places)
+
+
+def _event_line(row: Any) -> str:
+    time, *_ = row
+    return f"{time:10.4f} s  {sentence(row).splitlines()[0]}"
+
+
+def states_of(cluster: Cluster) -> tuple[str, ...]:
+    """Returns lines with the attributes of the user's nodes or machines. Peers with equal ones share their lines."""
+    peers: dict[tuple[str, ...], list[str]] = {}
+    for name, process in run_of(cluster).world.processes.items():
+        for host in process.hosts.values():
+            subject = host.replica.machine if isinstance(host, RaftHost) else host.node
+            if state := tuple(_attribute_lines(attributes(subject).items())):
+                peers.setdefault(state, []).append(name if process.alive else f"{name} (down)")
+    shown = list(peers.items())[:MOST_STATES]
+    return tuple(line for state, names in shown for line in (", ".join(names), *state))
+
+
+def _attribute_lines(items: Iterable[tuple[str, Any]]) -> Iterator[str]:
+    return (f"  {name} = {value_text(value)}" for name, value in items if name != "_host")

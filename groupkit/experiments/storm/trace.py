@@ -1,0 +1,163 @@
+"""Says where and why the user's code has failed in a storm: a traceback with its source lines and their values.
+
+The text is made at once, since the values change when the apps are cancelled, and since frames cannot be pickled.
+"""
+
+from __future__ import annotations
+
+import inspect
+import linecache
+import os
+import re
+from collections.abc import Iterable, Iterator, Mapping, Set
+from contextlib import suppress
+from functools import partial
+from itertools import groupby, zip_longest
+from traceback import format_exception_only, walk_tb
+from types import CodeType, FrameType, ModuleType
+from typing import Any, Final, NamedTuple
+
+from groupkit.cluster.apps import first_error
+from groupkit.codegen.import_paths import short_path
+from groupkit.nodes.node import Node, Nodes
+from groupkit.plain import attributes, short_repr
+from groupkit.plain.text import cut, valid_xml, without_address
+from groupkit.plain.user_code import UserCode, package_of
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+
+FRAMES: Final = 6  # of a traceback, the innermost
+LINES: Final = 15  # of a function, up to the one that failed
+WIDTH: Final = 300  # characters of a value
+PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs
+MISSING: Final = type("Missing", (), {"__repr__": lambda self: "missing"})()
+
+
+class Trace(NamedTuple):
+    """The place of a failure in the user's code."""
+
+    where: tuple[str, int] | None = None  # the function and the number of the line that raised
+    text: str = ""  # its frames
+    error: str = ""  # the class and the whole text of the exception
+
+
+def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
+    """Returns the traceback of ``error`` and of its causes. ``subjects`` are the classes and functions under test."""
+    user_code, trace = UserCode(subjects), Trace()
+    for link in _chain(error)[::-1]:
+        frames = [place for place in walk_tb(link.__traceback__) if place[0].f_globals.get("__name__") in user_code]
+        if not frames:
+            continue
+        lines = [trace.text, trace.error, "That led to:"] if trace.text else []
+        places = [next(same) for _, same in groupby(frames, lambda place: (place[0].f_code, place[1]))]
+        for frame, number in places[-FRAMES:]:  # a recursion counts once
+            lines += _frame_lines(frame, number)
+        raised = valid_xml("".join(format_exception_only(link))).rstrip()
+        trace = Trace((frame.f_code.co_name, number), "\n".join(lines), raised)
+    return trace
+
+
+def trace_of_function(function: Any) -> Trace:
+    """Returns the source of a check or an invariant that has returned False, with the values that it reads."""
+    while isinstance(function, partial):
+        function = function.func
+    if not inspect.isroutine(function):
+        function = function.__call__
+    if getattr(function, "__module__", None) not in UserCode([function]):
+        return Trace()
+    try:
+        source, first = inspect.getsourcelines(function)
+        found = inspect.getclosurevars(function := inspect.unwrap(function))
+    except (OSError, TypeError, ValueError):  # it has no source, or a variable around it has no value
+        return Trace()
+    variables = {**found.globals, **found.nonlocals, "self": getattr(function, "__self__", MISSING)}
+    lines = _source_lines(function.__code__, first, range(first, first + min(len(source), 2 * LINES)), variables)
+    return Trace(None, "\n".join(lines))
+
+
+def _chain(error: BaseException | None) -> list[BaseException]:
+    """Returns an exception and those that have led to it. Of a group it takes the first."""
+    chain: list[BaseException] = []
+    while error is not None and not any((first := first_error(error)) is link for link in chain):
+        chain.append(first := first_error(error))
+        error = first.__cause__ or (None if first.__suppress_context__ else first.__context__)
+    return chain
+
+
+def _frame_lines(frame: FrameType, number: int) -> Iterator[str]:
+    code = frame.f_code
+    numbers = range(max(code.co_firstlineno, number - LINES + 1), number + 1)
+    return _source_lines(code, number, numbers, {**frame.f_globals, **frame.f_locals}, marked=True)
+
+
+def _source_lines(
+    code: CodeType, number: int, numbers: range, variables: Mapping[str, Any], marked: bool = False
+) -> Iterator[str]:
+    """Yields the place ``number`` in ``code``, the lines with these ``numbers``, and the values that they name."""
+    yield f"{_file_text(code.co_filename)}, line {number}, in {code.co_name}"
+    source = {place: line.rstrip() for place in numbers if (line := linecache.getline(code.co_filename, place)).strip()}
+    margin = min((len(line) - len(line.lstrip()) for line in source.values()), default=0)
+    for place, line in source.items():
+        yield f"{'>' if marked and place == number else ' '}{place:5}  {line[margin:]}"
+    paths = re.findall(PATH, "\n".join(source.values())) if source else code.co_varnames
+    known = {*code.co_varnames, *code.co_freevars, *code.co_cellvars, *code.co_names}  # and not a word of a comment
+    values = dict(_value_at(path, variables) for path in paths if path.partition(".")[0] in known)
+    for path, value in values.items():
+        if _is_data(value):
+            yield f"    {path} = {value_text(value)}"
+    if compared := re.match(rf"\s*(?:assert|return) ({PATH}) == ({PATH})\s*(?:,|#|$)", source.get(numbers[-1], "")):
+        with suppress(Exception):  # the user's values may refuse a comparison
+            left, right = compared.groups()
+            yield from _difference(left, values[left], right, values[right])
+
+
+def _file_text(file: str) -> str:
+    if (shell := jupyter_shell()) is not None and (cell := shell.compile.format_code_name(file)):
+        return " ".join(cell)
+    short = short_path(file)
+    return f'File "{file if short.startswith(os.pardir) else short}"'
+
+
+def _value_at(path: str, variables: Mapping[str, Any]) -> tuple[str, Any]:
+    """Returns the longest beginning of ``path`` that names a stored value, and that value. It calls no property."""
+    found, *names = path.split(".")
+    value = variables.get(found, MISSING)
+    for name in names:
+        if isinstance(value, ModuleType | type) or name not in attributes(value):
+            break
+        found, value = f"{found}.{name}", attributes(value)[name]
+    return found, value
+
+
+def _is_data(value: Any) -> bool:
+    """Whether a value says something about a run, unlike a function, a module, a logger or a handle of the cluster."""
+    is_handle = package_of(type(value)) in ("groupkit", "asyncio", "logging") and not isinstance(value, str | int)
+    is_handle &= not hasattr(value, "__dataclass_fields__")
+    return not (value is MISSING or callable(value) or isinstance(value, ModuleType | Node | Nodes) or is_handle)
+
+
+def value_text(value: Any) -> str:
+    """Returns a value in one line. An object without a ``repr`` of its own shows its attributes."""
+    text = short_repr(value, WIDTH)
+    if text == without_address(object.__repr__(value)):
+        text = f"{type(value).__name__} with {short_repr(attributes(value), WIDTH)}"
+    return cut(" ".join(text.splitlines()), WIDTH)
+
+
+def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:
+    """Yields the first places at which two long containers with these names differ."""
+    if max(len(value_text(one)), len(value_text(other))) < 60:
+        return
+    if isinstance(one, Set) and isinstance(other, Set):
+        yield f"    only in {left}: {value_text(one - other)}; only in {right}: {value_text(other - one)}"
+        return
+    if isinstance(one, Mapping) and isinstance(other, Mapping):
+        pairs = [(key, (one.get(key, MISSING), other.get(key, MISSING))) for key in {**one, **other}]
+    elif isinstance(one, list | tuple) and isinstance(other, list | tuple):
+        pairs = list(enumerate(zip_longest(one, other, fillvalue=MISSING)))
+    else:
+        return
+    different = [(short_repr(key), ours, theirs) for key, (ours, theirs) in pairs if ours != theirs]
+    for key, ours, theirs in different[:3]:
+        yield f"    {left}[{key}] is {value_text(ours)}, but {right}[{key}] is {value_text(theirs)}"
+    if len(different) > 3:
+        yield f"    and {len(different) - 3} more differ"
