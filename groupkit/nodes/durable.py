@@ -9,9 +9,12 @@ hold it. Values on a disk are replaced, and never changed: ``faulty_disk.py`` ke
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
+from itertools import chain
+from operator import is_
 from typing import Any, Final
 
 from groupkit.nodes.node import Node
@@ -31,6 +34,7 @@ class Durable:
     def __init__(self, node: Node, names: tuple[str, ...]) -> None:
         self._names = names
         self._flat: dict[str, Any] = {}  # by name: the last copy for which ``_is_flat`` holds
+        self._logs: dict[str, _Log] = {}  # by name: the last copy of a list that has only grown
         self._states = States(node, [getattr(node, name) for name in names])
         self.save(node, {})  # only as a check
 
@@ -56,8 +60,15 @@ class Durable:
             if flat is not None:
                 self._flat[name] = flat
                 return flat
+        log = self._logs.get(name)
+        if log is not None and log.copy is old and log.has_only_grown(value):
+            log.extend(old + plain_copy(value[len(old) :]), value)
+            return log.copy
         if type(old) is list and type(value) is list and certainly_same(old, value[: len(old)]):
             copy = old + plain_copy(value[len(old) :])
+            if log is None or log.complete:
+                self._logs[name] = _Log()
+                self._logs[name].extend(copy, value)
         elif certainly_same(old, value):
             return old
         else:
@@ -99,6 +110,52 @@ class Durable:
             object.__setattr__(node, name, value)
         if PICKLE in disk:  # a copy may have another pickle, which must not count as a write
             self._save_pickle(node, disk)
+
+
+class _Log:
+    """The disk's ``copy`` of a list of dicts or lists, with a quick way to see that the originals have not changed.
+
+    ``==`` takes 1 for True, and overlooks the order of a dict. So each container must also hold the very same objects
+    as before, in the same order. ``gc.get_referents`` lists them, but without the keys of a dict that are texts."""
+
+    def __init__(self) -> None:
+        self.copy: list[Any] = []
+        self.complete = True  # False if an entry has a mutable part of another kind
+        self._entries: list[Any] = []  # of the node's list
+        self._containers: list[Any] = []  # among the entries, and inside them
+        self._parts: list[Any] = []  # what these hold
+        self._repeating: list[dict[Any, Any]] = []  # dicts that hold one object twice: only keys show their order
+        self._keys: list[Any] = []  # of these
+
+    def has_only_grown(self, value: Any) -> bool:
+        """Whether the list ``value`` certainly begins with the entries of ``copy``."""
+        if not (self.complete and type(value) is list and all(map(is_, value, self._entries))):
+            return False
+        parts = gc.get_referents(*self._containers)
+        return (
+            len(parts) == len(self._parts)
+            and all(map(is_, parts, self._parts))
+            and value[: len(self.copy)] == self.copy
+            and list(chain.from_iterable(self._repeating)) == self._keys
+        )
+
+    def extend(self, copy: list[Any], value: list[Any]) -> None:
+        """Takes in the new entries of ``value``, of which ``copy`` is a copy."""
+        found = value[len(self.copy) :]
+        self.copy = copy
+        self._entries += found
+        for part in found:  # grows while it is read
+            if type(part) in (dict, list, set):
+                self._containers.append(part)
+                self._parts += (inside := gc.get_referents(part))
+                found += inside
+                if type(part) is dict and len(set(map(id, part.values()))) < len(part):
+                    self._repeating.append(part)
+                    self._keys += part
+            elif type(part) is tuple:
+                found += part
+            elif type(part) not in PLAIN and not is_immutable(part):
+                self.complete = False
 
 
 def _has_shared_object(values: list[Any]) -> bool:

@@ -8,6 +8,7 @@ that is a tuple, is from then on shown as a plain value.
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import suppress
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
 PEER: Final = "peer"  # the role of a node that has none
+LONG_LIST: Final = 30  # entries, from which on the copies of a shown list share those that are equal
 STANDARD: Final = ("role", "term", "leader", "log", "committed")  # the attributes that pictures draw
 
 
@@ -142,7 +144,7 @@ class NodeRecording:
             except Exception:  # it is new, or has no single answer, as an array
                 differs = True
             if differs:
-                shown = _recordable(value)
+                shown = _recordable(value, values.get(name))
                 if name not in values or values[name] != shown:
                     values[name] = shown
                     changed = True
@@ -163,8 +165,11 @@ def _as_text(value: Any) -> Any:
     return str.__str__(value) if isinstance(value, str) and isinstance(value, Enum) else value
 
 
-def _recordable(value: Any) -> Any:
-    """Returns a copy of ``value`` for the recorder, or its text if it is no plain data."""
+def _recordable(value: Any, old: Any = None) -> Any:
+    """Returns a copy of ``value`` for the recorder, or its text if it is no plain data. ``old`` is the last copy."""
+    with suppress(Exception):  # a list that has grown, such as a log of dicts
+        if type(value) is list and type(old) is list and len(old) >= LONG_LIST and value[: len(old)] == old:
+            return old + plain_copy(value[len(old) :])
     try:
         return plain_copy(value)
     except TypeError:

@@ -103,10 +103,22 @@ def _scan(value: Any, where: Callable[[], str]) -> bool:
             f"{where()} is not plain data but type, the class {value.__qualname__}: make one of it, "
             f"{value.__qualname__}(...)"
         )
-    raise TypeError(
-        f"{where()} is not plain data but {kind.__name__}, {short_repr(value)}: use frozen dataclasses, tuples, lists, "
-        "dicts, text, bytes and numbers"
-    )
+    raise TypeError(f"{where()} is not plain data but {kind.__name__}, {short_repr(value)}: {_way_out(kind)}")
+
+
+def _way_out(kind: type) -> str:
+    """Returns the advice for a value of the class ``kind``, which is not plain data."""
+    if hasattr(kind, "model_dump"):
+        return (
+            f'send value.model_dump(mode="json") in its place, and make the pydantic model again with '
+            f"{kind.__name__}.model_validate(data)"
+        )
+    if hasattr(kind, "__attrs_attrs__"):
+        return (
+            f"send attrs.asdict(value, recurse=False) in its place, and make it again with {kind.__name__}(**data). "
+            "If it holds other classes of attrs, use cattrs.unstructure and cattrs.structure"
+        )
+    return "use frozen dataclasses, tuples, lists, dicts, text, bytes and numbers"
 
 
 def plain_copy(value: Any, where: str = "the value") -> Any:

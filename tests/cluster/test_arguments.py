@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import datetime
 import math
+import re
 from dataclasses import dataclass, field
 from typing import Any
 
+import attrs
+import pydantic
 import pytest
 
 from groupkit import (
@@ -21,6 +25,7 @@ from groupkit import (
     run,
     run_sync,
 )
+from groupkit.plain import checked, opened
 from groupkit.raft.machine import OBSERVER
 from tests.helpers import INC, led, virtual
 from tests.stories.storm import Ledger
@@ -361,3 +366,21 @@ def test_run_hands_its_arguments_to_the_function() -> None:
             return len(cluster), name
 
     assert run(main, 3, "x", seed=4) == (3, "x")
+
+
+class Order(pydantic.BaseModel):
+    item: str
+    due: datetime.date
+
+
+@attrs.frozen
+class Refund:
+    item: str
+
+
+@pytest.mark.parametrize("value", [Order(item="tea", due="2026-01-02"), Refund("tea")], ids=["pydantic", "attrs"])
+def test_the_way_out_for_a_command_of_a_library_works(value):
+    with pytest.raises(TypeError, match=r"the command\[0\] is not plain data") as refused:
+        checked([value])
+    there, back = re.search(r"send (.*) in its place, and make .*? with (\S*\))", str(refused.value)).groups()
+    assert eval(back, globals(), {"data": opened(checked(eval(there, {"attrs": attrs, "value": value})))}) == value

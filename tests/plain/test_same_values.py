@@ -2,9 +2,11 @@
 
 import collections
 import copy
+import itertools
 import os
 import subprocess
 import sys
+import types
 from dataclasses import InitVar, dataclass
 from pathlib import Path
 from random import Random
@@ -16,7 +18,9 @@ from groupkit import Cluster, Node, PeerId, Register, check, run
 from groupkit.check.models import RegisterSwap
 from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.script import Code
+from groupkit.nodes.durable import Durable
 from groupkit.plain import stable_repr
+from groupkit.plain.sameness import certainly_same, same_value
 from tests.plain import values
 from tests.plain.values import Job, Pair, described
 
@@ -73,6 +77,57 @@ def test_an_acknowledged_change_survives_a_restart(disk):
                 assert described([node.value, node.log, node.table]) == described([after, [after], {"key": after}])
 
     run(main)
+
+
+def changed(random, log):
+    """Changes one container of ``log`` in place, mostly in a way that ``==`` overlooks."""
+    containers = [log]
+    for part in containers:
+        inside = part.values() if isinstance(part, dict) else part
+        containers += [one for one in inside if type(one) in (dict, list, tuple)]
+    place = random.choice([one for one in containers if one and type(one) is not tuple])
+    key = random.choice(list(place) if isinstance(place, dict) else range(len(place)))
+    old, how = place[key], random.randrange(4)
+    if how == 0 and isinstance(place, dict):  # to the end: under the same name, an equal one, or another one
+        place[random.choice([key, key, PeerId(key), key + "'"])] = place.pop(key)
+    elif how == 1 and isinstance(old, dict):
+        place[key] = collections.OrderedDict(old) if random.random() < 0.1 else dict(reversed(old.items()))
+    elif type(old) in (set, bytearray):
+        old.clear()
+    else:
+        place[key] = {"1": True, "True": 1.0, "0.0": -0.0, "'a'": PeerId("a")}.get(repr(old), copy.deepcopy(old))
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_disk_has_each_change_of_a_long_log(seed):
+    random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
+    durable = Durable(node, ("log",))
+    leaves = [1, 1, 1, 0.0, "a", {}, [1, 1], {"x": 1, "y": 1}, ([1], 1), {1}, *([bytearray(b"x")] * (seed % 8 == 0))]
+    for _ in range(40):
+        before, expected = dict(disk), described(disk)
+        if not node.log or random.random() < 0.6:
+            node.log.append({key: copy.deepcopy(random.choice(leaves)) for key in "pq"[: random.randint(1, 2)]})
+        else:
+            changed(random, node.log)
+        assert described(disk) == expected
+        durable.save(node, disk)
+        assert described(disk["log"]) == described(node.log) and described(before) == expected
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_values_are_the_same_exactly_if_all_their_parts_are(seed):
+    random = Random(seed)
+
+    def small(depth):
+        kind = random.choice([int, int, list, tuple, dict, dict][: 6 if depth else 1])
+        if kind is int:
+            return random.choice([1, 1, 1, True, 2])
+        keys = random.sample("abc", random.randint(1, 2))
+        return {key: small(depth - 1) for key in keys} if kind is dict else kind(small(depth - 1) for _ in keys)
+
+    made = [(value, described(value)) for value in (small(random.randint(1, 2)) for _ in range(60))]
+    for (one, its), (other, others) in itertools.product(made, repeat=2):
+        assert same_value(one, other) is certainly_same(one, other) is (its == others), (one, other)
 
 
 def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():

@@ -23,7 +23,7 @@ from groupkit.raft.machine import check_command
 from groupkit.raft.protocol import LEADER, LOG
 from groupkit.raft.requests import ClientSubmission
 from groupkit.raft.types import Consistency, Cursor, GroupId, Index, IndexRange, Term
-from groupkit.runtime.apps.context import app_has_ended
+from groupkit.runtime.apps.context import app_has_ended, unwatched
 from groupkit.runtime.futures import RevealingWait, Wait, set_timeout
 from groupkit.runtime.handles import Handle
 from groupkit.runtime.reactions import ANSWER
@@ -391,6 +391,7 @@ class Group(Handle):
         wait.resolve(None)
         return wait
 
+    @unwatched
     def _submit(self, verb: str, given: Sequence[Any], *, feed: bool, many: bool, timeout: float | None) -> Wait[Any]:
         """Check the commands that the method ``verb`` was ``given``, submit them, and return their future.
 

@@ -6,6 +6,7 @@ module looks at the ways in which an exception reaches the app:
 - ``await task`` and ``task.result()`` raise it there. That adds a frame of the app to its traceback.
 - ``task.exception()`` returns it. The task gets a stand-in for that method, which looks at its caller.
 - ``gather`` and ``shield`` pass it on to a future of their own, which then gets the same stand-in.
+- So does ``run_coroutine_threadsafe``, whose future is one of ``concurrent.futures``.
 - ``gather(return_exceptions=True)`` puts it into a list. It is read when the app takes that list.
   That argument also excuses it, since it says that exceptions are expected.
 
@@ -19,6 +20,7 @@ for instance because its peer was killed. A failed ``assert`` is never excused.
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
 import gc
 import inspect
 import sys
@@ -50,7 +52,7 @@ class TaskError:
         self._settled = False  # it never becomes False again
         _clear_frames_of_timeouts(error.__traceback__)
 
-        def exception() -> BaseException:  # the stand-in for the method of the futures
+        def exception(timeout: object = None) -> BaseException:  # the stand-in for the method of the futures
             self._asked_by(sys._getframe(1))
             return error
 
@@ -109,6 +111,9 @@ class TaskError:
 
     def _asked_by(self, caller: FrameType) -> None:
         """Handles a call of ``exception()``. From the app it is a read; from asyncio it may pass the exception on."""
+        if caller.f_globals is vars(asyncio.futures):
+            self._watch_chained(caller.f_locals.values())
+            return
         if caller.f_globals is not vars(asyncio.tasks):
             self.settle()
             return
@@ -123,6 +128,15 @@ class TaskError:
             self.excuse()
             if not outer._cancel_requested:  # or it is going to raise CancelledError in place of the list
                 self._watch_list(outer)
+
+    def _watch_chained(self, values: Iterable[Any]) -> None:
+        """Follows the exception to the future among ``values`` that a thread can wait for, and settles it otherwise."""
+        waiting = [value for value in values if isinstance(value, concurrent.futures.Future) and not value.done()]
+        # asyncio gives the thread a copy of these two, so that a reading cannot be seen.
+        if waiting and not isinstance(self.error, TimeoutError | concurrent.futures.InvalidStateError):
+            vars(waiting[0])["exception"] = self._stand_in()
+        else:
+            self.settle()
 
     def _watch_list(self, gathered: Any) -> None:
         """Settles the exception when the app takes the result of ``gathered``, a list that is going to hold it."""

@@ -115,8 +115,10 @@ class AppTimers:
         if pyodide.IN_BROWSER:
             return outside_apps(self.loop.run_in_executor, executor, func, *arguments)
         executor = executor or concurrent.futures.ThreadPoolExecutor(1)
-        if isinstance(executor, concurrent.futures.ThreadPoolExecutor) and (watcher := clock_watcher.get(None)):
-            func = watcher.on_thread(func)
+        if isinstance(executor, concurrent.futures.ThreadPoolExecutor):
+            watcher = clock_watcher.get(None)
+            # As in ``asyncio.to_thread``: what the thread plans on the event loop belongs to the app.
+            func = partial(copy_context().run, func if watcher is None else watcher.on_thread(func))
         work = executor.submit(func, *arguments)
         if concurrent.futures.wait([work], THREAD_WAIT).not_done:
             self._app.pump.wall_clock_warnings.app_uses(f"a thread that takes more than {THREAD_WAIT:g} s")

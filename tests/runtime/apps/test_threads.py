@@ -1,0 +1,55 @@
+"""What an app plans from a thread belongs to the app: ``run_coroutine_threadsafe`` and ``call_soon_threadsafe``."""
+
+import asyncio
+from contextlib import suppress
+
+import pytest
+
+from groupkit import AppFailed, Cluster, storm
+from tests.helpers import virtual
+
+WAYS = {
+    "in a step": lambda work: asyncio.sleep(0, work()),
+    "to_thread": asyncio.to_thread,
+    "run_in_executor": lambda work: asyncio.get_running_loop().run_in_executor(None, work),
+}
+
+
+@pytest.mark.parametrize("error", [AssertionError, KeyError, TimeoutError])
+@pytest.mark.parametrize("use", ["drops", "keeps", "result", "exception", "awaits"])
+@pytest.mark.parametrize("way", WAYS)
+def test_an_exception_fails_the_storm_unless_it_is_read(way, use, error):
+    async def raises():
+        await asyncio.sleep(0.1)
+        raise error("job 7")
+
+    def setup(cluster):
+        @cluster.on_each_peer
+        async def app(group):
+            loop = asyncio.get_running_loop()
+            future = await WAYS[way](lambda: asyncio.run_coroutine_threadsafe(raises(), loop))
+            with suppress(error):
+                if use == "drops":
+                    del future
+                elif use == "awaits":
+                    await asyncio.wrap_future(future)
+                await asyncio.sleep(1)
+                if use in ("result", "exception"):
+                    getattr(future, use)(0)
+            await asyncio.sleep(1000)
+
+    found = storm(0, setup=setup, peers=1, seconds=1, faults=[], shrink=False)
+    assert ("job 7" in found.harm) is (use in ("drops", "keeps") and error is not TimeoutError) is (not found)
+
+
+@pytest.mark.parametrize("app_time", ["real", "virtual"])
+@virtual
+async def test_a_callback_from_a_thread_is_a_step(app_time):
+    cluster = Cluster(1, app_time=app_time)
+
+    @cluster.on_each_peer
+    async def app(group):
+        asyncio.get_running_loop().call_soon_threadsafe(divmod, 1, 0)
+
+    with pytest.raises(AppFailed, match="ZeroDivisionError"):
+        await cluster.clock.sleep(1)
