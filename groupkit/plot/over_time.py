@@ -14,6 +14,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import FigureBase
 
 from groupkit.arguments import is_number
+from groupkit.plot.alternative import describe
 from groupkit.plot.checks import check_run, limits, window
 from groupkit.plot.lanes import CAPTION, Lanes, Middle, pixel_size
 from groupkit.plot.scene import lane_names, peers_by_place, roles_of
@@ -36,6 +37,7 @@ from groupkit.timeline.figure.shapes import (
     rectangle,
 )
 from groupkit.timeline.figure.view import View, view_of
+from groupkit.timeline.figure.words import in_words
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import rules_note, rules_off
 from groupkit.timeline.sentences import counted
@@ -185,7 +187,11 @@ def roles(
     -------
     Axes
     """
-    start, end = _checked_limits(timeline, "role", ax, start, end, around, figsize, fold)
+    return _roles(timeline, "role", ax, start, end, around, figsize, fold)
+
+
+def _roles(timeline: Timeline, needs: str, ax: Any, start: Any, end: Any, around: Any, figsize: Any, fold: Any) -> Axes:
+    start, end = _checked_limits(timeline, needs, ax, start, end, around, figsize, fold)
     content = content_of(timeline, start, end)
     view = view_of(timeline, content, start, end)
     bars: dict[str, list[Bar]] = {peer: [] for peer in peers_by_place(timeline)}
@@ -199,10 +205,11 @@ def roles(
 
 
 def figure_of(timeline: Timeline, **options: Any) -> Axes:
-    """Draws ``Timeline.plot``: the first of ``committed``, ``leadership`` and ``roles`` that the protocol allows."""
+    """Draws ``Timeline.plot``: the index if the protocol has one, or else its leaders, or else a row for each peer."""
     has = attributes_of(timeline.recorder)
-    plots = {"committed": committed, "leader": leadership, "role": roles}
-    return next((draw for needs, draw in plots.items() if needs in has), committed)(timeline, **options)
+    if "committed" in has:
+        return committed(timeline, **options)
+    return leadership(timeline, **options) if "leader" in has else _roles(timeline, "", **options)
 
 
 class CommittedIndex:
@@ -290,7 +297,7 @@ def _bar(bar: Bar, time: Scale, top: float, bottom: float, measure: Measure) -> 
 
 
 def _role_bar(span: spans.RoleSpan) -> Bar:
-    role, term = span.role, span.term
+    role, term = "up" if span.role == "peer" else span.role, span.term
     if role == "down":
         return Bar(span.peer, span.start, span.end, DOWN, None, ("down",))
     brief = [f"term {term}", str(term)] if role == FOLLOWER else [role]
@@ -354,6 +361,7 @@ def _draw(
         ax = plt.figure(figsize=figsize or (WIDTH * pixel_size(), height * pixel_size()), layout="constrained")
     axes = ax if isinstance(ax, Axes) else ax.add_subplot()
     Lanes(axes, content, middle, view, captions, None if fold is None else bool(fold))
+    describe(axes, in_words(content_of(timeline, view.start, view.end), view.start, view.end))
     return axes
 
 

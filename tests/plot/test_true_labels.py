@@ -90,7 +90,7 @@ def generated(seed):
 
     async def main():
         quorum = ("members", "bonded")[seed % 2]
-        async with Cluster((4, 5, 3)[seed // 2 % 3], machine=Counter, quorum=quorum, seed=seed) as cluster:
+        async with Cluster((4, 5, 5, 4, 3, 3)[seed % 6], machine=Counter, quorum=quorum, seed=seed) as cluster:
 
             async def pause(seconds):
                 for _ in range(6):
@@ -103,7 +103,7 @@ def generated(seed):
             for what in [*chance.sample(["kill two", "freeze", "split", "one way"], 4), "join", "leave"]:
                 leader = disturb(cluster, what, members, chance)
                 pinned = cluster.client(every=0.5, peer=leader) if leader in members else None
-                await pause(chance.uniform(5, 9))
+                await pause(chance.uniform(5, 9) + 6 * (what == "split"))
                 if what == "kill two":
                     cluster.restart(leader)
                     await pause(6)
@@ -182,7 +182,7 @@ class Facts:
         self.timeline, self.looks = timeline, looks
         self.led, self.roles, self.faults = timeline.leadership(), timeline.roles(), timeline.faults()
         self.committed, self.events = timeline.committed(corners=False), timeline.events()
-        self.commands = timeline.commands()
+        self.commands, self.leaders = timeline.commands(), content_of(timeline, 0, timeline.end).leaders
         ends = [(row[3], row[0]) for row in timeline.recorder.rows if row[1] == "command" and row[4] != "reverted"]
         self.commands["ended"] = self.commands["ident"].map(dict(ends)).fillna(self.commands["submitted"])
         self.commands.loc[self.commands["outcome"] == "pending", "ended"] = timeline.end
@@ -194,6 +194,13 @@ class Facts:
         for time in under:
             now = self.during(self.led, time)
             assert any(name in (None, row.leader) and term in (None, str(row.term)) for row in now.itertuples())
+
+    def pale(self, under, near, name, duration):
+        self.leads(under, near, name)
+        assert not any(
+            all(strong for _, strong in look.leaders) for look in self.looks if under[0] <= look.time <= under[-1]
+        )
+        assert duration is None or duration in {duration_text(bar.end - bar.start) for bar in self.leaders}
 
     def gap(self, under, near, duration):
         assert all(self.during(self.led, time).empty for time in under)
@@ -237,9 +244,9 @@ class Facts:
 
 
 CLAIMS = {
-    r"(\w) leads term (\d+)(?: without a majority)?|(\w)(?:, term| ·) (\d+)": "leads",
-    r"(\w): no majority|no majority()": "leads",
-    r"(?:no leader for|no leader|none)(?: (.+ m?s))?": "gap",
+    r"(\w) leads term (\d+)(?: without a majority.*)?|(\w)(?:, term| ·) (\d+)": "leads",
+    r"(?:(\w): )?no majority(?: for)?(?: (.+ m?s))?": "pale",
+    r"(?=.)(?:no leader for|no leader|none)? ?([\d.]+ m?s)?": "gap",
     r"(\w(?:,? \w)*) down": "down",
     r"(\w(?:,? \w)*) frozen": "frozen",
     r"(split).*|.*(cut)": "links",
@@ -260,11 +267,9 @@ def test_each_label_is_true_where_it_stands(seed):
             near = f"{drawing.at(left - 30)} <= time <= {drawing.at(right + 30)}"
             for pattern, claim in CLAIMS.items():
                 if match := re.fullmatch(pattern, text):
-                    parts = (
-                        match.groups() if claim in ("gap", "falls") else filter(lambda p: p is not None, match.groups())
-                    )
-                    print(text, under)
-                    getattr(facts, claim)(under, near, *(part or None for part in parts))
+                    parts = [part for part in match.groups() if part or claim in ("gap", "falls", "pale")]
+                    print(text, under)  # names the label if it fails
+                    getattr(facts, claim)(under, near, *parts)
                     checked[claim] += 1
                     break
     assert checked.keys() >= {"leads", "gap", "down", "links", "members"}
@@ -321,3 +326,10 @@ def test_the_lane_of_writes_has_each_wait_and_each_failure(seed):
             if re.match(r"(writes )?wait|\d+ (refused|lost|unanswered|reverted|errors)", text):
                 near = [bar for bar in writes if bar.start <= drawing.at(right + 5) and bar.end >= drawing.at(left - 5)]
                 assert any(text in bar.labels for bar in near)
+
+
+def test_the_generated_runs_have_what_is_checked():
+    """A small side commits under bonded quorum, and later falls back."""
+    timeline, _ = generated(1)
+    assert any(len(look.leaders) == 2 and all(strong for _, strong in look.leaders) for look in generated(1)[1])
+    assert content_of(timeline, 0, timeline.end).commits.falls

@@ -22,7 +22,7 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.state import shown_role
-from groupkit.timeline.figure.bars import GAP, MARKED_KINDS, STILL_NO_LEADER, Sign, Signs, mark_of
+from groupkit.timeline.figure.bars import DURATION, GAP, MARKED_KINDS, STILL_NO_LEADER, Sign, Signs, mark_of
 from groupkit.timeline.figure.writes import Writes
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND, TIME
@@ -202,6 +202,8 @@ class Periods:
             if self._signs.now.get(subject) != sign:
                 self._end(BAR, subject, time)
         for subject, sign in self._signs.now.items():
+            if time == self._start != 0:  # it may have begun before this part of the run
+                sign = sign._replace(labels=tuple(label for label in sign.labels if DURATION not in label))
             self._begin(BAR, subject, time, *sign)
 
     def _mark(self, row: Row) -> None:

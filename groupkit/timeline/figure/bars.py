@@ -28,7 +28,7 @@ FAILED: Final = "failed"  # writes fail
 MARK: Final = "mark"  # a moment, such as that of a join
 VIOLATION: Final = "violation"  # the moment at which a safety property did not hold
 
-DURATION: Final = "{duration}"  # in the label of a gap; the layout replaces it
+DURATION: Final = "{duration}"  # in a label; the layout replaces it by the length of the bar
 LISTED: Final = 5  # names or links in a label, at most
 NAME: Final = 12  # characters of a peer's name that was shortened
 
@@ -41,7 +41,9 @@ class Sign(NamedTuple):
     labels: tuple[str, ...]
 
 
-NO_LEADER: Final = Sign(GAP, None, (f"no leader for {DURATION}", f"no leader\n{DURATION}", f"none\n{DURATION}", "none"))
+NO_LEADER: Final = Sign(
+    GAP, None, (f"no leader for {DURATION}", f"no leader\n{DURATION}", f"none\n{DURATION}", DURATION, "none")
+)
 # At the beginning of a part of a run it is not known since when.
 STILL_NO_LEADER: Final = Sign(GAP, None, (f"no leader for at least {DURATION}", "no leader", "none"))
 
@@ -83,8 +85,9 @@ def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
     brief = (f"{short}, term {term}", f"{short} · {term}", short, f"term {term}") if term else (short,)
     if majority:
         return Sign(LEADS, term, (leads, *brief))
-    explained = f"{leads} without a majority", f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
-    return Sign(MINORITY, term, (*explained, *brief))
+    timed = f"{leads} without a majority for {DURATION}", f"{short}: no majority for {DURATION}"
+    explained = f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
+    return Sign(MINORITY, term, (*timed, f"no majority\n{DURATION}", *explained, *brief))
 
 
 # Marks

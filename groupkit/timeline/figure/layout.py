@@ -265,7 +265,7 @@ def bar_shapes(
     if ink == "on_term" and not bar.term:
         ink = "ink"
     for label in bar.labels:
-        text = label.replace(DURATION, duration_text(bar.end - bar.start)) if bar.look == GAP else label
+        text = label.replace(DURATION, duration_text(bar.end - bar.start))
         lines = text.split("\n")
         for size in _sizes(bar, len(lines), bottom - top):
             if _fits(lines, size, right - left - (2 if bar.look == GAP else PADDING), bottom - top, measure):

@@ -250,7 +250,7 @@ function endsOf(bar, time) {
 }
 
 /** @type {(bar: Bar, text: string) => string} */
-export const withDuration = (bar, text) => (bar.look === "gap" ? text.replace("{duration}", durationText(bar.end - bar.start)) : text);
+export const withDuration = (bar, text) => text.replace("{duration}", durationText(bar.end - bar.start));
 
 /** @type {(bar: Bar, time: Scale, edges: Edges, measure: Measure) => Shape[]} */
 function barShapes(bar, time, [top, bottom], measure) {

@@ -145,6 +145,7 @@ const SIGNS = [
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["timeline leadership", samplePale, "A leader without a majority is pale.", (store) => store.cluster().hasLeaders()],
   ["timeline", sampleLag, "The committed index of the group. A thin line is a peer that is behind; at a ring it restarts.", (store) => store.history.steps.size],
+  ["timeline", sampleBar("amber"), "Writes wait unusually long, or fail."],
   ["spacetime", sampleBar("accent"), "A peer was frozen, or had a faulty disk or clock."],
   ["spacetime", sampleBar("faint"), "Links were cut."],
   ["spacetime", sampleArrows, "A message between two peers. Time goes from left to right."],

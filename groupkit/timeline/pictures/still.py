@@ -15,6 +15,7 @@ from groupkit.timeline.figure.folds import UNFOLDED, index_folds
 from groupkit.timeline.figure.layout import TICKS, Layout
 from groupkit.timeline.figure.shapes import FONT, Label, Line, Scale, Shape
 from groupkit.timeline.figure.view import view_of
+from groupkit.timeline.figure.words import in_words
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.still_ring import HEIGHT, RING, ring_elements
 from groupkit.timeline.protocols import recorded
@@ -59,7 +60,10 @@ def still(timeline: Recording, *, ring: bool = False, plot: bool = True, since: 
     width = WIDTH if plot else RING
     elements = ring_elements(timeline) if ring else []
     if plot:
-        shapes = "".join(map(svg.element, _figure(timeline, RING if ring else 0, since)))
+        start = max(timeline.start, min(since, timeline.end))
+        story = in_words(content_of(timeline, start, timeline.end), start, timeline.end)
+        elements.insert(0, f"<desc>{escape(story)}</desc>")
+        shapes = "".join(map(svg.element, _figure(timeline, RING if ring else 0, start)))
         elements.append(f'<g transform="translate(0 {TOP})">{shapes}</g>')
     off = rules_note(timeline.meta)
     if off:
@@ -100,9 +104,8 @@ def _colours(theme: Theme) -> str:
     return "".join(f".gk-still {name}{{{look}}}" for name, look in looks.items())
 
 
-def _figure(timeline: Recording, left: int, since: float) -> Iterator[Shape]:
-    """Yields the shapes of the figure from the time ``since`` on, to the right of the pixel ``left``."""
-    start = max(timeline.start, min(since, timeline.end))
+def _figure(timeline: Recording, left: int, start: float) -> Iterator[Shape]:
+    """Yields the shapes of the figure from the time ``start`` on, to the right of the pixel ``left``."""
     end = timeline.end if timeline.end > start else start + 1.0
     content, measure = content_of(timeline, start, end), svg.text_width
     if content.commits is None:

@@ -1,0 +1,47 @@
+"""The figure in words, as its text alternative: each bar and mark in order of time, and what was committed."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from groupkit.timeline.figure.bars import DURATION, VIOLATION
+from groupkit.timeline.figure.content import Bar, Content
+from groupkit.timeline.figure.shapes import duration_text
+
+MOST_SENTENCES: Final = 30  # for bars and marks
+
+
+def in_words(content: Content, start: float, end: float) -> str:
+    """Returns what the figure shows from ``start`` to ``end`` (virtual seconds), as sentences."""
+    end = max(start, min(end, content.now))
+    sentences = [f"The run from {_time(start)} to {_time(end)} s", *content.notes[:1]]
+    timed = [(bar.start, _sentence(bar, start, end)) for bar in _most_important(content._replace(original=()).bars())]
+    left_out = len(content.bars()) - len(content.original) - len(timed)
+    if content.commits is not None:
+        group = content.commits.group
+        sentences.append(f"The committed index goes from {group.values[0]} to {group.values[-1]}")
+        falls = content.commits.falls[:MOST_SENTENCES]
+        timed += [(t, f"At {_time(t)} s: {peer} falls back from index {old} to {new}") for t, peer, old, new in falls]
+    sentences += [text for _, text in sorted(timed, key=lambda one: one[0])]
+    if left_out:
+        sentences.append(f"Shorter periods that are left out: {left_out}")
+    if content.original:
+        bars = sorted(_most_important(list(content.original)), key=lambda bar: bar.start)
+        sentences += ["In the original run", *(_sentence(bar, start, end) for bar in bars)]
+    return ". ".join(sentences) + "."
+
+
+def _most_important(bars: list[Bar]) -> list[Bar]:
+    """Returns the first violation, and the longest bars."""
+    violation = next((bar for bar in bars if bar.look == VIOLATION), None)
+    return sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end))[:MOST_SENTENCES]
+
+
+def _sentence(bar: Bar, start: float, end: float) -> str:
+    first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
+    label = bar.labels[0].replace(DURATION, duration_text(bar.end - bar.start))
+    return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"
+
+
+def _time(seconds: float) -> str:
+    return f"{seconds:.2f}".rstrip("0").rstrip(".")
