@@ -126,7 +126,10 @@ class Timeline(Recording):
         restarts; an index that falls is a red arrow. Below: the faults that last. Labels that do not fit are shortened
         or left out.
 
-        Of a protocol without a committed index it draws ``plot.leadership``, or else ``plot.roles``.
+        Thin rows appear where writes wait or fail, peers join or leave, the voters change, or safety is violated. A
+        fork also has the leaders and faults of its original. In a notebook and as SVG, it has a text alternative.
+
+        Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer.
 
         Parameters
         ----------

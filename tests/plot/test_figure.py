@@ -77,7 +77,11 @@ def test_every_number_in_a_label_equals_the_frames(seed):
         if match := re.match(r"(\w)(?: leads term|, term| ·) (\d+)", text):
             now = led[(led["start"] <= time) & (time <= led["end"])]
             assert (match[1], int(match[2])) in zip(now["leader"], now["term"]), text
-        elif box.y0 > ax.bbox.y1 and (match := re.search(r"([\d.]+) (m?s)$", text)):
+        elif (
+            box.y0 > ax.bbox.y1
+            and led.query(f"start <= {time} <= end").empty
+            and (match := re.search(r"([\d.]+) (m?s)$", text))
+        ):
             gap = min([timeline.end, *led["start"][led["start"] > time]]) - max([0, *led["end"][led["end"] < time]])
             assert match[1] == (f"{gap:.1f}" if match[2] == "s" else f"{1000 * gap:.0f}"), text
         elif match := re.fullmatch(r"(\w(?:, \w)*) down", text):

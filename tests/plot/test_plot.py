@@ -264,7 +264,7 @@ def test_slow_motion_shows_that_the_leader_commits_first(story: Make) -> None:
 
 def test_leaders_at_once_are_both_named_and_one_has_no_majority(story: Make) -> None:
     s = story("abc").everybody(1, "a").at(2.0).fault("isolate", "a").at(3.0).everybody(2, "b", but="a").at(9.0)
-    wanted = {"a leads term 1", "a leads term 1 without a majority", "b leads term 2"}
+    wanted = {"a leads term 1", "a leads term 1 without a majority for 7.0 s", "b leads term 2"}
     for draw in (plot.committed, plot.leadership, plot.roles):
         assert wanted <= set(texts(draw(s.timeline)))
     assert all(f">{text}<" in still.still(s.timeline) for text in wanted)

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import io
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
+from matplotlib.figure import Figure
+from matplotlib.text import Text
 
 from groupkit import Timeline
 from groupkit.timeline.analysis.state import RunState, summarise
@@ -66,18 +70,26 @@ def test_pictures_have_no_empty_parts(beats: Any, tmp_path: Path) -> None:
     t: Timeline = beats.timeline
     assert repr(t) == "Timeline(3 peers, 0 to 5 s, 2 messages, seed 7)"
     picture = t._repr_html_()
-    assert ">Messages</text>" in picture and " down</text>" in picture and 'class="fill-fault"' in picture
+    assert ">Messages</text>" in picture and " down</text>" in picture and " cut</text>" in picture
     assert not [word for word in ("ommitted", "lead", "term") if word in picture.split("</style>")[1]]
     t.to_html(tmp_path / "run.html")
     rows = whole_run(t)["rows"]
     assert [row[3:] for row in rows if row[1] == "state"] == [["peer", None, None]] * 3 + [["down", None, None]]
 
 
+def test_the_plot_of_a_protocol_without_leaders_has_a_row_for_each_peer(beats: Any) -> None:
+    figure, file = Figure(), io.StringIO()
+    beats.timeline.plot(ax=figure).set_title("Beats")
+    figure.savefig(file, format="svg")
+    assert {"a", "b", "c", "up", "down"} <= {text.get_text() for text in figure.findobj(Text)}
+    assert re.search(r"<title>Beats: The run from 0 to 5 s\. From \S+ to 5 s: b down\.", file.getvalue())
+
+
 def test_a_leader_without_a_term_is_named(beats: Any) -> None:
     beats.state("c", "leader", None, "c").at(9.0)
     t = beats.timeline
     assert t.leadership()["leader"].tolist() == ["c"]
-    assert ">c leads without a majority</text>" in t._repr_html_() and ">Messages</text>" in t._repr_html_()
+    assert ">c leads without a majority for 4.0 s</text>" in t._repr_html_() and ">Messages</text>" in t._repr_html_()
     assert "c" in whole_run(t)["says"][-1][3]
 
 
