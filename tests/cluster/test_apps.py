@@ -4,6 +4,7 @@ import asyncio
 import io
 import logging
 from contextlib import suppress
+from logging.handlers import MemoryHandler
 from random import Random
 
 import pytest
@@ -149,6 +150,7 @@ def redact(record):
     return True
 
 
+@pytest.mark.parametrize("buffered", [False, True])
 @pytest.mark.parametrize("quiet", [False, True])
 @pytest.mark.parametrize(
     ("hide", "expected"),
@@ -160,11 +162,13 @@ def redact(record):
         (lambda handler: handler.setFormatter(Redacting()), ["ERROR bank: key *** (KeyError)", "CRITICAL bank: open"]),
     ],
 )
-def test_the_timeline_has_only_what_the_handlers_let_through(hide, expected, quiet, monkeypatch):
+def test_the_timeline_has_only_what_the_handlers_let_through(hide, expected, quiet, buffered, monkeypatch):
     log, handler, asked = logging.getLogger("bank"), logging.StreamHandler(io.StringIO()), []
-    monkeypatch.setattr(log, "handlers", [handler])
-    handler.addFilter(lambda record: asked.append(record) or True)
+    first = MemoryHandler(100, flushLevel=100, target=handler) if buffered else handler
+    monkeypatch.setattr(log, "handlers", [first])
+    first.addFilter(lambda record: asked.append(record) or True)
     hide(handler)
+    first.setLevel(handler.level)
     filters = list(handler.filters)
 
     async def main():
@@ -180,6 +184,7 @@ def test_the_timeline_has_only_what_the_handlers_let_through(hide, expected, qui
 
     with silence(logs=quiet):
         assert run(main) == expected
+    first.flush()
     assert handler.filters == filters and len(asked) == len(set(asked))  # a filter may count
     assert ("open" in handler.stream.getvalue()) != quiet
 

@@ -410,9 +410,7 @@ class Group(Handle):
         after = None if timeout is None else seconds(timeout, "timeout")
         member, run = self._member, self._member.run
         pump = run.pump
-        if host.left:
-            member.check_call(verb)
-        pump.check_caller(verb)
+        member.check_call(verb)
         wait: Wait[Any] = RevealingWait(pump, _call_text(verb, host.id), ANSWER)
         wait.obstacle = member.obstacle
         if app_has_ended():  # the calls of an app on a killed peer have no effect
