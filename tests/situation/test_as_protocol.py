@@ -2,7 +2,7 @@
 
 import pytest
 
-from groupkit import Cluster, MemoryLog, Node, Situation, Stepping, Timeline, explore, fork, replay, run
+from groupkit import Cluster, MemoryLog, Node, Situation, Stepping, Timeline, explore, fork, replay, run, storm
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.textbook import Raft
 from groupkit.timeline.pictures.json_data import whole_run
@@ -83,6 +83,16 @@ def test_peers_that_are_down_do_nothing_in_a_search():
     assert [node.id for node in play.nodes] == ["b", "c"] and not any(" a" in f" {step}"[:9] for step in play.choices)
     assert explore(given, timers=1, invariants=[lambda nodes: len(nodes) == 2 and len(nodes["b"].log) == 1])
     assert explore(given, timers=0, settled=lambda nodes: any(node.role == "leader" for node in nodes))
+
+
+@pytest.mark.slow
+def test_storms_and_their_cells():
+    logs = ["5 6 7", "5 8", "5 8"]
+    assert storm(1, peers=Situation(logs, down="c"), seconds=2)
+    given = Situation(logs, committed={"b": 2}, node=LongestLog)
+    failed = next(result for seed in range(9) if not (result := storm(seed, node=given, seconds=1)))
+    assert "leader_has_committed_entries" in failed.harm and repr(given) in failed.cell
+    assert "import LongestLog" in failed.cell
 
 
 def test_5_2_the_textbook_is_checked_unless_invariants_are_given():
