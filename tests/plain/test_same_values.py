@@ -84,7 +84,7 @@ def changed(random, log):
     containers = [log]
     for part in containers:
         inside = part.values() if isinstance(part, dict) else part
-        containers += [one for one in inside if type(one) in (dict, list, tuple)]
+        containers += [one for one in inside if isinstance(one, dict | list | tuple)]
     place = random.choice([one for one in containers if one and type(one) is not tuple])
     key = random.choice(list(place) if isinstance(place, dict) else range(len(place)))
     old, how = place[key], random.randrange(4)
@@ -102,7 +102,8 @@ def changed(random, log):
 def test_a_disk_has_each_change_of_a_long_log(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
     durable = Durable(node, ("log",))
-    leaves = [1, 1, 1, 0.0, "a", {}, [1, 1], {"x": 1, "y": 1}, ([1], 1), {1}, *([bytearray(b"x")] * (seed % 8 == 0))]
+    leaves = [1, 1, 1, 0.0, "a", {}, [1, 1], {"x": 1, "y": 1}, ([1], 1), {1}]
+    leaves += [bytearray(b"x"), collections.OrderedDict(x=1)] if seed % 4 == 0 else []
     for _ in range(40):
         before, expected = dict(disk), described(disk)
         if not node.log or random.random() < 0.6:
