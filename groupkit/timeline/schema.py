@@ -303,6 +303,12 @@ def _check_settings(value: Any) -> None:
     _check_rules(value["rules"])
 
 
+def _check_original(value: Any) -> None:
+    look = one_of("leads", "minority", "gap", "down", "fault")
+    several(fields(text, seconds, seconds, look, optional(number), several(text, least=1)))(table(value).get("bars"))
+    several(fields(seconds, number))(value.get("committed"))
+
+
 META: Final[dict[str, Check]] = {
     "seed": integer,
     "peers": names,
@@ -326,6 +332,7 @@ META: Final[dict[str, Check]] = {
     "changed": flag,  # whether it may differ from its recording
     "old_times": flag,  # whether its recorded requests may have reacted to what is different here
     "calls_end": seconds,  # the time of the last recorded request, or of the last stop of a client
+    "original": _check_original,  # what the figure shows of its recording: see figure/content.py
     "first_settings": _check_settings,  # "config" and "rules" of the first recording, if they differ
     "attributes": several(text),
     "protocol": text,

@@ -35,6 +35,7 @@ from groupkit.cluster.run import TIMEOUT_VERBS
 from groupkit.plain.revival import revived
 from groupkit.sim.world import SAME, Seeds
 from groupkit.timeline.compare import plainly_equal
+from groupkit.timeline.figure.content import original_of
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -180,6 +181,8 @@ def fork(
     playback.changed |= seed is not None or bool(left_out.text) or continues_change
     _write_origin(timeline, cluster.recorder, start, left_out, seed, code)
     _note_calls(timeline, cluster.recorder, calls)
+    if start < timeline.end or settings:  # otherwise the fork only continues its original
+        cluster.recorder.meta["original"] = original_of(timeline)
     if continues_change:
         cluster.recorder.meta["changed"] = True
     if timeline.caveat:

@@ -104,7 +104,8 @@ def replay(
     forget_known_errors(cluster)
     check_same_run(recording, cluster, stop)
     meta = cluster.recorder.meta
-    meta.update({key: timeline.meta[key] for key in ("origin", "changed", "old_times") if key in timeline.meta})
+    of_a_fork = ("origin", "original", "changed", "old_times")
+    meta.update({key: timeline.meta[key] for key in of_a_fork if key in timeline.meta})
     if "calls_end" in timeline.meta and timeline.meta["calls_end"] <= stop:
         meta["calls_end"] = timeline.meta["calls_end"]
     if stop < timeline.end and timeline.origin:  # the other sentences may be about later times

@@ -149,8 +149,8 @@ def original_of(run: Recording) -> dict[str, Any]:
     points = []
     if content.commits is not None:
         times, indexes = content.commits.group
-        points = [[time, index] for time, index in zip(times, indexes)][:: len(times) // MOST_POINTS + 1]
-        points.append([run.end, indexes[-1]])
+        points = [[round(time, 6), index] for time, index in zip(times, indexes)][:: len(times) // MOST_POINTS + 1]
+        points.append([round(run.end, 6), indexes[-1]])
     return {"bars": bars, "committed": points}
 
 

@@ -7,17 +7,18 @@ import { clamp, formatTime, h, listNames, pointIn, setAttribute, setData, setTex
 import { Layout, NAMES, TICKS, isFault, withDuration } from "./figure_layout.js";
 import { indexFolds } from "./folds.js";
 import { Menu } from "./menu.js";
-import { BOLD, FONT, SMALL, Scale, area, label, line, measureOn, paint, range, rectangle } from "./shapes.js";
+import { BOLD, FONT, Scale, area, line, measureOn, paint, range } from "./shapes.js";
 import { entryAt } from "./state.js";
 import { TimePanel, drawCursor, zoomButtons } from "./time_axis.js";
 
 /** @import {Steps} from "./commit_lane.js" */
 /** @import {Bar, Content} from "./figure_layout.js" */
 /** @import {Folds} from "./folds.js" */
-/** @import {Point, Shape} from "./shapes.js" */
+/** @import {Point} from "./shapes.js" */
 
 const RIGHT = 42; // pixels beside the lanes, for the last index and the buttons that zoom
 const MOST_BARS = 160; // pixels of a figure that has only bars
+const LEAST_HEIGHT = 138; // pixels of any other figure, without its thin rows
 const AIM = 4; // pixels by which a click may miss a bar, or move while the button is down
 
 /**
@@ -26,15 +27,16 @@ const AIM = 4; // pixels by which a click may miss a bar, or move while the butt
  * @param {number} now
  * @returns {Content}
  */
-export function contentOf({ history, latest, original, meta }, now) {
+export function contentOf({ history, latest, meta }, now) {
   /** @type {Bar[]} */
   const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now) }));
   const { group, steps: peers, restarts, falls, absences } = history;
-  const { fork = { bars: [], marks: [], notes: [] } } = meta;
+  const { fork = { bars: [], committed: [], marks: [], notes: [] } } = meta;
+  const original = fork.committed.length ? fork.committed : null;
   const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
   /** @type {(fields: any[]) => Bar} */
   const barOf = ([subject, start, end, look, term, labels]) => ({ subject, start, end, look, term, labels });
-  return /** @type {Content} */ ({
+  return {
     leaders: latest.hasLeaders() ? lane("leads", "minority", "gap") : null,
     commits: peers.size ? { group, peers, restarts, falls, original, absences } : null,
     faults: bars.filter(isFault),
@@ -43,7 +45,7 @@ export function contentOf({ history, latest, original, meta }, now) {
     original: fork.bars.map(barOf),
     notes: fork.notes,
     now,
-  });
+  };
 }
 
 /**
@@ -53,7 +55,6 @@ export function contentOf({ history, latest, original, meta }, now) {
  */
 export function changesOf(store) {
   const { history } = store;
-  /** @type {any} */
   const { leaders, faults, writes, marks, original } = contentOf(store, Infinity);
   const edges = [leaders ?? [], faults, writes, marks, original].flat().flatMap(({ start, end }) => [start, end]);
   return [...edges, ...history.falls.map((/** @type {{time: number}} */ fall) => fall.time), ...history.flow];
@@ -150,6 +151,7 @@ export class FigurePanel extends TimePanel {
     const context = this.begin();
     const measure = measureOn(context, theme);
     const layout = (this.layout = new Layout(content, time, (this.height ?? 0) - TICKS, options));
+    if (content.commits) this.box.style.minHeight = `${LEAST_HEIGHT + layout.strips}px`;
     this.menu.update();
     paint(context, theme, layout.foldMarks(measure));
     if (content.commits) {
@@ -158,7 +160,7 @@ export class FigurePanel extends TimePanel {
       const index = new Scale(low, high, layout.bottom, layout.top, folds);
       paint(context, theme, [...layout.commits(index, measure), ...layout.indexAxis(index, measure)]);
     }
-    paint(context, theme, [...layout.bars(measure), ...layout.timeAxis(measure), ...this.violations(layout)]);
+    paint(context, theme, [...layout.bars(measure), ...layout.timeAxis(measure)]);
     this.drawPresent(context, theme, layout.height);
     this.drawPointer(context, theme, layout);
     this.describe();
@@ -174,20 +176,6 @@ export class FigurePanel extends TimePanel {
     const [low, high] = (this.range ?? aim).map((now, end) => now + (aim[end] - now) * part);
     const least = folds.value(folds.place(aim[1]) * 0.94 + folds.place(aim[0]) * 0.06); // the line of the group is never cut off
     return (this.range = [Math.min(low, least - 1), Math.max(high, least)]);
-  }
-
-  /**
-   * A violated safety property is a red line through all lanes, with a "!" at its foot.
-   * @param {Layout} layout
-   * @returns {Shape[]}
-   */
-  violations({ time, height }) {
-    const xs = this.store.history.violations.map((/** @type {{time: number}} */ violation) => Math.round(time.pixel(violation.time)));
-    return [...new Set(xs)].filter((x) => time.first - 1 <= x && x <= time.last + 1).flatMap((x) => {
-      /** @type {Point[]} */
-      const disc = range(0, 16).map((step) => [x + 7 * Math.cos((step * Math.PI) / 8), height - 6 + 7 * Math.sin((step * Math.PI) / 8)]);
-      return [area(rectangle(x - 1, 0, x + 1, height), "red"), area(disc, "red"), label("!", x, height - 6, "paper", "center", SMALL, true)];
-    });
   }
 
   /**
@@ -218,7 +206,8 @@ export class FigurePanel extends TimePanel {
     paint(context, theme, [line([[x, 0], [x, height]], "accent", 1)]);
     const moment = this.axis.time(x);
     const bars = [...(content.leaders ?? []), ...content.faults].filter(({ start, end }) => start <= moment && moment < end);
-    const facts = bars.map((bar) => withDuration(bar, bar.labels[0])).join("; ");
+    bars.push(...[...content.writes, ...content.marks].filter(({ start, end }) => time.pixel(start) - AIM <= x && x <= time.pixel(end) + AIM));
+    const facts = [...new Set(bars.map((bar) => withDuration(bar, bar.labels[0])))].join("; ");
     const commit = content.commits ? [describeCommit(this.store, moment)] : [];
     setText(this.tip, [`${formatTime(moment)}${facts && ": "}${facts}`, ...(fault ? ["Click to try the run without this"] : commit)].join(". "));
     // It stands below or above the lane that the pointer is in.
@@ -244,7 +233,7 @@ export class FigurePanel extends TimePanel {
       span: Number(this.axis.span.toPrecision(3)),
       folds: words(this.axis.folds.folds, ([start, end]) => `${start.toFixed(1)}:${end.toFixed(1)}`),
       committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
-      original: store.original?.at(-1)[1],
+      original: store.meta.fork?.committed.at(-1)?.[1],
       leaderships: words(leaderships.slice(-20), ({ peer, term }) => `${peer}:${term}`),
       violations: words(violations, ({ time, property }) => `${property}:${time.toFixed(3)}`),
     });

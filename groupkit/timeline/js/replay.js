@@ -321,7 +321,7 @@ class Scrubber extends LeadershipPanel {
 
   content() {
     const content = super.content();
-    return this.store.history.steps.size ? { ...content, faults: [] } : content;
+    return this.store.history.steps.size ? { ...content, faults: [], writes: [], original: [], notes: [], marks: content.marks.filter(({ look }) => look === "violation") } : content;
   }
 
   drawPresent(context, theme, height) {

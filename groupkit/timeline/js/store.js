@@ -48,8 +48,6 @@ export class Store {
     this.caption = ""; // why the clock stands still, or when it will
     this.elected = false; // whether a peer is elected, but not yet followed by a majority
     this.error = null; // {text, time}
-    this.original = null; // [[time, committed index]] of another run, for a faint line in the figure
-    this.kept = false; // whether a fork is kept while the cluster is shown
     this.fork = null; // the number of the fork that is shown in place of the cluster, after "Try another future"
     this.origin = ""; // how a fork or a replay differs from its recording
     this.isLive = true; // the run may go on
@@ -93,7 +91,6 @@ export class Store {
     if ((message.fork ?? null) !== this.fork) this.leaveRun();
     this.fork = message.fork ?? null;
     this.kept = message.kept ?? false;
-    this.original = message.original ?? null;
     const { wantedTime } = this.older;
     this.reset();
     this.meta = message.meta;

@@ -57,7 +57,7 @@ def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
         other, frame = shown(wire), last_full(wire)
         assert other.clock.paused and other.clock.pace == 37.0
         assert frame["origin"] == whole_run(other.timeline)["origin"] == "A fork at 4 s, without the later faults."
-        assert frame["original"][-1] == (7.0, cluster["a"].group.committed())
+        assert frame["meta"]["fork"]["committed"][-1] == [7.0, cluster["a"].group.committed()]
         await click(wire, "verb", verb="drift", args=["b", 1.01])
         await click(wire, "fork", time=3.5)  # of the fork, in which most commands have not come yet
         other = shown(wire)
@@ -66,7 +66,7 @@ def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
         assert [call[2] for call in other.recorder.inputs].count("submit") == 20
         await click(wire, "original")
         assert shown(wire) is cluster and last_full(wire)["kept"]
-        assert "original" not in last_full(wire) and last_full(wire)["script"] == []
+        assert not last_full(wire)["meta"]["fork"]["bars"] and last_full(wire)["script"] == []
         await click(wire, "kept_fork")
         assert shown(wire) is other and not other.view()["ended"]
         assert cluster.timeline.digest() == digest

@@ -19,12 +19,11 @@ from groupkit.cluster.network import run_of
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import faults
-from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.figure.content import original_of
 from groupkit.timeline.verbs import LINK_SETTINGS
 from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, MACHINES, Actions, name_of
 
 MICROSECOND = 1e-6
-MOST_POINTS = 4000  # of the original's committed index
 # The subject of a bar in the figure -> the verb of its faults, where the two differ.
 BAR_VERBS = {"down": "kill", "frozen": "freeze", "split": "partition", "isolated": "isolate", "drops": "drop"}
 
@@ -114,7 +113,7 @@ class ShownFork:
                 lines.append(f"{name} = fork({recording_text}, without=rows)")
         self.name: str = name  # of the fork's variable in the cell
         self.actions: ForkActions = ForkActions(self.cluster, name, lines, now)
-        self.original_index = _committed_index(original)  # drawn beside that of the fork
+        self.cluster.recorder.meta["original"] = original_of(original.timeline)  # also in a fork of a fork
         if self.cluster.clock.now < now:
             run_of(self.cluster).world.alarm(now, self._pause_at_end)
 
@@ -167,10 +166,3 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float) -> tuple[str
     if not places:
         raise LookupError(f"no fault begins this bar at {start:.4g} s: click on the bar before it")
     return f"verb in {verbs}", places
-
-
-def _committed_index(network: Network) -> list[tuple[float, int]]:
-    """Returns the committed index of the group as points (time, index). The last point is now."""
-    times, indexes = present_of(network.recorder).group
-    points = [(round(time, 6), index) for time, index in zip(times, indexes)]
-    return [*points[:: len(points) // MOST_POINTS + 1], (round(network.clock.now, 6), indexes[-1])]

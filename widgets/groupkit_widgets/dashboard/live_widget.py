@@ -316,7 +316,7 @@ class LiveWidget(SavedClusterWidget):
             frame["meta"]["cluster"] = self._heading
             frame["script"] = list(self._actions.lines)
             if self._fork is not None:
-                frame.update(fork=self._fork_count, original=self._fork.original_index)
+                frame["fork"] = self._fork_count
             elif self._kept_fork is not None:
                 frame["kept"] = True
             if self._writer is not None:

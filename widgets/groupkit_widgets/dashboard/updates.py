@@ -96,6 +96,7 @@ class FrameWriter:
         self._row_mark = self._message_mark = self._input_mark = self._finding_mark = 0
         self._history = Periods()  # what was found in the run when the last frame was made
         self._peers: set[str] = set()  # of the last full frame
+        self._caveat = ""  # the same; a fork may get one later, and the figure shows it
         self._row_writer = RowWriter(RunState(()))
         self._in_flight: dict[int, float] = {}  # number -> arrival, of messages whose fate may still have to be sent
         self._duplicates: set[int] = set()  # the messages in flight whose fate "duplicate" was sent already
@@ -111,6 +112,7 @@ class FrameWriter:
         first = _first_shown(recorder, ROWS_AT_START)
         base, kept = _BASES.of(recorder, first), recorder.rows[first:]
         self._peers, self._row_writer = set(view["peers"]), RowWriter(base)
+        self._caveat = Recording(recorder).caveat
         self._row_mark = recorder.count
         self._broken = _is_broken(network)
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
@@ -149,7 +151,7 @@ class FrameWriter:
         view, recorder = network.view(wires=False), network.recorder
         self._row_mark, rows = recorder.since(self._row_mark)
         must_start_again = view["peers"].keys() != self._peers or periods_of(recorder) is not self._history
-        if len(rows) > ROWS_AT_ONCE or must_start_again:
+        if len(rows) > ROWS_AT_ONCE or must_start_again or Recording(recorder).caveat != self._caveat:
             return self.full(network)
         if "fault" in map(_row_kind, rows):
             self._broken = _is_broken(network)
