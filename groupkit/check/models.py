@@ -83,6 +83,12 @@ def _check_time(name: str, value: object, operation: Operation) -> None:
         raise ValueError(f"{name} is a finite time, not {value!r}{way_out}, in {operation}")
 
 
+class FailedOperation(Operation):
+    """A call that certainly had no effect, so the checker leaves it out. ``output`` is its outcome."""
+
+    __slots__ = ()
+
+
 class Model(Protocol):
     """The object under test, as it behaves when operations come one at a time.
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.arguments import seconds
-from groupkit.plain import PeerId, checked, opened
+from groupkit.plain import PeerId, checked, opened, short_repr
 from groupkit.runtime.handles import Handle
 from groupkit.sim.faults import name_of
 from groupkit.sim.world import EARLY
@@ -50,6 +50,11 @@ class Client(Handle):
         peer = None if peer is None else str(name_of(run.world, peer))
         self._stays = peer is not None
         self._peer = protocol.client_peers(peer)[0]
+        if callable(command):
+            raise TypeError(
+                f"command is plain data, which a recording can hold, not {short_repr(command)}: start a client for "
+                "each command, or write a loop of your own"
+            )
         self._command = checked(command)
         protocol.client_command(self._peer, self._command, 1)  # refuses a wrong command now
         self._writes = 0

@@ -60,6 +60,38 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
     return reader.history(weak=weak)
 
 
+def failed_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]:
+    """Yields an operation for each command, query and request that certainly had no effect. It is in no history."""
+    from groupkit.check.models import FailedOperation
+
+    def failed(peer: str, call: float, ret: float | None, values: Iterable[Any], outcome: str) -> Iterator[Operation]:
+        for value in map(opened, values):
+            if "protocol" in recorder.meta:
+                yield FailedOperation("client", call, ret, value, outcome)
+            elif (input := _for_model(value, UNKNOWN)[0]) is not LEFT_OUT:
+                yield FailedOperation(peer, call, ret, input, outcome)
+
+    writes: dict[int, tuple[float, Any]] = {}  # by number: when they were submitted, and their commands
+    queries: dict[int, tuple[str, float, Any]] = {}  # those without an answer
+    for row in recorder.rows:
+        match row:
+            case (time, "command" | "call", _, number, "submitted", (_, commands)):
+                writes[number] = time, commands
+            case (time, "command" | "call", peer, number, "offline" | "lost" | "refused" as end, _) if number in writes:
+                submitted, commands = writes.pop(number)
+                yield from failed(peer, submitted, time, commands, end)
+            case (time, "query", peer, number, consistency, query) if weak or consistency != "weak":
+                queries[number] = peer, time, query
+            case (_, "answer", _, number, _):
+                queries.pop(number, None)
+    for peer, time, query in queries.values():
+        yield from failed(peer, time, None, [query], "unanswered")
+    for call in recorder.inputs:
+        match call:
+            case (_, time, "offline", "query", peer, query, consistency) if weak or consistency != "weak":
+                yield from failed(peer, time, time, [query], "offline")
+
+
 class HistoryReader:
     """Makes operations from the rows of a run. It can read the rows a few at a time."""
 

@@ -11,10 +11,12 @@ import weakref
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, Never, Self
 
 from groupkit.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.cluster import earlier_clusters, posted_calls, views
+from groupkit.cluster.client_history import failed_calls
 from groupkit.cluster.groups.group import Group
 from groupkit.cluster.links import Dropping, Link
 from groupkit.cluster.peer import MOST_PEERS, Peer, checked_name, peer_names
@@ -607,7 +609,7 @@ class Network(HelpfulHandle):
         unread_violations.read(self._run.violations)
         return list(self._run.violations)
 
-    def history(self, *, weak: bool = True) -> list[Operation]:
+    def history(self, *, weak: bool = True, failed: bool = False) -> list[Operation]:
         """Returns all commands and queries with their results, for ``groupkit.check.linearizable``.
 
         Those of groupkit's own machines become the inputs of the ready-made models:
@@ -617,18 +619,25 @@ class Network(HelpfulHandle):
           ``KeyValue.Items()`` has no single key, and is left out.
         - ``Counter``: ``("inc", n)``, ``("dec", n)``, ``("reset",)``, ``("value",)``.
 
-        Other commands and queries stay as they are. Commands that were certainly not executed are left out. A peer that
-        received a snapshot instead of a command does not know the result. Such a command counts as not answered, unless
-        its ready-made model needs no result.
+        Other commands and queries stay as they are. A peer that received a snapshot instead of a command does not know
+        the result. Such a command counts as not answered, unless its ready-made model needs no result.
 
         Parameters
         ----------
         weak : bool, default True
             Whether to include weak queries, which need not be linearizable.
+        failed : bool, default False
+            Whether to include the calls that certainly had no effect. Their ``output`` is "offline", "lost" or
+            "refused"; for a query, "offline" or "unanswered". The checker leaves them out.
         """
         check_switch(weak, "weak")
+        check_switch(failed, "failed")
         self._pump.reactions.look()
-        return self._protocol.history(weak=weak)
+        history = self._protocol.history(weak=weak)
+        if failed:
+            history += failed_calls(self.recorder, weak=weak)
+            history.sort(key=attrgetter("call"))
+        return history
 
     def view(self, *, wires: bool = True) -> dict[str, Any]:
         """Returns the current state of all peers as plain data, for live widgets. Never waits.

@@ -213,6 +213,7 @@ def commands(run: Recording) -> pd.DataFrame:
             "outcome": category(outcome, spans.COMMAND_OUTCOMES),
             "why": reasons(reason),
             "reason": codes(reason),
+            "waited": floats([run.end if one.ended is None else one.ended for one in progress]) - floats(submitted),
         }
     )
 

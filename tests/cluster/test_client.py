@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from groupkit import (
+    ApplyFailed,
     Cluster,
     CommandError,
     ConsensusConfig,
@@ -70,7 +71,8 @@ async def test_no_write_is_repeated_and_each_outcome_is_true(seed):
     assert writes.index.is_unique and len(logged) == len(set(logged)) and "pending" not in set(writes)
     assert set(writes[writes == "committed"].index) <= set(logged)
     assert set(writes[logged]) <= {"committed", "unknown"}
-    assert check.linearizable(cluster.history(), check.RegisterModel)
+    history = cluster.history(failed=True)
+    assert [f"Register.Write(value={one.input[1]})" for one in history] == writes.index.tolist()
 
 
 @virtual
@@ -81,6 +83,7 @@ async def test_the_default_timeout_follows_the_election_timeout():
     await cluster.clock.sleep(2)
     first, second = cluster.timeline.commands().head(2).itertuples()
     assert (first.reason, second.origin, second.submitted) == ("no_answer", "b", pytest.approx(1.5 + 0.2))
+    assert first.waited == pytest.approx(1.5)
 
 
 @virtual
@@ -120,7 +123,7 @@ async def test_wrong_arguments_are_refused_and_start_nothing():
         (lambda: counter.client(timeout=-1), ValueError, "timeout is a finite number"),
         (lambda: counter.client(peer="z"), LookupError, "'z'"),
         (lambda: counter.client(command="x"), TypeError, "Counter does not take 'x'"),
-        (lambda: bank.client(command=lambda: 1), TypeError, "the command"),
+        (lambda: bank.client(command=lambda: 1), TypeError, "start a client for each command"),
         (bank.client, TypeError, r"no example command for Bank: give one, client\(command=...\)"),
         (mixed.client, TypeError, "no example request for Even"),
         (lambda: mixed.client(peer="a", command=2), TypeError, "Silent takes no requests"),
@@ -143,6 +146,19 @@ async def test_calls_to_a_peer_that_is_down_are_in_commands_and_in_history(tmp_p
     for timeline in (cluster.timeline, Timeline.load(tmp_path / "run")):
         assert timeline.commands().outcome.tolist() == ["committed"] * 8 + ["offline"] * 8
         assert timeline.commands().why.iloc[-1] == f"{leader} is down"
+    cluster[leader].group.query(Counter.Value())
+    history = cluster.history(failed=True)
+    assert [one.input for one in history] == [*[("inc", number) for number in range(16)], ("value",)]
+    assert [one.output for one in history[8:]] == ["offline"] * 9 and history[:8] == cluster.history()
+    assert check.linearizable(history, check.CounterModel)
+
+
+@virtual
+async def test_an_exception_of_the_machine_is_raised_in_the_code_that_waits():
+    cluster = Cluster(3, machine=Bank)
+    cluster.client(command=1)
+    with pytest.raises(ApplyFailed, match="AttributeError"):
+        await cluster.clock.sleep(10)
 
 
 @virtual
@@ -155,6 +171,14 @@ async def test_each_request_to_a_node_is_in_commands():
     writes = cluster.timeline.commands()
     assert writes.outcome.tolist() == ["answered", "refused", "offline", "unknown", "pending"]
     assert writes.why[1] == "the node refused it: 'odd'" and writes.latency.count() == 1
+    assert writes.waited.tolist() == [0, 0, 0, 0.5, 1]
+    assert sorted(str(one.output) for one in cluster.history(failed=True)) == [
+        "2",
+        "None",
+        "None",
+        "offline",
+        "refused",
+    ]
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit import machines
 from groupkit.arguments import check_function, choice
 from groupkit.cluster import html_tables
+from groupkit.cluster.errors import command_error
 from groupkit.cluster.groups.builder import group_id
 from groupkit.cluster.groups.group import record_step
 from groupkit.cluster.peer import MOST_PEERS, checked_name, checked_peers, peer_names
@@ -27,7 +28,7 @@ from groupkit.nodes.node import Nodes
 from groupkit.plain import Names, PeerId, Reason, Voters, opened, short_repr
 from groupkit.raft import bonds
 from groupkit.raft.config import ALL_RULES, ConsensusConfig, Rules
-from groupkit.raft.machine import NoOp, StateMachine, check_command
+from groupkit.raft.machine import ApplyError, NoOp, StateMachine, check_command
 from groupkit.raft.machine_prints import machines_equal
 from groupkit.raft.requests import ClientSubmission
 from groupkit.raft.storage import LogStorage, checked_disk
@@ -204,6 +205,8 @@ class RaftCluster(RaftProtocol):
             record_step(host, submission, event, why)
             if event != "indexed":
                 done(event == "committed")
+            if isinstance(host.failed, ApplyError):  # a mistake in the user's code, and this write has no future for it
+                self.run.pump.raise_in_waiters(command_error(event, "", (opened(command),), host))
 
         def give_up(after: float) -> None:
             host.requests.withdraw(submission)
