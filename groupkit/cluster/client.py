@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from groupkit.arguments import seconds
 from groupkit.plain import PeerId, checked, opened, short_repr
@@ -29,7 +29,7 @@ SHORTEST_PAUSE: Final = 1e-6  # s: an answer can come at once, and without a pau
 class Client(Handle):
     """A client that writes, waits for the answer, pauses, and writes again. ``cluster.client()`` starts one.
 
-    ``timeline.commands()`` has each of its writes with its outcome.
+    ``timeline.commands()`` has each of its writes with its outcome. ``with cluster.client():`` stops it at the end.
     """
 
     __slots__ = (
@@ -84,6 +84,12 @@ class Client(Handle):
             run.journal("stop_client", self._number)
             del run.clients[self._number]
             run.touched()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.stop()
 
     def _write(self) -> None:
         if not self.running:

@@ -334,6 +334,7 @@ class Timeline(Recording):
         - ``latency`` (s, from submitted to committed).
         - ``outcome`` (pending, committed, lost, unknown, offline, reverted; of a node also answered, refused),
           ``why``, and the ``reason`` as a code.
+        - ``waited`` (s, from submitted to any outcome; while it is pending, to the end of the run).
         """
         return self._frame("commands")
 

@@ -36,6 +36,9 @@ async def test_a_client_writes_waits_and_pauses_until_it_is_stopped(machine):
     assert set(writes.outcome) == {"committed"} and 5.4 < writes.submitted.max() < 6
     assert (writes.submitted.shift(-1) - writes.committed).dropna().tolist() == pytest.approx([0.5] * (len(writes) - 1))
     assert cluster.clients == [other] and not client.running and "stopped" in repr(client)
+    with cluster.client() as third:
+        assert third.running
+    assert not third.running
     await cluster.close()
     other.stop()
     assert cluster.clients == []

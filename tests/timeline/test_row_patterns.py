@@ -107,7 +107,7 @@ def mistakes_in(kind: str, pattern: ast.MatchSequence) -> Iterator[str]:
                 fields = schema.COMMAND_INFO[event]
                 if any(spread(nested, len(fields)) is None for nested in sequences(info)):
                     yield f"the info of {event} is ({', '.join(fields)})"
-            elif event not in schema.COMMAND_FAILURES:
+            elif event not in schema.COMMAND_FAILURES + schema.REPLIES:
                 yield f"a command has no event {event!r}"
     elif kind == "fault":
         *_, verbs, args = spread(pattern, max(row_lengths(kind))) or ()
