@@ -27,14 +27,14 @@ export class ControlsPanel {
       "Continue from this moment in a fork: the commands go on, the later faults do not. The original is not changed");
     this.pace = h("input", { type: "range", min: "0", max: String(PACES.length - 1), step: "1", "aria-label": "Pace", "data-do": "pace", title: "How fast the clock runs", oninput: () => this.changePace() });
     this.paceText = h("output", { class: "gk-pace" });
-    this.pacer = h("label", { class: "gk-pacer" }, "pace", this.pace, this.paceText);
+    this.pacer = h("label", { class: "gk-pacer" }, h("span", {}, "pace"), this.pace, this.paceText);
     this.write = makeButton("write", "Write", () => store.sendAction({ do: "write", peer: null }), "Submit a command to the leader");
     this.keepWriting = makeButton("keep-writing", "Keep writing", () => store.sendAction({ do: "keep_writing", on: !store.clients }),
       "A client writes, waits for the answer, pauses for 0.2 s, and writes again. Switching it off stops all clients");
     setAttribute(this.keepWriting, "role", "switch");
     this.recover = makeButton("recover", "Recover", action("recover"), "End all faults of peers, links, disks and clocks");
     this.more = makeButton("more", "More", () => this.toggleMore(), "Your actions as a cell, random faults, and timings");
-    this.split = makeButton("split", "Split off", () => this.splitOff(), "Separate the picked peers from the others by a partition");
+    this.split = makeButton("split", "Split off", () => this.splitOff(), "Separate the picked peers from the others by a partition"); // stands above the ring
     this.drawer = new Drawer(store);
     store.copyText = (text) => {
       this.drawer.element.hidden = false;
@@ -43,7 +43,7 @@ export class ControlsPanel {
     this.element = h("div", { class: "gk-controls", role: "toolbar", "aria-label": "Time and actions" },
       makeGroup("gk-group", "Time", this.pause, makePlace([this.step, this.nextChange], this.now), this.pacer),
       // What comes and goes stands last, so that nothing moves.
-      makeGroup("gk-group gk-actions", "Actions", makePlace([this.write, this.keepWriting, this.more, this.recover, this.split], this.fork)),
+      makeGroup("gk-group gk-actions", "Actions", makePlace([this.write, this.keepWriting, this.more, this.recover], this.fork)),
       this.drawer.element);
   }
 
@@ -90,7 +90,7 @@ export class ControlsPanel {
     this.keepWriting.hidden = ended || !(store.clients || (store.clients === 0 && store.meta.writes));
     setAttribute(this.keepWriting, "aria-checked", Boolean(store.clients));
     setAttribute(this.recover, "data-away", ended || !store.broken);
-    this.split.hidden = !picked.size || picked.size >= latest.peers.size || ended;
+    this.split.hidden = !picked.size || picked.size >= latest.peers.size || ended || past;
     setText(this.split, `Split off ${listNames([...picked].sort())}`);
     setAttribute(this.more, "aria-expanded", !this.drawer.element.hidden);
     this.drawer.draw();

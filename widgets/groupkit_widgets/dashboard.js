@@ -138,6 +138,7 @@ class View extends Picture {
       this.switches.set(name, h("button", { type: "button", class: "gk-quiet", "data-panel": name, onclick: () => this.toggle(name) }, text));
     }
     this.head.append(h("div", { class: "gk-switches", role: "group", "aria-label": "Panels" }, ...this.switches.values()));
+    this.caption.below.prepend(this.panels.controls.split);
     const stage = h("div", { class: "gk-stage" }, ring);
     const beside = h("div", { class: "gk-beside" }, this.legend.element, ...others);
     return [controls, this.tour.element, this.origin.element, this.head, this.caption.below, h("div", { class: "gk-body" }, stage, h("div", { class: "gk-panels" }, beside, feed))];

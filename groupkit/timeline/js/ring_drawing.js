@@ -35,7 +35,7 @@ export function layoutRing({ width, height, names, groups, lines = 0, widest = 0
   const cx = width / 2;
   const cy = height / 2 + (big ? 4 : 0) + (above - below + ry * (1 - lowest)) / 2;
   const near = count > 1 ? Math.min(rx, ry) * Math.sin(Math.PI / places) * 2 : 60;
-  const radius = clamp(near * 0.3, 3, 23 + more);
+  const radius = clamp(near * 0.3, 3, Math.min(23 + more, height / 10));
   const spots = new Map(); // name -> {x, y, angle}
   const gaps = []; // between two groups: {angle, between: the names on either side}
   let place = 0;
