@@ -38,9 +38,9 @@ def line(name: str, situations: Sequence[Situation], goal: float) -> str:
     """Asks for the past of each situation, and whether each of its entries can be overwritten."""
     costs, verdicts = [], Counter[str]()
     for given in situations:
-        entries = given.entries()
+        entries = sorted({entry for log in given.logs.values() for entry in enumerate(log or (), 1)})
         questions: list[Callable[[], Answer]] = [given.past]
-        questions += [partial(given.overwrite, *entry) for entry in zip(entries["index"], entries["term"])]
+        questions += [partial(given.overwrite, *entry) for entry in entries]
         for ask in questions:
             start = time.process_time()
             verdicts[ask().verdict] += 1

@@ -17,7 +17,7 @@ class ConfigWarning(UserWarning):
 
 
 class ExploreWarning(RuntimeWarning):
-    """A search left something untried, so its result may say little."""
+    """A search left something untried, or began with logs that cannot arise, so its result may say little."""
 
 
 class InvariantWarning(RuntimeWarning):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import unicodedata
 from collections.abc import Iterable, Mapping, Set
@@ -14,6 +15,9 @@ from groupkit.situation.terms import Log
 
 MOST: Final = 200  # the highest term, and the longest log: a story has steps for each term and each entry
 EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a text with lines such as "S1: 1 1 3"'
+LINE: Final = "'S1: 1 1 3'"
+COMMENT: Final = re.compile(r"#[^|]*$")
+TABLE_RULE: Final = re.compile(r"(?=.*\|)(?=.*-)[-|: ]+")  # the second line of a table in Markdown
 EMPTY: Final = re.compile(r"[-–—_.∅]?|empty( log)?|none", re.IGNORECASE)  # a cell without an entry
 RULE: Final = re.compile(r"(```|~~~).*|[-=+|:\s\u2500-\u257f]*[-=\u2500-\u257f]{2}[-=+|:\s\u2500-\u257f]*")
 HEADING: Final = re.compile(r"(log[ _]?)?(index|indexes|indices|idx)|(log|peer|server|node|name)s?", re.IGNORECASE)
@@ -43,7 +47,7 @@ def read_logs(logs: Any) -> dict[str, Log | None]:
         names = checked_peers(len(rows))
     elif None in names:
         unnamed = short_repr(rows[names.index(None)][1])
-        raise ValueError(f"{unnamed} has no name, but other logs have one: write each like 'S1: 1 1 3'")
+        raise ValueError(f"{unnamed} has no name, but other logs have one: write each like {LINE}")
     checked_peers(names)
     texts = [log.strip() for _, log in rows if isinstance(log, str)]
     glued = [text for text in texts if re.fullmatch(r"[1-9]{2,}", text)]
@@ -55,48 +59,52 @@ def read_logs(logs: Any) -> dict[str, Log | None]:
 
 
 def _plain(text: str) -> str:
-    """Returns text without invisible characters, and with the usual forms of spaces, digits and bars."""
-    text = unicodedata.normalize("NFKC", text).replace("│", "|")
+    """Returns text without invisible characters and bold marks, and with the usual spaces, digits and bars."""
+    text = unicodedata.normalize("NFKC", text).replace("│", "|").replace("**", "")
     return "".join(letter for letter in text if unicodedata.category(letter) != "Cf")
 
 
 def _rows_of_text(text: str) -> list[tuple[Any, Any]]:
     """Returns the name, or None, and the log of each line. Comments, rules and a heading are left out."""
-    lines = [line.partition("#")[0] for line in _plain(text).strip().splitlines() if not line.lstrip().startswith("#")]
+    lines = [COMMENT.sub("", line) for line in _plain(text).strip().splitlines() if not line.lstrip().startswith("#")]
     if len(lines) == 1:
         lines = [line or "-" for line in re.split(r"\s*[/;]\s*|,\s*(?=[^\W\d]\w*\s*:)", lines[0])]
-        if len(lines) == 1 and _named(lines[0])[0] is None and text.strip():
+        if len(lines) == 1 and _named(lines[0])[0] is None:
             raise ValueError(f"{text!r} is one log: give one for each peer, such as [{text.strip()!r}, '?', '?']")
+    is_table = len(lines) > 1 and bool(TABLE_RULE.fullmatch(lines[1].strip()))
+    if is_table:
+        del lines[1]
     lines = "\n".join(line for line in lines if not RULE.fullmatch(line.strip())).strip("\n").splitlines()
     filled = [line for line in lines if line.strip()]
     rows = list(map(_named, filled))
-    if rows and _is_heading(*rows[0], rows[1:]):
-        del rows[0], filled[0]
+    names = [name for name, _ in rows]
+    if rows and (HEADING.fullmatch(names[0]) if names[0] else is_table or (names[1:] and all(names[1:]))):
+        _check_heading(filled.pop(0).strip(), rows.pop(0)[1], all(names[1:]))
     if rows and rows[0][0] is None and not all(map(str.strip, lines)):
         raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
     without = [line.strip() for line in filled if not FORMS["colon"].fullmatch(line)]
     if 0 < len(without) < len(filled):
-        raise ValueError(
-            f"the line {without[0]!r} has no colon, as others have: write it like 'S1: 1 1 3', or remove it"
-        )
+        raise ValueError(f"the line {without[0]!r} has no colon, as others have: write it like {LINE}, or remove it")
     if any(name and HEADING.fullmatch(name) for name, _ in rows):
         raise ValueError("only the first line can have the indexes: remove the other such lines")
     return rows
 
 
-def _is_heading(name: str | None, log: str, others: list[tuple[str | None, str]]) -> bool:
-    """Whether the first row has the indexes. Raises ``ValueError`` if they do not count from 1."""
-    if name is None and (not others or any(other is None for other, _ in others)):
-        return False
-    if name and not HEADING.fullmatch(name):
-        return False
-    numbers = [int(number) for number in re.findall(r"\d+", log)]
+def _check_heading(line: str, columns: str, has_names: bool) -> None:
+    """Raises ``ValueError`` unless the ``columns`` behind the names are the indexes from 1, or one for the log."""
+    words = re.findall(r"[^\W\d_]+", columns.lower())
+    numbers = [int(number) for number in re.findall(r"\d+", columns)]
+    if not {"log", "logs", "index", "idx", "entry", "entries", "terms"}.issuperset(words):
+        raise ValueError(
+            f"the heading {line!r} has other columns than a name and a log: write a line for each peer, like {LINE}"
+        )
     if numbers != list(range(1, len(numbers) + 1)):
         raise ValueError(
-            f"the first line has the numbers {log.strip()!r}. If they are indexes, a log begins at index 1: add the "
-            "earlier entries, or remove this line. If it is a log, give it a name like 'S1:'"
+            f"the first line is {line!r}. If these are indexes, a log begins at index 1: add the earlier entries, or "
+            f"remove this line. If it is a log, give it a name, like {LINE}"
         )
-    return True
+    if not has_names and (words or numbers):
+        raise ValueError(f"below {line!r}, the first number of a line can be a name or a term: write it like {LINE}")
 
 
 def _named(line: str) -> tuple[str | None, str]:
@@ -114,7 +122,7 @@ def _named(line: str) -> tuple[str | None, str]:
                 )
             return name or None, f"_{log}" if form == "table" and re.match(r" *[|\t;,]", log) else log
     if re.match(r"[^\W\d_]", line) and not EMPTY.fullmatch(line.strip()):
-        raise ValueError(f"the line {line.strip()!r} has no colon behind its name: write it like 'S1: 1 1 3'")
+        raise ValueError(f"the line {line.strip()!r} has no colon behind its name: write it like {LINE}")
     return None, line
 
 
@@ -126,6 +134,9 @@ def _log(name: str, given: Any) -> Log | None:
         terms = _terms_of_text(name, text)
     elif isinstance(given, Iterable) and not isinstance(given, Set | Mapping | bytes):
         terms = [entry[0] if isinstance(entry, tuple) and len(entry) == 2 else entry for entry in given]
+        terms = [int(term) if isinstance(term, float) and term.is_integer() else term for term in terms]
+        while terms and isinstance(terms[-1], float) and math.isnan(terms[-1]):  # as the rows of a frame end
+            terms.pop()
     else:
         raise TypeError(
             f"the log of {name} is {short_repr(given)}: give a text or a list for each peer, {EXAMPLE}. "
@@ -149,6 +160,10 @@ def _terms_of_text(name: str, text: str) -> list[Any]:
         return []
     if re.search(r"\d +\d", text):  # then tabs only align the columns
         text = text.replace("\t", " ")
+    if re.search(r"\d +\d", text) and re.search(r"\d *\| *\d", text):
+        raise ValueError(
+            f"the log of {name} has a column with several terms, and another one: {text!r}. Keep only the log"
+        )
     cells = [word for cell in re.split(r"[,;|\t]", text) for word in cell.split() or [""]]
     while cells and EMPTY.fullmatch(cells[-1]):
         cells.pop()

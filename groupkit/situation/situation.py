@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from html import escape
 from typing import TYPE_CHECKING, Any, Final
 
@@ -22,12 +24,14 @@ from groupkit.situation.questions import random_logs
 from groupkit.situation.reading import read_logs
 from groupkit.situation.terms import VOTING, Logs, OutOfTime, Turn, contradiction, has, listed, log_text, voters_of
 from groupkit.textbook import Raft
+from groupkit.warning_types import ExploreWarning
 
 if TYPE_CHECKING:
     import pandas as pd
     from matplotlib.axes import Axes
 
 SECONDS: Final = 10  # of processor time, after which a search gives up
+IMPOSSIBLE: Final = "Raft cannot arrive at them: past() says why"
 RULES: Final = "the peers follow figure 2 of the paper: none loses its disk, and none joins or leaves"
 
 
@@ -129,7 +133,7 @@ class Situation(GivenLogs):
         Returns
         -------
         DataFrame
-            A row for each candidate, with the columns "votes", "refusals" and "can win".
+            A row for each candidate, with the columns "votes", "refusals" and "can win"; also "down" if a peer is.
         """
         require("pandas")
         import pandas as pd
@@ -140,7 +144,8 @@ class Situation(GivenLogs):
             refusing = [other for other in up if other not in voters and name in up]
             rows.append((self._joined(voters), self._joined(refusing), wins))
         candidates = pd.Index(list(self._peers), name="candidate")
-        return pd.DataFrame(rows, index=candidates, columns=["votes", "refusals", "can win"])
+        table = pd.DataFrame(rows, index=candidates, columns=["votes", "refusals", "can win"])
+        return table.assign(down=candidates.isin(self.down)) if self.down else table
 
     def entries(self, *, seconds: float = SECONDS) -> pd.DataFrame:
         """Returns the fate of each entry: "safe" if every later leader has it, "lost" if none has, else "open".
@@ -161,7 +166,8 @@ class Situation(GivenLogs):
         import pandas as pd
 
         try:
-            self._check_question("entries", seconds)
+            if self._is_impossible("entries", seconds):
+                warnings.warn(f"these fates take the logs as given, but {IMPOSSIBLE}", ExploreWarning, stacklevel=2)
             fates = self._fates(seconds)
         except OutOfTime:
             raise TimeoutError(_gave_up(seconds).why) from None
@@ -186,7 +192,7 @@ class Situation(GivenLogs):
         """
         term, logs = self._term_of_entry(index, term), self._known_logs()
         try:
-            self._check_question("overwrite", seconds)
+            notes = [f"the logs are as given, but {IMPOSSIBLE}"] if self._is_impossible("overwrite", seconds) else []
             ways = self._leaders(seconds)
             way = next((way for way in ways if not has(way[-1].logs[way[-1].leader], index, term)), None)
         except OutOfTime:
@@ -200,12 +206,12 @@ class Situation(GivenLogs):
             )
             leads = f"only {self.leader} leads" if self.leader else "no peer leads"
             present = f"{leads}, no peer is beyond term {self.term}, and no earlier message is on its way"
-            return Answer("no", why, [present, RULES])
+            return Answer("no", why, [*notes, present, RULES])
         turns = [*way[:-1], without_entry(way[-1], index, term)]
         node = OneEntryAtATime if needs_single_entries(logs, turns) else Raft
         start = Situation(logs, term=self._terms, leader=self.leader, committed=self.committed, node=node)
-        restarted = [f"the peers that are down come back: {', '.join(self.down)}"] if self.down else []
-        return Answer("yes", f"{entry} can vanish from all logs.", restarted, start, turns)
+        notes += [f"the peers that are down come back: {', '.join(self.down)}"] if self.down else []
+        return Answer("yes", f"{entry} can vanish from all logs.", notes, start, turns)
 
     def past(self, *, seconds: float = SECONDS) -> Answer:
         """Returns whether Raft can arrive at these logs: yes and how, or no and why.
@@ -222,7 +228,7 @@ class Situation(GivenLogs):
         Answer
         """
         self._check_rules("past", seconds)
-        question = Question(self.logs, None if self._term_is_open else self._terms, self.leader)
+        question = self._question
         try:
             if why := self._contradiction(seconds):
                 return Answer("no", f"{why}.", [RULES])
@@ -249,12 +255,19 @@ class Situation(GivenLogs):
                 "explore(given, timers=1) or Stepper(given, timers=1)"
             )
 
-    def _check_question(self, question: str, seconds: float) -> None:
-        """Raises an error unless the future of these logs can be searched."""
+    def _is_impossible(self, question: str, seconds: float) -> bool:
+        """Whether a short search shows that the logs cannot arise. Raises an error if their future is not defined."""
         self._check_rules(question, seconds)
         self._known_logs()
         if why := self._contradiction(seconds):
             raise ValueError(f"Raft cannot arrive at these logs. {why}")
+        with suppress(OutOfTime):
+            return isinstance(past(self._question, min(seconds, 0.5)), str)
+        return False
+
+    @property
+    def _question(self) -> Question:
+        return Question(self.logs, None if self._term_is_open else self._terms, self.leader)
 
     def _contradiction(self, seconds: float) -> str:
         """Returns why the logs, the leader and the commit indexes do not fit together, or ""."""

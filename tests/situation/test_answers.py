@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from groupkit import Cluster, Situation, Stepping, explore
+from groupkit import Cluster, ExploreWarning, Situation, Stepping, explore
 from groupkit.situation.terms import contradiction
 from groupkit.textbook import Raft
 from tests.helpers import virtual
@@ -48,7 +48,7 @@ def test_5_3_figure_7_can_arise_and_a_c_and_d_can_win():
     assert answer.story[1] == "term 2: f is elected (votes: top, a, b, f) and appends 2 2 2"  # as its caption says
     table = Situation(FIGURE_7, term=8, down="top").elections()
     assert dict(table["votes"][table["can win"]]) == {"a": "a b e f", "c": "a b c e f", "d": "a b c d e f"}
-    assert table.loc["a", "refusals"] == "c d" and table.loc["top", "votes"] == ""
+    assert table.loc["a", "refusals"] == "c d" and table.loc["top", "down"]
 
 
 def test_5_4_2_figure_8():
@@ -89,6 +89,13 @@ def test_what_the_next_election_does_not_show():
     assert "no peer leads" in Situation(logs, term=3).overwrite(2).assumptions[0]
     assert not Situation(logs, term=3).overwrite(2) and Situation(["1 2", "1 2", "1", "1", "1"], term=3).overwrite(2)
     assert Situation(logs, term={"a": 4, "b": 4, "c": 4, "e": 3}, leader="e").overwrite(2)
+
+
+def test_the_future_of_logs_that_cannot_arise_says_so():
+    given = Situation("1 / 2 / 3")
+    assert "cannot arrive" in given.overwrite(1, 2).assumptions[0]
+    with pytest.warns(ExploreWarning, match="Raft cannot arrive at them"):
+        given.entries()
 
 
 def test_a_search_that_gave_up_is_neither_true_nor_false():

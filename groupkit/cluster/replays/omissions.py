@@ -81,6 +81,7 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
         raise ValueError(
             f"{_listed(effects)} cannot be left out: it was no call, but followed from an earlier fault, from the end "
             "of random faults, or from an exception. Leave out the row of its cause"
+            + (". For a peer of down=, make a Situation without it" if "given" in timeline.meta else "")
         )
     omissions.first = omissions.differs_from = min((fault.start for fault in left_out), default=math.inf)
     omissions.text, omissions.effects = _listed(left_out), _listed(effects)
