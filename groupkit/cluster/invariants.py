@@ -105,7 +105,7 @@ class InvariantMonitor:
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
         self.first_broken: tuple[Any, AssertionError | None] | None = None
         # The checks in which a storm looks for calls of the real clock. That is slow, and most checks are alike.
-        self._watched = cycle([True] + [False] * 12)
+        self._watched = cycle([True] + [False] * 96)
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
         """Check ``invariants`` now and after every event."""

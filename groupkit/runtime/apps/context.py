@@ -33,6 +33,8 @@ clock_watcher: ContextVar[ClockWatcher] = ContextVar("groupkit_clock_watcher")  
 
 def unwatched(function: Callable[P, T]) -> Callable[P, T]:
     """Decorates a function that apps call often. The ``clock_watcher`` is slow, and has nothing to find in it."""
+    if sys.version_info >= (3, 12):  # there it takes even longer to change the profile function
+        return function
 
     @wraps(function)
     def call(*arguments: P.args, **named: P.kwargs) -> T:
