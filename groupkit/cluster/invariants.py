@@ -128,10 +128,12 @@ class InvariantMonitor:
         if self._run.ended or not (self._invariants or self._conditions):
             return
         nodes, clocks = self._protocol.nodes(), self._run.pump.clocks
-        if clocks.given is None:
+        watched = clocks.given is not None and next(self._watched)
+        has_clocks = self._run.pump.in_turn and self._invariants  # the pump has given them to its whole turn
+        if clocks.given is None or (has_clocks and not watched):
             self._check_all(nodes)
         else:
-            clocks.outside_apps().call(self._check_all, nodes, watched=next(self._watched))
+            clocks.outside_apps().call(self._check_all, nodes, watched=watched)
 
     def _check_all(self, nodes: Nodes) -> None:
         if nodes:  # at least one peer is up

@@ -179,15 +179,6 @@ _stand_ins: Final = [
 _places: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in _stand_ins]
 
 
-def with_stand_ins(function: Callable[[], None]) -> None:
-    """Calls ``function`` with the stand-ins in place, so that the many steps inside it need not install them."""
-    _install_stand_ins()
-    try:
-        function()
-    finally:
-        _remove_stand_ins()
-
-
 def _install_stand_ins() -> None:
     global _running_steps
     with _lock:
