@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.processes import own_processes
-from groupkit.plain.user_code import under_test
+from groupkit.plain.user_code import UserCode, under_test
 from groupkit.printing import silence
 from groupkit.runtime.event_loop import pyodide
 
@@ -122,12 +122,13 @@ def _has_sets(arguments: Mapping[str, Any]) -> bool:
     """Whether the user's functions, or those that they use, make or name a set, or call ``hash``."""
     given = [*filter(callable, under_test([arguments, *arguments["invariants"]]))]
     bound = [getattr(function, "keywords", None) for function in arguments.values()]  # of a partial
+    user_code = UserCode(given)
     found = Outside(given, {"the arguments": [given, bound]}).shared.values()
-    return any(isinstance(value, set | frozenset) or _makes_set(value) for value in found)
+    return any(isinstance(value, set | frozenset) or _makes_set(value, user_code) for value in found)
 
 
-def _makes_set(function: Any) -> bool:
-    if not inspect.isfunction(function):
+def _makes_set(function: Any, user_code: UserCode) -> bool:
+    if not inspect.isfunction(function) or function.__module__ not in user_code:
         return False
     with suppress(OSError, SyntaxError):  # its source is not known, or is a part of a line
         return any(map(_is_set, ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function))))))

@@ -7,14 +7,18 @@ Only the warnings come from the first run, since that alone is watched.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.network import run_of
-from groupkit.experiments.storm.trace import value_text
-from groupkit.plain import attributes
+from groupkit.experiments.storm.plan import NodePlan, Plan
+from groupkit.experiments.storm.trace import source_of, value_text
+from groupkit.plain import attributes, short_repr
+from groupkit.plain.user_code import module_of, package_of, under_test
 from groupkit.raft.host import RaftHost
 from groupkit.runtime.notebook.interrupts import in_notebook
+from groupkit.timeline.schema import TIME
 from groupkit.timeline.sentences import sentence
 
 if TYPE_CHECKING:
@@ -24,6 +28,7 @@ if TYPE_CHECKING:
 LAST_EVENTS: Final = 12  # that a report shows, and as many printed lines
 LAST_FAULTS: Final = 30  # a storm that was not shrunk has hundreds
 BAR_TITLE: Final = "shrinking storm"  # of the progress bar, which a report replaces
+SEARCHED: Final = 1000  # messages that were sent last, among which those are that arrived last
 MOST_STATES: Final = 5  # different states of peers that a report shows
 
 
@@ -43,9 +48,26 @@ def report(storm: Storm, again: str = "") -> str:
         *_section("where", [*run.trace.text.splitlines(), *error.splitlines()]),
         *_section("the state at the end", run.states),
         *_section(_events_heading(storm), run.events),
+        *_section("the code under test", _code_under_test(run)),
     ]
     text = "\n".join(line or " " for line in "\n".join(lines).splitlines())
     return f"{text}\nas a cell:\n\n{storm.cell}" if in_notebook() else f"{text}\nas a script:\n\n{storm.script}"
+
+
+def _code_under_test(run: Storm) -> list[str]:
+    """Returns the user's classes and apps if they have raised nothing: then no traceback shows their mistake."""
+    if run.trace.where is not None and not run.trace.of_check:
+        return []
+    subjects = [subject for subject in under_test(subjects_of(run.plan)) if package_of(subject) != "groupkit"]
+    in_script = not in_notebook() and all(module_of(subject) == "__main__" for subject in subjects)
+    return [] if in_script else source_of(subjects, without=run.trace.text)
+
+
+def subjects_of(plan: Plan | NodePlan) -> list[Any]:
+    """Returns what a storm tests: its machine or its nodes, and its ``setup``."""
+    if isinstance(plan, Plan):
+        return [plan.machine, plan.setup]
+    return [plan.peers if isinstance(plan.peers, Mapping) else plan.node, plan.setup]
 
 
 def _section(heading: str, lines: Sequence[str]) -> list[str]:
@@ -79,21 +101,45 @@ def with_variable(command: str, hash_seed: int | None) -> str:
     return f"set {variable}&& {command}" if os.name == "nt" else f"{variable} {command}"
 
 
-def last_events(rows: Sequence[Any], at_end: bool) -> tuple[str, ...]:
+def changing_rows(rows: Iterable[Any], latency: tuple[float, float]) -> Iterator[Any]:
+    """Yields the rows, except those that give a link a setting which it has already. ``latency`` is the usual one."""
+    settings: dict[tuple[str, str, str], object] = {}
+    for row in rows:
+        match row:
+            case (_, "fault", src, "link", (dst, setting, value)):
+                if value == settings.get((src, dst, setting), latency if setting == "latency" else 0.0):
+                    continue
+                settings[src, dst, setting] = value
+        yield row
+
+
+def last_events(rows: Sequence[Any], at_end: bool, others: Iterable[tuple[float, str]] = ()) -> tuple[str, ...]:
     """Returns the sentences of a run that has failed: its faults, what it has printed or logged, and its last events.
 
-    If the failure showed only ``at_end``, long after its cause, the last events say nothing and are left out.
+    ``others`` are further events with their times. If the failure showed only ``at_end``, long after its cause, the
+    last events say nothing and are left out.
     """
     faults = [place for place, (_, kind, *_) in enumerate(rows) if kind == "fault"]
     printed = [place for place, (_, kind, *_) in enumerate(rows) if kind == "print"]
     last = () if at_end else range(len(rows))[-LAST_EVENTS:]
     places = sorted({*faults[-LAST_FAULTS:], *printed[-LAST_EVENTS:], *last})
-    return tuple(_event_line(rows[place]) for place in places)
+    events = [*(() if at_end else others), *[(rows[place][TIME], sentence(rows[place])) for place in places]]
+    return tuple(f"{time:10.4f} s  {text.splitlines()[0]}" for time, text in sorted(events, key=itemgetter(0)))
 
 
-def _event_line(row: Any) -> str:
-    time, *_ = row
-    return f"{time:10.4f} s  {sentence(row).splitlines()[0]}"
+def last_arrivals(cluster: Cluster) -> list[tuple[float, str]]:
+    """Returns the last requests and messages of a user's protocol, with the time of their arrival or loss."""
+    recorder, now, events = cluster.recorder, cluster.clock.now, []
+    for _, time, verb, *arguments in recorder.inputs:
+        if verb == "request":
+            peer, value, *_ = arguments
+            events.append((time, f"a client asks {peer} for {short_repr(value)}"))
+    for number, _, arrival, src, dst, message in recorder.sent[-SEARCHED:]:
+        fate, time = recorder.fates.get(number, ("", arrival))
+        time, how = (arrival, f"arrives at {dst}") if fate in ("", "duplicate") else (time, f"misses {dst}: {fate}")
+        if time is not None and time <= now:
+            events.append((time, f"{message!r} from {src} {how}"))
+    return sorted(events, key=itemgetter(0))[-LAST_EVENTS:]
 
 
 def states_of(cluster: Cluster) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ import inspect
 import linecache
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import suppress
 from functools import partial
 from itertools import groupby, zip_longest
@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.cluster.apps import first_error
 from groupkit.codegen.import_paths import short_path
+from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.nodes.node import Node, Nodes
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.text import cut, valid_xml, without_address
@@ -27,6 +28,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 FRAMES: Final = 6  # of a traceback, the innermost
 LINES: Final = 15  # of a function, up to the one that failed
+MOST_LINES: Final = 80  # of the code under test
 WIDTH: Final = 300  # characters of a value
 PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs
 MISSING: Final = type("Missing", (), {"__repr__": lambda self: "missing"})()
@@ -38,6 +40,7 @@ class Trace(NamedTuple):
     where: tuple[str, int] | None = None  # the function and the number of the line that raised
     text: str = ""  # its frames
     error: str = ""  # the class and the whole text of the exception
+    of_check: bool = False  # it is that of a check or an invariant, so the mistake lies elsewhere
 
 
 def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
@@ -72,6 +75,29 @@ def trace_of_function(function: Any) -> Trace:
     variables = {**found.globals, **found.nonlocals, "self": getattr(function, "__self__", MISSING)}
     lines = _source_lines(function.__code__, first, range(first, first + min(len(source), 2 * LINES)), variables)
     return Trace(None, "\n".join(lines))
+
+
+def source_of(subjects: Sequence[Any], without: str) -> list[str]:
+    """Returns the lines of these classes and functions, and of the user's functions that they use.
+
+    Lines that the text ``without`` shows are left out. Of long code it returns only where the subjects are.
+    """
+    user_code = UserCode(subjects)
+    used = [one for one in Outside(subjects).shared.values() if inspect.isfunction(one) and one.__module__ in user_code]
+    files: dict[str, dict[int, str]] = {}
+    places = []
+    for definition in [*subjects, *used]:
+        with suppress(OSError, TypeError):  # its source is not known
+            source, first = inspect.getsourcelines(definition)
+            file = _file_text(inspect.getfile(definition))
+            files.setdefault(file, {}).update(enumerate(source, first))
+            places += [f"{file}, line {first}: {definition.__name__}"] if definition in subjects else []
+    shown = {re.sub(r"^>|\s", "", line) for line in without.splitlines()}
+    lines = []
+    for file, source_lines in files.items():
+        numbered = [f"{number:6}  {line.rstrip()}" for number, line in sorted(source_lines.items()) if line.strip()]
+        lines += [file, *[line for line in numbered if re.sub(r"\s", "", line) not in shown]]
+    return lines if len(lines) <= MOST_LINES else places
 
 
 def _chain(error: BaseException | None) -> list[BaseException]:

@@ -1,0 +1,255 @@
+"""The report of a failed storm names the line and the values, belongs to one run, and repeats in a new process."""
+
+import logging
+import os
+import pickle
+import re
+import shlex
+import signal
+import subprocess
+import sys
+from random import Random
+
+import pytest
+
+from groupkit import Node, Rules, StateMachine, storm
+from groupkit.codegen.import_paths import load_file
+from groupkit.experiments.storm import shrink
+from groupkit.experiments.storm.play import play
+
+PROGRAM = """
+import asyncio
+from groupkit import Node, StateMachine
+
+def step(part, level=0):
+{padding}
+    table = {{"known": {number}}}
+    if level < {depth}:
+        return step(part, level + 1)
+    if part == {part!r}:
+        {mistake}  # wrong
+
+class Machine(StateMachine):
+    def apply(self, command, ctx): step("apply")
+    def query(self, question): step("query")
+
+class Peer(Node):
+    def on_client_request(self, request, value): step("handler")
+
+def invariant(nodes):
+    if getattr(nodes[0], "committed", 0):
+        step("invariant")
+    return len(nodes) < 9
+
+def setup(cluster):
+    async def child(): step("task")
+
+    @cluster.on_each_peer
+    async def app(group):
+        step("app")
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(child())
+
+    def check():
+        step("check")
+        return True
+    return check
+"""
+PARTS = ["apply", "query", "handler", "invariant", "app", "task", "check"]
+
+
+@pytest.mark.parametrize("seed", range(2 * len(PARTS)))
+def test_the_wrong_line_is_marked_with_its_values(seed, tmp_path):
+    random, part = Random(seed), PARTS[seed % len(PARTS)]
+    mistake = "assert part in table" if seed < len(PARTS) else "table[part]"
+    number, padding = random.randrange(1000), "\n" * random.randrange(30)
+    text = PROGRAM.format(padding=padding, number=number, depth=random.randrange(9), part=part, mistake=mistake)
+    (file := tmp_path / f"planted_{seed}.py").write_text(text, encoding="utf-8")
+    mine, line = load_file(str(file)), text[: text.index("# wrong")].count("\n") + 1
+    given = {"machine": mine.Machine, "commands": Random.random, "queries": Random.random, "setup": mine.setup}
+    if part == "handler":
+        given = {"node": mine.Peer, "requests": Random.random}
+    found = storm(seed, **given, invariants=[mine.invariant], peers=1, seconds=1, faults=[], shrink=False)
+    for report in str(found), str(pickle.loads(pickle.dumps(found))):
+        where = report.partition("where:")[2].partition("\nthe ")[0]
+        assert re.findall(r">\s+(\d+)  ", where)[-1] == str(line) and f'.py", line {line}, in step' in where
+        assert f"part = {part!r}" in where and f"table = {{'known': {number}}}" in where
+        assert set(re.findall(r'File ".*?(\w+\.py)"', where)) == {file.name}
+
+
+def checks(check):
+    def setup(cluster):
+        cluster.on_each_peer(idle)
+        return check
+
+    return storm(0, setup=setup, peers=1, seconds=1, faults=[])
+
+
+async def idle(group):
+    """Does nothing."""
+
+
+def test_the_one_entry_that_differs_is_named():
+    sent = {f"order{number}": 1 for number in range(30)}
+    booked = {**sent, "order17": 2}
+
+    def asserts():
+        assert booked == sent
+
+    def returns():
+        return booked == sent
+
+    ours = "booked['order17'] is 2, but sent['order17'] is 1"
+    assert ours in str(checks(returns)) and ours in str(checks(asserts))
+    assert "{'order17': 2} != {'order17': 1}" in str(checks(asserts)), "the explanation of pytest"
+    assert "async def idle" in str(checks(returns)).partition("the code under test:")[2]
+
+
+class Third(StateMachine):
+    count = 0
+
+    def apply(self, command, ctx):
+        self.count += 1
+        logging.getLogger("third").warning("number %d", self.count)
+        assert self.count < 3
+
+
+class Doubles(Node):
+    def on_client_request(self, request, value):
+        self.broadcast("copy", value=value)
+
+    def on_copy(self, sender, value):
+        logging.getLogger("doubles").warning("got %d", value)
+        assert value < 8
+
+
+def test_a_shrunk_run_ends_at_the_error_and_has_the_logs(caplog):
+    found = storm(1, machine=Third, commands=Random.random, peers=3, seconds=3)
+    logged, shrunk = len(caplog.records), found.shrunk()
+    assert shrunk.cluster.clock.now == shrunk.time and shrunk.harm in str(found) and shrunk.harm in repr(found)
+    assert "WARNING third: number 3" in str(found)
+    assert not storm(1, machine=Third, commands=Random.random, peers=3, seconds=3, shrink=False)
+    assert len(caplog.records) == 2 * logged, "the tries log nothing"
+    report = str(storm(1, node=Doubles, peers=2, requests=lambda random: random.randrange(10), faults=[]))
+    assert re.search(r"s  copy\(value=(\d)\) from \w arrives at (\w)\n.* s  \2 prints: WARNING doubles: got \1", report)
+
+
+# -- Shrinking
+
+
+def failing():
+    return storm(0, rules=Rules().without("one_vote_a_term"))
+
+
+@pytest.mark.slow
+def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsys):
+    monkeypatch.setattr(shrink, "LEAST_WORK", 0)
+    monkeypatch.setattr(shrink, "RUNS", 1)
+    monkeypatch.setattr(shrink, "BAR_AFTER", 1e9)
+    quick = failing()
+    assert "has reached its limit" in str(quick) and not quick.shrunk() and not capsys.readouterr().err
+    monkeypatch.setattr(shrink, "BAR_AFTER", 0)
+    assert failing().smallest == quick.smallest and "shrinking storm 0" in capsys.readouterr().err
+
+
+def test_an_interrupt_keeps_the_best_so_far():
+    first, failed = storm(0, rules=Rules().without("one_vote_a_term"), shrink=False), []
+
+    def interrupted(plan, until):
+        if not (result := play(plan, until)):
+            failed.append(result)
+            signal.raise_signal(signal.SIGINT)
+        return result
+
+    best, note = shrink.smallest_run(first, interrupted)
+    assert len(failed) == 1 and best is failed[0] and "interrupted" in note
+
+
+# -- Under pytest, and in new processes
+
+ROUTER = """
+import asyncio, logging
+from datetime import datetime
+import pytest
+from groupkit import storm
+
+def setup(cluster):
+    @cluster.on_each_peer
+    async def router(group):
+        await group.when().online()
+        while datetime.now():
+            await asyncio.sleep(1)
+            logging.warning("looks up %s", group.leader())
+            dict.fromkeys("abc")[group.leader()]
+
+@pytest.mark.seeds(9)
+def test_it(seed):
+    logging.warning("of the test itself")
+    assert storm(seed, setup=setup, peers=3, seconds=10, faults=["crash", "partition"])
+"""
+ORDER = """
+from groupkit import storm
+
+def setup(cluster):
+    @cluster.on_each_peer
+    async def app(group):
+        assert next(iter({"ann", "bob", "cy"})) != "NAME", "the wrong one is first"
+
+def test_it():
+    assert storm(0, setup=setup, peers=1, seconds=1)
+
+if __name__ == "__main__":
+    print(storm(0, setup=setup, peers=1, seconds=1))
+"""
+OTHER_WAYS = ["pytest -q", "groupkit storm test_order.py --seeds 1"]
+LONG = pytest.mark.long
+
+
+def shell(folder, line, hash_seed=None):
+    """Returns the output of a printed command, in a process with this hash seed unless the command has its own."""
+    variable, line = re.match(r"(?:(?:set )?PYTHONHASHSEED=(\d+)(?:&&)? )?(.*)", line).groups()
+    program, *words = shlex.split(line)
+    environment = {**os.environ, "PYTHONIOENCODING": "utf-8", "PYTHONHASHSEED": str(variable or hash_seed or "random")}
+    command = [sys.executable, *([] if program == "python" else ["-m", program]), *words]
+    ran = subprocess.run(command, cwd=folder, env=environment, capture_output=True, encoding="utf-8")
+    return ran.stdout + ran.stderr
+
+
+@pytest.mark.slow
+def test_pytest_shows_one_run_with_its_warning_and_logs(tmp_path):
+    (tmp_path / "test_router.py").write_text(ROUTER, encoding="utf-8")
+    printed = shell(tmp_path, "pytest -q")
+    ((peer, time),) = set(re.findall(r"router has ended on (\w) at ([\d.]+) s", printed))
+    logged = re.search(rf"([\d.]+) s  {peer} prints: WARNING root: looks up None", printed)
+    assert float(logged[1]) == pytest.approx(float(time), abs=0.001)
+    assert re.search(r"warning: .*datetime\.now", printed) and "shrunk to" in printed
+    log = printed.partition("Captured log call")[2]
+    assert "of the test itself" in log and "looks up" not in log
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["python test_order.py", *[pytest.param(one, marks=LONG) for one in OTHER_WAYS]])
+def test_the_line_and_the_script_repeat_what_depends_on_the_order_of_a_set(line, tmp_path):
+    def first(hash_seed):
+        return shell(tmp_path, """python -c 'print(next(iter({"ann", "bob", "cy"})))'""", hash_seed).strip()
+
+    name = first(7)
+    holds = next(hash_seed for hash_seed in range(1, 99) if first(hash_seed) != name)
+    (tmp_path / "test_order.py").write_text(ORDER.replace("NAME", name), encoding="utf-8")
+    # A new interpreter draws its own secret, unless the command sets the variable.
+    runs = (shell(tmp_path, line, 7 if line.startswith("groupkit") else None) for _ in range(40))
+    printed = next(printed for printed in runs if "again: " in printed)
+    assert "depends on the order of a set" in printed
+    again = re.search(r"again: (.*)", printed)[1]
+    if again.startswith("groupkit.storm("):
+        again = f"python -c {shlex.quote(f'import groupkit; from test_order import setup; print({again}.harm)')}"
+    assert "the wrong one is first" in shell(tmp_path, again, holds)
+    script = re.search(r"as a script:\n\n(.*\nrun\(main\))", printed, re.DOTALL)[1]
+    (tmp_path / "again.py").write_text(script, encoding="utf-8")
+    assert "the wrong one is first" in shell(tmp_path, "python again.py", holds).splitlines()[-1]
+
+
+@pytest.mark.parametrize("hash_seed", [-1, 2**32, "3", 1.5])
+def test_a_wrong_hash_seed_is_refused(hash_seed):
+    with pytest.raises((TypeError, ValueError), match="hash_seed"):
+        storm(0, hash_seed=hash_seed)
