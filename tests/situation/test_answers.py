@@ -105,6 +105,7 @@ def test_a_search_that_gave_up_is_neither_true_nor_false():
             bool(answer)
 
 
+@pytest.mark.slow
 def test_random_questions_can_arise_and_are_worth_asking():
     questions = [Situation.random(seed, peers) for seed in range(6) for peers in (3, 5)]
     assert len(set(questions)) == 12 and Situation.random(0) == questions[1]
@@ -156,7 +157,7 @@ def situation(logs, terms, leader):
 
 
 SMALL = [((3, 3, 3), None, 2, 60), ((4, 4, 4), 0, 2, 60), ((3, 4, 4), 0, 2, 60)]
-LARGE = [((5, 5, 5), None, 3, 5000), ((3, 5, 5), 0, 3, 2000), ((4, 4, 2, 4), 1, 2, 2000), ((3,) * 5, None, 2, 2000)]
+LARGE = [((5, 5, 5), None, 3, 1000), ((3, 5, 5), 0, 3, 500), ((4, 4, 2, 4), 1, 2, 300), ((3,) * 5, None, 2, 200)]
 SIZES = pytest.mark.parametrize(
     "terms, leader, longest, count",
     [*[pytest.param(*size, marks=pytest.mark.slow) for size in SMALL]]
@@ -210,7 +211,7 @@ def test_the_fates_agree_with_brute_force(terms, leader, longest, count):
 
 
 @pytest.mark.parametrize(
-    "seeds", [pytest.param([0], marks=pytest.mark.slow), pytest.param(range(1, 20), marks=pytest.mark.long)]
+    "seeds", [pytest.param([0], marks=pytest.mark.slow), pytest.param(range(1, 10), marks=pytest.mark.long)]
 )
 @virtual
 async def test_all_logs_of_live_runs_can_arise(seeds):

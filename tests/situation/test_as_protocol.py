@@ -1,11 +1,14 @@
 """A ``Situation`` works wherever a protocol does, and the textbook is checked for Raft's safety."""
 
+from random import Random
+
 import pytest
 
-from groupkit import Cluster, MemoryLog, Node, Situation, Stepping, Timeline, explore, fork, replay, run, storm
+from groupkit import Cluster, MemoryLog, Node, Rules, Situation, Stepping, Timeline, explore, fork, replay, run, storm
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.textbook import Raft
 from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets import Stepper
 from tests.helpers import virtual
 from tests.page import Page
 
@@ -85,6 +88,15 @@ def test_peers_that_are_down_do_nothing_in_a_search():
     assert explore(given, timers=0, settled=lambda nodes: any(node.role == "leader" for node in nodes))
 
 
+def test_the_widget_draws_each_position_with_a_peer_that_is_down():
+    given, random = Situation(["1 1", "1", "1"], leader="b", term=2, down="a"), Random(0)
+    stepper = Stepper(given, timers=3, losses=2, crashes=1, requests={"a": "x", "b": "y"})
+    for _ in range(8):
+        stepper.take(random.choice(stepper.choices))
+        assert stepper.effects and "<svg" in stepper._still()[1]
+    assert not stepper.violation and "kill" in list(stepper.timeline.faults()["verb"])
+
+
 @pytest.mark.slow
 def test_storms_and_their_cells():
     logs = ["5 6 7", "5 8", "5 8"]
@@ -160,3 +172,12 @@ def test_a_disk_that_raft_cannot_have_written_is_refused(term, entry, text):
 
     with pytest.raises(ValueError, match=f"the disk of b .*{text}.*Situation"):
         run(main)
+
+
+@virtual
+async def test_a_disk_of_a_raft_that_kept_its_old_term_still_opens():
+    disks = {name: MemoryLog() for name in "abc"}
+    async with Cluster(3, storage=disks.get, rules=Rules().without("higher_term_steps_down")):
+        pass
+    disks["b"].write(1, None, [(1, [(7, None, None)])], None)
+    assert Cluster(3, storage=disks.get)["b"].alive

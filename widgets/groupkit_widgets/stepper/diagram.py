@@ -98,7 +98,7 @@ def arrows(way: Sequence[Position]) -> list[Arrow]:
             else:
                 arrow.ended, arrow.lost = step, action.kind == "lose"
         if action.kind not in ("lose", "stop"):  # a handler runs, and may send
-            state_before = way[max(step - 1, 0)].local_state(action.peer)
+            state_before = -1 if action.kind == "start" else way[step - 1].local_state(action.peer)
             sent = model.outcome(state_before, action).sent
             messages += [Arrow(Action("deliver", to, number, action.peer), step) for to, number in sent]
         for arrow in messages:

@@ -143,7 +143,8 @@ class Stepping:
         self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
         with self._in_time():
             self._positions = [self._board.first()]  # those behind ``_place`` are for ``redo``
-            for action in way:
+        for action in way:
+            with self._in_time():
                 self._positions.append(self._board.after(self._positions[-1], action))
         self._place = earlier
         self._opened()
