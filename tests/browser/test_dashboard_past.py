@@ -53,7 +53,7 @@ def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_t
     let_go(nb)
     wait_attribute(nb, ".gk", "data-now", "0.000000")
     assert nb.text(LEADER) == "no leader"
-    for _ in range(6):
+    for _ in range(15):
         nb.locator(".gk-timeline").press("ArrowRight")
     nb.wait_text(LEADER, "term 1")
     nb.locator(".gk-timeline").press("End")

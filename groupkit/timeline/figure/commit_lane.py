@@ -103,10 +103,10 @@ class CommitLane:
         """Reserves the room of upright lines through the lane."""
         self.lines += [Box(x - 1, self.index.last, x + 1, self.index.first) for x in xs]
 
-    def shapes(self, pale: float | None) -> list[Shape]:
+    def shapes(self, uprights: Iterable[tuple[Sequence[str], float]]) -> list[Shape]:
         """Returns all shapes of the lane, from the back to the front. A line that leaves the lane is dashed.
 
-        ``pale`` is the x of a pale bar that needs an explanation, or None.
+        ``uprights``: the choices and the x of each upright label.
         """
         lags = [lag for peer, line in self.commits.peers.items() for lag in self._lags(peer, line)]
         falls = [fall for fall in self.commits.falls if self.start <= fall.time <= self.end]
@@ -118,7 +118,7 @@ class CommitLane:
         marks += [self._ring(point) for point, _ in restarts]
         labels = [*self._end_labels(), *self._fall_labels(falls), *self._lag_labels(lags)]
         labels += [label for point, peers in restarts for label in self._restart_label(point, peers)]
-        labels += [] if pale is None else self._upright("no majority", pale)
+        labels += [label for texts, x in uprights for label in self._upright(texts, x)]
         return [*self._shade(lags), *self._grid(), *lines, *marks, *labels]
 
     # -- lines
@@ -323,13 +323,14 @@ class CommitLane:
                 places += [(x + 7, y, "left"), (x, y + away, "left"), (x, y + away, "right")]
             yield from self._place(["original"], places, "quiet")
 
-    def _upright(self, text: str, x: float) -> Iterator[Label]:
-        """Yields an upright label at the top of the lane, or else at its bottom, if it has room."""
-        length = self.measure(text, SMALL) + 8
-        for top in (self.index.last, self.index.first - length):
-            if self._reserve(Box(x - HALF, top, x + HALF, top + length)):
-                yield Label(text, x, top + length / 2, "quiet", "upright", SMALL)
-                return
+    def _upright(self, texts: Sequence[str], x: float) -> Iterator[Label]:
+        """Yields the first of ``texts`` that has room upright at the top of the lane, or else at its bottom."""
+        for text in texts:
+            length = self.measure(text, SMALL) + 8
+            for top in (self.index.last, self.index.first - length):
+                if self._reserve(Box(x - HALF, top, x + HALF, top + length)):
+                    yield Label(text, x, top + length / 2, "quiet", "upright", SMALL)
+                    return
 
     def _place(
         self,

@@ -113,11 +113,11 @@ class Layout:
         taken: list[tuple[float, float]] = []
         for start, end, _ in sorted(self.folds, key=lambda fold: fold.start - fold.end):  # the longest gets a label
             left, right = time.clipped(start), time.clipped(end)
-            yield Area(rectangle(left, self.top, right, self.floor), "faint", 0.16)
+            yield Area(rectangle(left, self.top, right, self.height), "faint", 0.16)
             for x in (left, right):
                 yield Line([(x, self.top), (x, self.floor)], "faint", 0.6, dashed=True)
             text = _fold_text(min(end, time.high) - max(start, time.low))
-            half = measure(text, SMALL) / 2 + 2
+            half = measure(text, SMALL) / 2 + 3
             x = max((left + right) / 2, time.first + half - 4)
             if all(abs(x - other) >= half + other_half for other, other_half in taken):
                 taken.append((x, half))
@@ -161,17 +161,23 @@ class Layout:
             lane.keep_clear(self.time.pixel(mark.start) for mark in self.content.marks)
             yield from lane.shapes(self._unexplained(bars, measure))
 
-    def _unexplained(self, bars: Sequence[Bar], measure: Measure) -> float | None:
-        """Returns the x for a label "no majority" in the middle lane, or None.
+    def _unexplained(self, bars: Sequence[Bar], measure: Measure) -> Iterator[tuple[Sequence[str], float]]:
+        """Yields the choices and the x of each upright label that the middle lane has for a bar that is too short.
 
-        It is needed if every pale bar is too short to say why it is pale. It stands at the middle of the longest one,
-        unless another peer leads there.
+        On a folded axis a gap needs one for its duration. "no majority" is needed if every pale bar is too short to say
+        why it is pale. It stands at the middle of the longest one, unless another peer leads there.
         """
+        for gap in sorted((bar for bar in bars if bar.look == GAP and self.folds), key=lambda bar: bar.start - bar.end):
+            (left, right), duration = _ends(gap, self.time), duration_text(gap.end - gap.start)
+            if 2 * THINNEST <= right - left < measure(duration, FONT) + 2:
+                texts = [text.replace("\n", " ").replace(DURATION, duration) for text in gap.labels if DURATION in text]
+                yield texts, (left + right) / 2
         pale = [_ends(bar, self.time) for bar in bars if bar.look == MINORITY]
         left, right = max(pale, key=_width, default=(0.0, 0.0))
         middle, others = (left + right) / 2, [_ends(bar, self.time) for bar in bars if bar.look == LEADS]
         alone = not any(first - SMALL / 2 < middle < last + SMALL / 2 for first, last in others)
-        return middle if alone and SMALL <= right - left < measure("majority", TINY) + PADDING else None
+        if alone and SMALL <= right - left < measure("majority", TINY) + PADDING:
+            yield ["no majority"], middle
 
     def time_axis(self, measure: Measure) -> Iterator[Shape]:
         """Yields the time axis, below all lanes."""

@@ -76,8 +76,8 @@ export class CommitLane {
     for (const x of xs) this.lines.push([x - 1, this.index.last, x + 1, this.index.first]);
   }
 
-  /** @type {(pale: number | null) => Shape[]} */
-  shapes(pale) {
+  /** @type {(uprights: Iterable<[texts: string[], x: number]>) => Shape[]} */
+  shapes(uprights) {
     const { peers } = this.commits;
     const lags = [...peers].flatMap(([peer, steps]) => this.lagsOf(peer, steps));
     const falls = this.commits.falls.filter(({ time }) => this.start <= time && time <= this.end);
@@ -93,7 +93,7 @@ export class CommitLane {
       ...this.fallLabels(falls),
       ...this.lagLabels(lags),
       ...restarts.flatMap((restart) => this.restartLabel(restart.point, restart.peers)),
-      ...(pale === null ? [] : this.upright("no majority", pale)),
+      ...[...uprights].flatMap(([texts, x]) => this.upright(texts, x)),
     ];
     return [...this.shade(lags), ...this.grid(), ...lines, ...marks, ...labels];
   }
@@ -316,11 +316,14 @@ export class CommitLane {
     yield* this.place(["original"], places, "quiet");
   }
 
-  /** @type {(text: string, x: number) => Shape[]} */
-  upright(text, x) {
-    const length = this.measure(text, SMALL) + 8;
-    const top = [this.index.last, this.index.first - length].find((y) => this.take([x - HALF, y, x + HALF, y + length]));
-    return top === undefined ? [] : [label(text, x, top + length / 2, "quiet", "upright", SMALL)];
+  /** @type {(texts: string[], x: number) => Shape[]} */
+  upright(texts, x) {
+    for (const text of texts) {
+      const length = this.measure(text, SMALL) + 8;
+      const top = [this.index.last, this.index.first - length].find((y) => this.take([x - HALF, y, x + HALF, y + length]));
+      if (top !== undefined) return [label(text, x, top + length / 2, "quiet", "upright", SMALL)];
+    }
+    return [];
   }
 
   /** @type {(texts: string[], places: Place[], colour: string, within?: number[]) => Shape[]} */

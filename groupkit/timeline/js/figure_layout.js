@@ -99,10 +99,10 @@ export class Layout {
     const taken = [];
     for (const [start, end] of this.folds.toSorted((one, other) => one[0] - one[1] - (other[0] - other[1]))) {
       const [left, right] = [time.clipped(start), time.clipped(end)];
-      yield area(rectangle(left, top, right, floor), "faint", 0.16);
+      yield area(rectangle(left, top, right, this.height), "faint", 0.16);
       for (const x of [left, right]) yield line([[x, top], [x, floor]], "faint", 0.6, true);
       const text = foldText(Math.min(end, time.high) - Math.max(start, time.low));
-      const half = measure(text, SMALL) / 2 + 2;
+      const half = measure(text, SMALL) / 2 + 3;
       const x = Math.max((left + right) / 2, time.first + half - 4);
       if (!taken.every(([other, otherHalf]) => Math.abs(x - other) >= half + otherHalf)) continue;
       taken.push([x, half]);
@@ -164,13 +164,19 @@ export class Layout {
   /**
    * @param {Bar[]} bars
    * @param {Measure} measure
+   * @returns {Generator<[texts: string[], x: number]>}
    */
-  unexplained(bars, measure) {
+  *unexplained(bars, measure) {
+    for (const gap of bars.filter(({ look }) => look === "gap" && this.folds.length).sort((one, other) => one.start - one.end - (other.start - other.end))) {
+      const [[from, to], duration] = [endsOf(gap, this.time), durationText(gap.end - gap.start)];
+      const texts = gap.labels.filter((text) => text.includes("{duration}")).map((text) => text.replace("\n", " ").replace("{duration}", duration));
+      if (to - from >= 2 * THINNEST && to - from < measure(duration, FONT) + 2) yield [texts, (from + to) / 2];
+    }
     const ends = (/** @type {string} */ look) => bars.filter((bar) => bar.look === look).map((bar) => endsOf(bar, this.time));
     const [left, right] = ends("minority").reduce((longest, next) => (next[1] - next[0] > longest[1] - longest[0] ? next : longest), [0, 0]);
     const middle = (left + right) / 2;
     const alone = !ends("leads").some(([first, last]) => first - SMALL / 2 < middle && middle < last + SMALL / 2);
-    return alone && right - left >= SMALL && right - left < measure("majority", TINY) + PADDING ? middle : null;
+    if (alone && right - left >= SMALL && right - left < measure("majority", TINY) + PADDING) yield [["no majority"], middle];
   }
 
   /** @param {Measure} measure */

@@ -88,6 +88,12 @@ const sampleBar = (colour) => (context, theme) => {
   context.fillRect(14, 22, 28, 3);
 };
 
+function sampleFold(context, theme) {
+  context.fillStyle = theme.line;
+  context.fillRect(20, 6, 16, 28);
+  strokeLines(context, theme.ink, 2, [[4, 26], [20, 26], [36, 14], [52, 14]]);
+}
+
 function sampleCut(context, theme) {
   strokeLines(context, theme.red, 1.4, [[4, 20], [22, 20]], [[34, 20], [52, 20]]);
   for (const x of [22, 34]) strokeLines(context, theme.red, 1.4, tickAt([x, 20], 0));
@@ -145,6 +151,7 @@ const SIGNS = [
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["timeline leadership", samplePale, "A leader without a majority is pale.", (store) => store.cluster().hasLeaders()],
   ["timeline", sampleLag, "The committed index of the group. A thin line is a peer that is behind; at a ring it restarts.", (store) => store.history.steps.size],
+  ["timeline", sampleFold, "A fold: nothing changed for as long as it says. The commits inside it shrink, too."],
   ["timeline", sampleBar("amber"), "Writes wait unusually long, or fail."],
   ["spacetime", sampleBar("accent"), "A peer was frozen, or had a faulty disk or clock."],
   ["spacetime", sampleBar("faint"), "Links were cut."],
