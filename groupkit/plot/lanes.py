@@ -32,12 +32,12 @@ from matplotlib.ticker import FuncFormatter, Locator
 from matplotlib.transforms import Affine2D, Bbox, ScaledTranslation, Transform
 
 from groupkit.plot.axes import literal, theme_of, title_support
-from groupkit.plot.scales import FoldedScale, TickedScale, scale_of
+from groupkit.plot.scales import FoldedScale, TickedScale, folds_of_index, scale_of
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, MINORITY
 from groupkit.timeline.figure.commit_lane import GROUP_LINE
 from groupkit.timeline.figure.content import Content
-from groupkit.timeline.figure.folds import UNFOLDED, Folds, common_index_folds, fitted
+from groupkit.timeline.figure.folds import UNFOLDED, Folds, fitted
 from groupkit.timeline.figure.layout import LOOKS, NAMES, Layout
 from groupkit.timeline.figure.shapes import (
     BOLD,
@@ -140,7 +140,7 @@ class Room:
         if not runs:
             return self.whole(ax, renderer)
         for lanes in runs:
-            lanes.keep_limits_valid()
+            lanes.follow_scales()
         layouts, box, dots = self.layouts(), self.box, runs[0].dots
         height = layouts[-1].bottom - layouts[-1].top
         above = sum(layout.top for layout in layouts)
@@ -163,13 +163,20 @@ class Room:
 class Lanes(Artist):
     """The figure of a run in ``ax``. ``captions``: the first one that fits stands above.
 
-    ``fold``: whether the axes are folded; with None they stay as they are.
+    ``fold``: whether the axes are folded. With None they stay as they are, or as ``by_default`` says for one run alone.
     """
 
     zorder = 1  # below what users add
 
     def __init__(
-        self, ax: Axes, content: Content, middle: Middle, view: View, captions: Sequence[str], fold: bool | None
+        self,
+        ax: Axes,
+        content: Content,
+        middle: Middle,
+        view: View,
+        captions: Sequence[str],
+        fold: bool | None,
+        by_default: bool,
     ) -> None:
         super().__init__()
         self.ax, self.content, self.middle, self.view, self.captions = ax, content, middle, view, captions
@@ -188,6 +195,9 @@ class Lanes(Artist):
             artist.set_clip_on(False)
             ax.add_artist(artist)
         self.room.add(self)
+        self.by_default = fold is None and by_default
+        if fold is None and any(lanes.by_default for lanes in _lanes_in(ax)):
+            fold = len(_lanes_in(ax)) == 1
         self._set_time(fold)
         self._add_line()
         self._add_legend()
@@ -228,16 +238,23 @@ class Lanes(Artist):
         """Sets the limits and the folds of the y axis, for all runs that share it."""
         ax = self.ax
         sharing = [lanes for other in ax.get_shared_y_axes().get_siblings(ax) for lanes in _lanes_in(other)]
-        folds = common_index_folds((lanes.time.folds, lanes.middle.line) for lanes in sharing if lanes.middle.line)
+        line = self.middle.line if len(sharing) == 1 else None  # several runs reach an index at different times
+        folds = UNFOLDED if line is None else folds_of_index(self.time.folds, line)
+        self._fold_y_axis(folds)
+        ax.set_ylim(self.middle.limits([lanes.middle for lanes in sharing], folds))
+
+    def _fold_y_axis(self, folds: Folds) -> None:
+        ax = self.ax
         if folds.folds or ax.get_yscale() == FoldedScale.name:
             _set_folds(ax.set_yscale, folds)
-        ax.set_ylim(self.middle.limits([lanes.middle for lanes in sharing], folds))
         if ax.get_yscale() in ("linear", FoldedScale.name):
             ax.yaxis.set_major_locator(_Ticks(self.middle_ticks))
             ax.yaxis.set_major_formatter(FuncFormatter(self._tick_text))
 
-    def keep_limits_valid(self) -> None:
-        """Moves a limit that the scale of its axis cannot show, such as 0 on a log scale."""
+    def follow_scales(self) -> None:
+        """Unfolds the index with the time, and moves a limit that its scale cannot show, such as 0 on a log scale."""
+        if self.ax.get_yscale() == FoldedScale.name != self.ax.get_xscale():
+            self._fold_y_axis(UNFOLDED)
         for axis, set_bound in ((self.ax.xaxis, self.ax.set_xbound), (self.ax.yaxis, self.ax.set_ybound)):
             low, high = sorted(axis.get_view_interval())
             if (valid := tuple(axis.limit_range_for_scale(low, high))) != (low, high):

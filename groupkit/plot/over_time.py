@@ -351,16 +351,16 @@ def _draw(
     title: str = "",
 ) -> Axes:
     """Puts the lanes into ``ax``, or into a new figure whose middle lane is ``height`` pixels high."""
-    captions = _captions(timeline, title)
+    captions, by_default = _captions(timeline, title), False
     if ax is None:
         width = (figsize[0] / pixel_size() if figsize else WIDTH) - BESIDE
-        fold = view.hides_an_outage(width) if fold is None else fold
-        time = Scale(view.start, view.end, 0, WIDTH, view.folds(WIDTH) if fold else UNFOLDED)
+        by_default = fold is None and view.hides_an_outage(width)
+        time = Scale(view.start, view.end, 0, WIDTH, view.folds(WIDTH) if fold or by_default else UNFOLDED)
         bars_height = Layout(content, time, math.inf).wanted
         height = max(height, bars_height * 0.75) + bars_height + TICKS + 8 + CAPTION * bool(captions)
         ax = plt.figure(figsize=figsize or (WIDTH * pixel_size(), height * pixel_size()), layout="constrained")
     axes = ax if isinstance(ax, Axes) else ax.add_subplot()
-    Lanes(axes, content, middle, view, captions, None if fold is None else bool(fold))
+    Lanes(axes, content, middle, view, captions, None if fold is None else bool(fold), by_default)
     describe(axes, in_words(content_of(timeline, view.start, view.end), view.start, view.end))
     return axes
 

@@ -10,7 +10,8 @@ from matplotlib.axis import Axis
 from matplotlib.scale import LinearScale
 from matplotlib.transforms import Transform
 
-from groupkit.timeline.figure.folds import UNFOLDED, Folds
+from groupkit.timeline.analysis.steps import Steps
+from groupkit.timeline.figure.folds import UNFOLDED, Fold, Folds, index_folds
 from groupkit.timeline.figure.shapes import Scale
 
 
@@ -56,6 +57,16 @@ class _Bent(Folds):
 
     def value(self, place: float) -> float:
         return float(np.ravel(self._back.transform_non_affine(np.array([place], float)))[0])
+
+
+def folds_of_index(time: Folds, line: Steps) -> Folds:
+    """Returns the folds of an index axis. Indexes beyond ``line`` shrink as much, for users who widen the limits."""
+    inner, low, high = index_folds(time, line), min(line.values), max(line.values)
+    if not inner.folds:
+        return inner
+    share = (inner.place(high) - inner.place(low)) / (high - low)
+    below = [Fold(0, low, low * share)] if low else []
+    return Folds([*below, *inner.folds, Fold(high, 1000 * high, 999 * high * share)])
 
 
 def folds_of(axis: Axis) -> Folds:

@@ -80,8 +80,21 @@ def test_a_second_run_in_the_same_axes_in_a_twin_or_in_an_inset():
         second = plot.committed(other, ax=where(ax))
         ax.figure.draw_without_rendering()
         check(ax.artists[0], one)
-        check(second.artists[-2], other)
+        check(second.findobj(type(ax.artists[0]))[-1], other)
         assert second in ax.child_axes or ax.lines[0].get_color() != second.lines[-1].get_color()
+
+
+def test_the_index_is_folded_only_with_the_time_and_only_for_one_run():
+    (one, _), (other, _) = long_run(1), long_run(5)
+    overlaid, asked = other.plot(ax=one.plot()), other.plot(ax=one.plot(fold=True))
+    unfolded, widened = one.plot(), one.plot()
+    unfolded.set_xscale("linear")
+    unfolded.figure.draw_without_rendering()
+    scales = [(ax.get_xscale(), ax.get_yscale()) for ax in (overlaid, asked, unfolded)]
+    assert scales == [("linear", "linear"), ("folded", "linear"), ("linear", "linear")]
+    last = widened.lines[0].get_ydata()[-1]
+    widened.set_ylim(0, 2 * last)
+    assert (widened.transData - widened.transAxes).transform((0, last))[1] == pytest.approx(0.5)
 
 
 def test_runs_that_share_their_rows_have_each_bar_in_the_row_of_its_peer():

@@ -9,7 +9,6 @@ shrink as its seconds do; otherwise a steady client would seem to commit nothing
 
 from __future__ import annotations
 
-import math
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
@@ -106,13 +105,3 @@ def index_folds(time: Folds, line: Steps) -> Folds:
         if high - low > FEW and (not folds or low >= folds[-1].end):  # an index that fell comes again
             folds.append(Fold(low, high, max(FEW, (high - low) * kept / (end - start))))
     return Folds(folds)
-
-
-def common_index_folds(runs: Iterable[tuple[Folds, Steps]]) -> Folds:
-    """Returns the folds of an index axis that several runs share: what each of them folds, or does not reach."""
-    folds = [Fold(0, math.inf, 0)]
-    for time, line in runs:
-        own = [*index_folds(time, line).folds, Fold(max(line.values) + 1, math.inf, 0)]
-        both = [(max(a.start, b.start), min(a.end, b.end), max(a.kept, b.kept)) for a in folds for b in own]
-        folds = [Fold(start, end, kept) for start, end, kept in both if end - start > kept]
-    return Folds([fold for fold in folds if fold.end < math.inf])

@@ -118,8 +118,8 @@ class Layout:
                 yield Line([(x, self.top), (x, self.floor)], "faint", 0.6, dashed=True)
             text = _fold_text(min(end, time.high) - max(start, time.low))
             half = measure(text, SMALL) / 2 + 3
-            x = max((left + right) / 2, time.first + half - 4)
-            if all(abs(x - other) >= half + other_half for other, other_half in taken):
+            places = (max((left + right) / 2 + way * (half - 6), time.first + half - 4) for way in (0, -1, 1))
+            for x in [x for x in places if all(abs(x - other) >= half + wide for other, wide in taken)][:1]:
                 taken.append((x, half))
                 yield Label(text, x, y, "quiet", size=SMALL)
 

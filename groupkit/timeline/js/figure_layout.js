@@ -103,8 +103,9 @@ export class Layout {
       for (const x of [left, right]) yield line([[x, top], [x, floor]], "faint", 0.6, true);
       const text = foldText(Math.min(end, time.high) - Math.max(start, time.low));
       const half = measure(text, SMALL) / 2 + 3;
-      const x = Math.max((left + right) / 2, time.first + half - 4);
-      if (!taken.every(([other, otherHalf]) => Math.abs(x - other) >= half + otherHalf)) continue;
+      const places = [0, -1, 1].map((way) => Math.max((left + right) / 2 + way * (half - 6), time.first + half - 4));
+      const x = places.find((place) => taken.every(([other, wide]) => Math.abs(place - other) >= half + wide));
+      if (x === undefined) continue;
       taken.push([x, half]);
       yield label(text, x, y, "quiet", "center", SMALL);
     }
