@@ -176,8 +176,8 @@ def test_a_disk_that_raft_cannot_have_written_is_refused(term, entry, text):
 
 @virtual
 async def test_a_disk_of_a_raft_that_kept_its_old_term_still_opens():
-    disks = {name: MemoryLog() for name in "abc"}
-    async with Cluster(3, storage=disks.get, rules=Rules().without("higher_term_steps_down")):
+    disks, rules = {name: MemoryLog() for name in "abc"}, Rules().without("higher_term_steps_down")
+    async with Cluster(3, storage=disks.get, rules=rules):
         pass
     disks["b"].write(1, None, [(1, [(7, None, None)])], None)
-    assert Cluster(3, storage=disks.get)["b"].alive
+    assert Cluster(3, storage=disks.get, rules=rules)["b"].alive
