@@ -138,8 +138,8 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
             assert messages & {faulty, cut, down} == bars, verb
         assert not label or f"a: {label}" in messages, verb
         for plot, painted in drawn.items():
-            colours = {LIGHT.red} if bars == {down} else {LIGHT.fault} if bars else set()
-            assert {colour for colour in (LIGHT.red, LIGHT.fault) if f"area {colour}" in painted} == colours, (
+            colours = {LIGHT.red} if bars == {down} else {LIGHT.grid} if bars else set()
+            assert {colour for colour in (LIGHT.red, LIGHT.grid) if f"area {colour}" in painted} == colours, (
                 verb,
                 plot,
             )

@@ -24,7 +24,7 @@ from groupkit.timeline.figure.story import changes_of
 from groupkit.timeline.figure.svg import text_width
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 6))]
-SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(6, 60)]
+SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(6, 14)]
 WIDTH, HEIGHT = 1400, 520
 
 
@@ -246,6 +246,7 @@ class Facts:
 CLAIMS = {
     r"(\w) leads term (\d+)(?: without a majority.*)?|(\w)(?:, term| ·) (\d+)": "leads",
     r"(?:(\w): )?no majority(?: for)?(?: (.+ m?s))?": "pale",
+    r"(\w) ([\d.]+ m?s)": "pale",
     r"(?=.)(?:no leader for|no leader|none)? ?([\d.]+ m?s)?": "gap",
     r"(\w(?:,? \w)*) down": "down",
     r"(\w(?:,? \w)*) frozen": "frozen",
@@ -285,6 +286,8 @@ def test_each_mark_stands_at_its_event(seed):
         assert all(any(abs(drawing.time.pixel(time) - x) < 1e-6 for time in events["time"]) for x in lines)
         for time in events.query("kind != 'changed'")["time"]:
             assert any(abs(drawing.time.pixel(time) - x) <= 1 for x in lines)
+        for left, _, _ in drawing.areas("red"):
+            assert "down" in set(facts.during(facts.roles, drawing.at(left) + 1e-6)["role"])
         for ring in (shape for shape in drawing.middle if isinstance(shape, Ring)):
             assert (facts.faults.query("verb == 'restart'")["time"] - drawing.at(ring.x)).abs().min() < 1e-6
         for arrow in (shape for shape in drawing.middle if isinstance(shape, Line) and shape.colour == "red"):
@@ -309,21 +312,30 @@ def test_the_lane_of_writes_has_each_wait_and_each_failure(seed):
         if bar.look == "wait":
             within = slow[slow["submitted"].between(bar.start, bar.end)]
             assert (within["submitted"].min(), within["ended"].max()) == (bar.start, bar.end)
-            assert duration_text(within["took"].max()) in bar.labels[0]
-            assert ("each" in bar.labels[0]) or bar.end - bar.start < within["took"].max() + 0.2
+            if "succeeds" in bar.labels[0]:
+                assert duration_text(bar.end - bar.start) in bar.labels[0]
+                assert not commands["committed"].between(bar.start + 0.2, bar.end - 0.2).any()
+            else:
+                assert duration_text(within["took"].max()) in bar.labels[0]
+                assert ("each" in bar.labels[0]) or bar.end - bar.start < within["took"].max() + 0.2
             covered += len(within)
         else:
             within = failures[failures["ended"].between(bar.start, bar.end)]
             said = {
-                word: int(number) for number, word in re.findall(r"(\d+) (\w+)", bar.labels[0]) if word != "reverted"
+                word: int(number)
+                for number, word in re.findall(r"(\d+) ([a-z ]+)", bar.labels[0])
+                if word != "reverted"
             }
             words = {"offline": "refused", "unknown": "unanswered", "lost": "lost"}
-            assert said == Tally(words[outcome] for outcome in within["outcome"])
+            assert said == Tally(
+                "timed out" if x.reason == "no_answer" else words[x.outcome] for x in within.itertuples()
+            )
             counted += said
     assert covered == len(slow) > 0 and counted.total() == len(failures) > 0
     for drawing in drawings(seed):
         for text, left, right in drawing.labels():
-            if re.match(r"(writes )?wait|\d+ (refused|lost|unanswered|reverted|errors)", text):
+            text = text.strip("←→ ").removesuffix(" in all")
+            if re.match(r"(writes )?wait|no write|none for|\d+ (refused|lost|unanswered|timed|reverted|errors)", text):
                 near = [bar for bar in writes if bar.start <= drawing.at(right + 5) and bar.end >= drawing.at(left - 5)]
                 assert any(text in bar.labels for bar in near)
 

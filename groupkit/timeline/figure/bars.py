@@ -87,7 +87,7 @@ def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
         return Sign(LEADS, term, (leads, *brief))
     timed = f"{leads} without a majority for {DURATION}", f"{short}: no majority for {DURATION}"
     explained = f"{short}: no majority", f"{short}: no\nmajority", "no\nmajority"
-    return Sign(MINORITY, term, (*timed, f"no majority\n{DURATION}", *explained, *brief))
+    return Sign(MINORITY, term, (*timed, f"no majority\n{DURATION}", *explained, f"{short}\n{DURATION}", *brief))
 
 
 # Marks

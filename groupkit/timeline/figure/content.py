@@ -20,7 +20,7 @@ LANES: Final = {  # the look of a bar -> the field of ``Content`` that has it
     **dict.fromkeys((WAIT, FAILED), "writes"),
     **dict.fromkeys((MARK, VIOLATION), "marks"),
 }
-INSTANT: Final = (DOWN, FAILED, MARK, VIOLATION)  # shown even without a length, such as a restart at once
+INSTANT: Final = (FAILED, MARK, VIOLATION)  # the looks that are shown even without a length
 MOST_POINTS: Final = 2000  # of the committed index of a fork's original
 OLD_TIMES: Final = (
     "The recorded calls keep their old times; only cluster.client() reacts to this fork",
@@ -105,11 +105,13 @@ def content_of(run: Recording, start: float, end: float) -> Content:
     periods = [period for period in periods_of(run.recorder).since(start).values() if period.start <= end]
     lanes: dict[str, list[Bar]] = {lane: [] for lane in LANES.values()}
     restarts, falls, absences = [], [], []
+    at_once = {period.start for period in periods if period.kind == PEER_DOWN and period.end == period.start}
     for period in periods:
         name = str(period.peer)
         if period.kind == BAR:
             bar = Bar(name, period.start, run.end if period.end is None else period.end, *period.details)
-            if bar.end > bar.start or bar.look in INSTANT or period.end is None:
+            restarted = bar.look == DOWN and bar.start in at_once
+            if bar.end > bar.start or bar.look in INSTANT or restarted or period.end is None:
                 lanes[LANES[bar.look]].append(bar)
         elif period.kind == PEER_DOWN and period.end is not None:
             restarts.append(Restart(period.end, name))

@@ -1,7 +1,7 @@
 """The thin rows of the figure: marks, writes, the original of a fork, and a note. ``js/strips.js`` does the same.
 
 A row is there only if it has something to show. Its bars are often too short for a label, so a label may stand beside
-its bar. Marks that are too close to be seen apart share one.
+its bar, with an arrow. Marks that are too close to be seen apart share one.
 """
 
 from __future__ import annotations
@@ -119,11 +119,16 @@ def _labels(bars: Sequence[tuple[Bar, Span]], time: Scale, y: float, size: float
     taken: list[Span] = []
     for number, (bar, (left, right)) in enumerate(bars):
         texts = [label.replace("\n", " ").replace(DURATION, duration_text(bar.end - bar.start)) for label in bar.labels]
+        if bar.look == FAILED and (bar.start < time.low or bar.end > time.high):
+            texts = [f"{text} in all" for text in texts]  # some are outside the picture
         widths = [(text, measure(text, size)) for text in texts]
         places = [(text, (left + right - width) / 2, width) for text, width in widths if width + 3 <= right - left]
         avoided = taken
         if not places and LANES.get(bar.look) != "leaders":
-            places = [(text, x, width) for text, width in widths for x in (right + 3, left - 3 - width)]
+            for text in texts:
+                after, before = (text, text) if bar.look in (MARK, VIOLATION) else (f"← {text}", f"{text} →")
+                width = measure(after, size)
+                places += [(after, right + 3, width), (before, left - 3 - width, width)]
             avoided = taken + [span for other, (_, span) in enumerate(bars) if other != number]
         for text, x, width in places:
             if time.first <= x <= time.last - width and all(b < x - NEAR or x + width + NEAR < a for a, b in avoided):

@@ -20,7 +20,7 @@ def text_width(text: str, size: float) -> float:
 def _letter_width(letter: str) -> float:
     if letter in " ijlft.,:|·":
         return 0.39
-    if letter in "mwMW%@…→×" or unicodedata.east_asian_width(letter) in "WF":
+    if letter in "mwMW%@…←→×" or unicodedata.east_asian_width(letter) in "WF":
         return 1.0
     return 0.79 if letter.isupper() else 0.64
 

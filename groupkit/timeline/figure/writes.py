@@ -7,6 +7,7 @@ first failure to the last, and counts them. A fault or a repair begins new bars,
 
 from __future__ import annotations
 
+import math
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -15,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.sim.places import Latencies
 from groupkit.timeline.figure.bars import FAILED, WAIT, Sign
 from groupkit.timeline.figure.shapes import duration_text
+from groupkit.timeline.sentences import reason_code
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -23,10 +25,8 @@ LATENCIES: Final = 8  # a write at a follower takes four messages, or six behind
 SHORTEST_WAIT: Final = 0.05  # seconds
 APART: Final = 2.0  # seconds between two failures that get a bar each, if a write has committed between them
 SUCCESSES: Final = ("committed", "answered")
-WORDS: Final[dict[str, str]] = {
-    "offline": "refused",
-    "unknown": "unanswered",
-}  # others: as in the rows
+# The word for a failure, by its reason or else by its outcome. Other outcomes keep their names.
+WORDS: Final[dict[str, str]] = {"no_answer": "timed out", "offline": "refused", "unknown": "unanswered"}
 
 
 @dataclass(slots=True)
@@ -37,6 +37,7 @@ class _Stretch:
     end: float
     closed: bool = False
     longest: float = 0.0  # of its waits, in seconds
+    success: float = math.inf  # when the first write succeeded while others waited
     failures: Counter[str] = field(default_factory=Counter)
 
 
@@ -48,7 +49,7 @@ class Writes:
 
     def __init__(self, meta: Mapping[str, Any], show: Callable[[float, float | None, Sign], None]) -> None:
         self.long = max(SHORTEST_WAIT, LATENCIES * max(Latencies.of_run(meta).extremes()))
-        self._noun = "writes" if meta.get("quorum") else "requests"  # those to a user's node may be reads
+        self._noun = "write" if meta.get("quorum") else "request"  # those to a user's node may be reads
         self._show = show
         self._pending: OrderedDict[int, tuple[float, int]] = OrderedDict()  # number -> when submitted, how many
         self._waits: _Stretch | None = None
@@ -67,15 +68,17 @@ class Writes:
         elif event != "indexed":
             self.reach(time)
             submitted, count = self._pending.pop(number, (time, 1))
+            if event in SUCCESSES:
+                self._succeeded = time
+                if self._waits is not None:
+                    self._waits.success = min(self._waits.success, time)
             if time - submitted > self.long:
                 if not self.reach(time):
                     self._show_waits(ended=True)
             elif event in SUCCESSES and self._waits is not None:
                 self._waits.closed = True
-            if event in SUCCESSES:
-                self._succeeded = time
-            elif info != ("closed",):  # the end of the simulation is no failure
-                self._fail(time, WORDS.get(event) or event, count)
+            if event not in SUCCESSES and (why := reason_code(info or "")) != "closed":  # a run that ends fails none
+                self._fail(time, WORDS.get(why) or WORDS.get(event) or event, count)
 
     def interrupt(self, time: float) -> None:
         """Notes a fault or a repair."""
@@ -98,11 +101,13 @@ class Writes:
     def _show_waits(self, ended: bool) -> None:
         waits = self._waits
         assert waits is not None
-        duration = duration_text(waits.longest)
-        if waits.end - waits.start > waits.longest + self.long:
-            labels = f"{self._noun} wait up to {duration} each", f"wait up to {duration}"
+        noun, longest, whole = self._noun, duration_text(waits.longest), duration_text(waits.end - waits.start)
+        if waits.end - waits.start <= waits.longest + self.long:
+            labels = f"{noun}s wait {longest}", f"wait {longest}"
+        elif waits.success >= waits.end - self.long:
+            labels = f"no {noun} succeeds for {whole}", f"none for {whole}"
         else:
-            labels = f"{self._noun} wait {duration}", f"wait {duration}"
+            labels = f"{noun}s wait up to {longest} each", f"wait up to {longest}"
         self._show(waits.start, waits.end if ended else None, Sign(WAIT, None, labels))
 
     def _fail(self, time: float, outcome: str, count: int) -> None:

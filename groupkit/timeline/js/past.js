@@ -27,7 +27,9 @@ export class History {
 
   // `cluster` is the state just before the row.
   add([time, kind, name, ...details], cluster) {
-    if (kind === "committed") this.addCommitted(time, name, details[0]);
+    const isDown = cluster.peers.get(name)?.role === "down"; // its index stays, and begins at 0 after the restart
+    if (kind === "committed" && !isDown) this.addCommitted(time, name, details[0]);
+    else if (kind === "state" && isDown && details[0] !== "down" && this.steps.has(name)) this.addCommitted(time, name, 0);
     else if (kind === "group") addStep(this.group, time, details[0]);
     else if (kind === "stall") this.stalls.push({ time, wall: details[0] });
     else if (kind === "violation") this.violations.push({ time, property: details[0] });
@@ -56,7 +58,8 @@ export class History {
   // Those of the figure. Only some looks are shown without a length: see INSTANT in figure/content.py.
   get bars() {
     const bars = this.listOf("bar", ({ peer }, look, term, labels) => ({ subject: peer, look, term, labels }));
-    return bars.filter(({ start, end, look }) => start < end || ["down", "failed", "mark", "violation"].includes(look));
+    const atOnce = new Set(this.downtimes.filter(({ start, end }) => start === end).map(({ start }) => start));
+    return bars.filter(({ start, end, look }) => start < end || ["failed", "mark", "violation"].includes(look) || (look === "down" && atOnce.has(start)));
   }
 
   // A peer has not joined the group yet, or has left it.

@@ -97,12 +97,17 @@ function labelsOf(placed, time, y, size, measure) {
   const taken = [];
   return placed.flatMap(({ bar, span }) => {
     const [left, right] = span;
-    const texts = bar.labels.map((text) => text.replaceAll("\n", " ").replace("{duration}", durationText(bar.end - bar.start)));
+    const ending = bar.look === "failed" && (bar.start < time.low || bar.end > time.high) ? " in all" : "";
+    const texts = bar.labels.map((text) => text.replaceAll("\n", " ").replace("{duration}", durationText(bar.end - bar.start)) + ending);
     const widths = texts.map((text) => ({ text, width: measure(text, size) }));
     let places = widths.filter(({ width }) => width + 3 <= right - left).map((one) => ({ ...one, x: (left + right - one.width) / 2 }));
     let avoided = taken;
     if (!places.length && !LEADERS.includes(bar.look)) {
-      places = widths.flatMap((one) => [right + 3, left - 3 - one.width].map((x) => ({ ...one, x })));
+      places = texts.flatMap((text) => {
+        const [after, before] = ["mark", "violation"].includes(bar.look) ? [text, text] : [`← ${text}`, `${text} →`];
+        const width = measure(after, size);
+        return [{ text: after, width, x: right + 3 }, { text: before, width, x: left - 3 - width }];
+      });
       avoided = [...taken, ...placed.map((other) => other.span).filter((other) => other !== span)];
     }
     const place = places.find(({ x, width }) => time.first <= x && x <= time.last - width && avoided.every(([a, b]) => b < x - NEAR || x + width + NEAR < a));
