@@ -72,7 +72,7 @@ class SourceWriter:
             return self._enum_member(value)
         if isinstance(value, MethodType):
             return f"{self.write(value.__self__)}.{value.__name__}"
-        if hasattr(value, "__qualname__"):  # a class or a function
+        if callable(value) and hasattr(value, "__qualname__"):  # a class or a function
             return self._name(value)
         if kind is Rules:
             off = ", ".join(f'"{name}"' for name in value.off())

@@ -100,6 +100,9 @@ def own_processes(
 
 def _prepare_worker(interruptible: Callable[..., Any] | None) -> None:
     """Sets up a new worker process. It needs a signal handler, since Ctrl-C reaches all processes of a terminal."""
+    from tqdm import tqdm
+
+    tqdm.set_lock(threading.RLock())  # its own is a semaphore, which a worker that is ended would leave behind
     signal.signal(signal.SIGINT, partial(_interrupt, interruptible))
     _hold_interrupts(False)
     threading.Thread(target=_end_with_parent, daemon=True).start()

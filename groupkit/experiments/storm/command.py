@@ -183,7 +183,7 @@ def _shrink_one(task: StormTask, seed: int) -> Failure:
     result = _storm(task, seed, shrink=True)
     if result:
         return Failure(report=f"storm {seed} held when it ran again: it depends on something other than its seed")
-    again = with_variable(_command(task, seed), own_hash_seed() or None)
+    again = with_variable(_command(task, seed), own_hash_seed() or result.hashing.seed)
     return Failure((result if result.shown is None else result.shown).harm, result.script, report(result, again))
 
 

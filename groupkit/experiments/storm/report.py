@@ -7,13 +7,14 @@ Only the warnings come from the first run, since that alone is watched.
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.network import run_of
 from groupkit.experiments.storm.plan import NodePlan, Plan
-from groupkit.experiments.storm.trace import source_of, value_text
+from groupkit.experiments.storm.trace import named_value, source_of
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.user_code import module_of, package_of, under_test
 from groupkit.raft.host import RaftHost
@@ -144,15 +145,15 @@ def last_arrivals(cluster: Cluster) -> list[tuple[float, str]]:
 
 def states_of(cluster: Cluster) -> tuple[str, ...]:
     """Returns lines with the attributes of the user's nodes or machines. Peers with equal ones share their lines."""
-    peers: dict[tuple[str, ...], list[str]] = {}
-    for name, process in run_of(cluster).world.processes.items():
+    groups: dict[str, tuple[list[str], dict[str, Any]]] = {}  # by the whole text of a state, since the lines are cut
+    for peer, process in run_of(cluster).world.processes.items():
         for host in process.hosts.values():
-            subject = host.replica.machine if isinstance(host, RaftHost) else host.node
-            if state := tuple(_attribute_lines(attributes(subject).items())):
-                peers.setdefault(state, []).append(name if process.alive else f"{name} (down)")
-    shown = list(peers.items())[:MOST_STATES]
-    return tuple(line for state, names in shown for line in (", ".join(names), *state))
-
-
-def _attribute_lines(items: Iterable[tuple[str, Any]]) -> Iterator[str]:
-    return (f"  {name} = {value_text(value)}" for name, value in items if name != "_host")
+            state = attributes(host.replica.machine if isinstance(host, RaftHost) else host.node)
+            state.pop("_host", None)
+            if state:
+                peers, _ = groups.setdefault(short_repr(state, sys.maxsize), ([], state))
+                peers.append(peer if process.alive else f"{peer} (down)")
+    lines = []
+    for peers, state in list(groups.values())[:MOST_STATES]:
+        lines += [", ".join(peers), *[f"  {named_value(name, value)}" for name, value in state.items()]]
+    return tuple(lines)

@@ -11,6 +11,7 @@ import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import suppress
+from dataclasses import is_dataclass
 from functools import partial
 from itertools import groupby, zip_longest
 from traceback import format_exception_only, walk_tb
@@ -24,6 +25,7 @@ from groupkit.nodes.node import Node, Nodes
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.text import cut, valid_xml, without_address
 from groupkit.plain.user_code import UserCode, package_of
+from groupkit.raft.machine import StateMachine
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 FRAMES: Final = 6  # of a traceback, the innermost
@@ -31,6 +33,7 @@ LINES: Final = 15  # of a function, up to the one that failed
 MOST_LINES: Final = 80  # of the code under test
 WIDTH: Final = 300  # characters of a value
 PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs
+SECRET: Final = r"passw|secret|api_?key"  # in the name of a variable
 MISSING: Final = type("Missing", (), {"__repr__": lambda self: "missing"})()
 
 
@@ -129,7 +132,7 @@ def _source_lines(
     values = dict(_value_at(path, variables) for path in paths if path.partition(".")[0] in known)
     for path, value in values.items():
         if _is_data(value):
-            yield f"    {path} = {value_text(value)}"
+            yield f"    {named_value(path, value)}"
     if compared := re.match(rf"\s*(?:assert|return) ({PATH}) == ({PATH})\s*(?:,|#|$)", source.get(numbers[-1], "")):
         with suppress(Exception):  # the user's values may refuse a comparison
             left, right = compared.groups()
@@ -157,8 +160,15 @@ def _value_at(path: str, variables: Mapping[str, Any]) -> tuple[str, Any]:
 def _is_data(value: Any) -> bool:
     """Whether a value says something about a run, unlike a function, a module, a logger or a handle of the cluster."""
     is_handle = package_of(type(value)) in ("groupkit", "asyncio", "logging") and not isinstance(value, str | int)
-    is_handle &= not hasattr(value, "__dataclass_fields__")
-    return not (value is MISSING or callable(value) or isinstance(value, ModuleType | Node | Nodes) or is_handle)
+    is_handle &= not is_dataclass(type(value))
+    return not (
+        value is MISSING or callable(value) or isinstance(value, ModuleType | Node | Nodes | StateMachine) or is_handle
+    )
+
+
+def named_value(name: str, value: Any) -> str:
+    """Returns a variable with its value, in one line. Reports end up in public logs, so passwords are left out."""
+    return f"{name} = {'***' if re.search(SECRET, name, re.IGNORECASE) else value_text(value)}"
 
 
 def value_text(value: Any) -> str:

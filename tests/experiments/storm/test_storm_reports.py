@@ -105,6 +105,22 @@ def test_the_one_entry_that_differs_is_named():
     assert "async def idle" in str(checks(returns)).partition("the code under test:")[2]
 
 
+def test_odd_values_do_not_end_the_report_and_passwords_stay_out():
+    class Settings(dict):
+        __getattr__ = dict.__getitem__
+
+        def __repr__(self):
+            raise RuntimeError
+
+    settings, password = Settings(port=1), "".join(["hunter", "2"])
+
+    def check():
+        assert settings.port > 1 and password
+
+    where = str(checks(check)).partition("where:")[2].partition("AssertionError")[0]
+    assert "settings = " in where and "password = ***" in where and "hunter2" not in where
+
+
 class Third(StateMachine):
     count = 0
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import EnumType
 from functools import partial
+from inspect import getattr_static
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, Final, NamedTuple
 
@@ -88,7 +89,7 @@ class Outside:
                 self._visit(value.__wrapped__)  # what a library's decorator keeps is not the user's state
             elif value.__module__ in self._user_code:
                 self._visit_function(value)
-        elif hasattr(value, "__wrapped__"):  # such as a function with functools.cache
+        elif getattr_static(value, "__wrapped__", None) is not None:  # such as a function with functools.cache
             self._visit(value.__wrapped__)
         elif not isinstance(value, ModuleType | BuiltinFunctionType):
             self._visit_class(value if isinstance(value, type) else type(value))
