@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+import re
 import sys
 from itertools import count
 
@@ -190,6 +191,31 @@ def test_without_this_gives_the_run_without_the_call_of_that_bar(left_out, monke
         again = await made_by((await click(wire, "script"))["text"], cluster)
         assert other.timeline.digest() == again.timeline.digest() == truth.timeline.digest()
         await cluster.close()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("bar", ["down", "drift", "loss"])
+def test_without_this_leaves_out_the_faults_that_a_bar_names_and_no_repair(bar):
+    def change(cluster, peer, on):
+        if bar == "down":
+            (cluster.kill if on else cluster.restart)(peer)
+        elif bar == "drift":
+            cluster.drift(peer, 0.5 if on else 1.0)
+        else:
+            cluster.link(peer, "c").loss = 0.5 if on else 0.0
+
+    async def main():
+        async with Cluster(3) as cluster:
+            cluster.clock.pause()
+            for peer, on in [("a", True), ("b", True), ("a", False)]:
+                change(cluster, peer, on)
+                await cluster.clock.advance(1)
+            wire = Wire(Dashboard(cluster))
+            for time, peers in enumerate([["a"], ["a", "b"], ["b"]]):
+                await click(wire, "fork", time=time, bar=bar)
+                assert re.findall(r"of (\w) at", last_full(wire)["origin"]) == peers
+                await click(wire, "original")
 
     asyncio.run(main())
 

@@ -17,10 +17,11 @@ from typing import Any
 from groupkit import Cluster, Network, Timeline, fork
 from groupkit.cluster.network import run_of
 from groupkit.runtime.notebook.cells import outside_cells
+from groupkit.sim.places import Latencies
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import faults
 from groupkit.timeline.figure.content import original_of
-from groupkit.timeline.verbs import LINK_SETTINGS
+from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS
 from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, MACHINES, Actions, name_of
 
 MICROSECOND = 1e-6
@@ -153,16 +154,25 @@ def _unused_name() -> str:
 def _faults_of_bar(recording: Timeline, subject: str, start: float) -> tuple[str, list[int]]:
     """Finds the faults of the bar that begins at ``start``. Returns a query of ``faults()``, and places in its result.
 
-    They are the faults of the bar's kind that begin with it, or that last at its beginning.
+    They are the faults of the bar's kind that hold at its beginning.
     """
     verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject.replace(" ", "_"))]
     candidates = [one for one in faults(recording.recorder.rows, recording.peers, math.inf) if one.verb in verbs]
-    places = [
-        place
-        for place, one in enumerate(candidates)
-        if (round(one.start, 6) == start or one.start < start < round(one.end, 6))
-        and (one.verb != "link" or subject in one.args)
-    ]
+    holds: dict[Any, int | None] = {}  # what a fault acts on -> its place, or None after a return to the usual value
+    for place, one in enumerate(candidates):
+        if round(one.start, 6) > start:
+            break
+        match one.verb, one.args:
+            case "link", (destination, setting, value) if setting == subject:
+                built = Latencies.of_run(recording.meta).between(str(one.peer), destination)
+                holds[one.peer, destination] = place if value and value != built else None
+            case "set_latency", latency if subject == "latency":
+                holds = {"all links": place if latency else None}
+            case verb, args if DESCRIPTIONS[verb].normal:
+                holds[one.peer] = None if args == DESCRIPTIONS[verb].normal else place
+            case _ if subject not in LINK_SETTINGS:
+                holds[place] = place if round(one.end, 6) > start or round(one.start, 6) == start else None
+    places = sorted(place for place in holds.values() if place is not None)
     if not places:
-        raise LookupError(f"no fault begins this bar at {start:.4g} s: click on the bar before it")
+        raise LookupError(f"no recorded fault has caused the bar {subject!r} at {start:.4g} s")
     return f"verb in {verbs}", places
