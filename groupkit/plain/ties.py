@@ -5,7 +5,6 @@ from __future__ import annotations
 import gc
 import weakref
 from array import array
-from logging import Logger
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any
 
@@ -37,7 +36,9 @@ def _parts(attributes: dict[str, Any], owner: object, copied: bool = False) -> d
     waiting = list(attributes.values())
     while waiting:
         part = waiting.pop()
-        if type(part) in FIXED or part is owner or id(part) in parts or isinstance(part, type | ModuleType | Logger):
+        if type(part) in FIXED or part is owner or id(part) in parts or isinstance(part, type | ModuleType):
+            continue
+        if type(part).__module__ == "logging":  # a logger is not copied, and leads to the whole program
             continue
         if isinstance(part, FunctionType):
             waiting += () if copied else (part.__closure__, part.__defaults__, part.__kwdefaults__)
