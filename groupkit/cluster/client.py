@@ -30,6 +30,12 @@ class Client(Handle):
     """A client that writes, waits for the answer, pauses, and writes again. ``cluster.client()`` starts one.
 
     ``timeline.commands()`` has each of its writes with its outcome. ``with cluster.client():`` stops it at the end.
+
+    >>> cluster = Cluster(3, machine=Counter, seed=7)
+    >>> with cluster.client(peer="b") as client:
+    ...     await cluster.clock.sleep(5)
+    >>> client.running
+    False
     """
 
     __slots__ = (

@@ -64,32 +64,31 @@ class Reactions:
         self._learn(way)
 
     def _learn(self, way: str) -> None:
-        self._learned = self.moment()
+        found = self.found
+        self._learned = time = self.moment()
         if way != LOOK:
-            self._waited = self._learned
-        if way in self._steering:
-            self._depend("requests", self._learned)
-        elif self._requested:
-            self._used.add(way)
+            self._waited = time
+        if way not in self._steering:
+            if self._requested:
+                self._used.add(way)
+        elif time > found["requests"]:
+            found["requests"] = time
 
     def request(self) -> None:
         """Note that a client makes a request now."""
         if not self.repeating:
-            self._depend("requests", self._learned)
+            if self._learned > self.found["requests"]:
+                self.found["requests"] = self._learned
             self._steering |= self._used
             self._requested = True
 
     def other_call(self) -> None:
         """Note any other call. A look before it, as in ``kill(cluster.leader())``, is taken to be for that call."""
         if not self.repeating:
-            self._depend("faults", self._waited)
+            self.found["faults"] = max(self.found["faults"], self._waited)
             self._used &= {ANSWER}
         self.fault()
 
     def fault(self) -> None:
         """Note that a fault comes now."""
         self._fault_at = self._world.now
-
-    def _depend(self, calls: str, time: float) -> None:
-        if time > self.found[calls]:
-            self.found[calls] = time

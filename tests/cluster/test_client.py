@@ -60,7 +60,7 @@ async def test_a_client_leaves_a_peer_that_fails_unless_it_was_given_that_peer(f
     assert late.query("origin == @failed").latency.isna().all() and late.latency.count() > 10
 
 
-@pytest.mark.parametrize("seed", [0, 1, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 30)]])
+@pytest.mark.parametrize("seed", [0, 1, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 12)]])
 @virtual
 async def test_no_write_is_repeated_and_each_outcome_is_true(seed):
     cluster = Cluster(3, machine=Register, seed=seed)

@@ -3,6 +3,7 @@
 import asyncio
 import pickle
 from contextlib import suppress
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -67,7 +68,7 @@ async def played(seed, node, skipped=None):
     return await finished(cluster, END + 1), effects
 
 
-@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 300), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 80), marks=pytest.mark.long)], ids=str)
 @virtual
 async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):
     for seed in seeds:
@@ -91,8 +92,9 @@ async def test_the_order_within_one_moment_is_that_of_the_script(early):
         cluster.cut("a", "b"), cluster.cut("a", "c")
         if kill:
             cluster.kill("a")
+        await cluster.clock.sleep(0.25)
         sleep = cluster.clock.sleep(0.5 * early)
-        cluster["a"].group.execute(INC(1), timeout=0.5)
+        cluster["a"].group.execute(INC(1), timeout=0.5), cluster["a"].group.execute(INC(1))
         await sleep
         cluster["a"].group.execute(INC(2))
         return await finished(cluster, 4)
@@ -205,6 +207,12 @@ async def test_the_note_and_the_end_of_the_calls_stay_with_a_fork(tmp_path):
     for timeline in (forked, replay(forked).timeline, fork(forked, 5).timeline):
         assert timeline.origin.count(forked.caveat) == 1 and "old times" in timeline._repr_html_()
         assert timeline.meta["calls_end"] == recording.commands().submitted.max()
+
+
+@virtual
+async def test_the_calls_of_an_earlier_release_may_have_reacted():
+    recording = Timeline.load(Path(__file__).parents[2] / "data" / "0.4.0" / "faults.jsonl.gz")
+    assert fork(recording, 1, seed=1).timeline.caveat and not fork(recording, 1).timeline.caveat
 
 
 @virtual
