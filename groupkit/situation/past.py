@@ -17,8 +17,8 @@ Entries that vanished again
 ---------------------------
 The first search knows only the beginnings of the given logs, which gives the plainest story. But a way may need entries
 that are in no log any more. So a "no" comes from a second search, in which each log may go on with such entries. It
-keeps only the last term of them, and allows all that any such entries could allow. If that finds a way, which may be
-none in Raft, a third search tries single such entries.
+keeps only the last term of them, and allows all that any such entries could allow. If only that search finds a way, it
+may be none in Raft, and the question stays open.
 """
 
 from __future__ import annotations
@@ -28,12 +28,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from itertools import accumulate, combinations
 from operator import or_
-from typing import Final, Literal, NamedTuple
+from typing import Final, NamedTuple
 
 from groupkit.situation.terms import VOTING, Log, OutOfTime, Turn, common, end, listed, log_text, voters_of
 
 Sets = tuple[int, ...]  # for each peer
-Vanished = Literal["none", "one", "any"]  # how many entries of a log may be in no given log
 LATER_TERMS: Final = 2  # for which a "no" holds beyond the newest entry, if the present term is not given
 
 
@@ -71,25 +70,23 @@ def past(question: Question, seconds: float) -> list[Turn] | str | None:
     The logs must be free of a ``contradiction``. Raises ``OutOfTime``."""
     until, last = time.process_time() + seconds, question.last
     farthest = last if question.terms else last + len(question.logs)
-    if (turns := _Search(question, farthest, "none", until).turns()) is not None:
+    if (turns := _Search(question, farthest, until, vanished=False).turns()) is not None:
         return turns
-    generous = _Search(question, last, "any", until)
-    if generous.moves(last) is None:
-        return generous.obstacle()
-    return _Search(question, last, "one", until).turns()
+    generous = _Search(question, last, until, vanished=True)
+    return generous.obstacle() if generous.moves(last) is None else None
 
 
 class _Search:
-    """One backward search over the terms up to ``last``."""
+    """One backward search over the terms up to ``last``. ``vanished``: with entries that vanished again."""
 
-    def __init__(self, question: Question, last: int, vanished: Vanished, until: float) -> None:
+    def __init__(self, question: Question, last: int, until: float, vanished: bool) -> None:
         self._question, self._last, self._until = question, last, until
         self._names = list(question.logs)
         self._terms = [question.terms[name] if question.terms else last for name in self._names]
         known = {log[:size] for log in question.logs.values() if log for size in range(len(log) + 1)} | {()}
         self._longest = {log[-1]: log for log in sorted(known, key=len) if log}  # that ends in each term
         tails: dict[Log, list[Log]] = defaultdict(list)  # a known log -> the same with one entry that vanished again
-        for term in range(1, last + 1) if vanished != "none" else ():
+        for term in range(1, last + 1) if vanished else ():
             for log in [self._longest[term]] if term in self._longest else known:
                 if end(log) < (term + 1, 0):
                     tails[log].append((*log, term))
@@ -108,7 +105,7 @@ class _Search:
                 self._longer[log[:size]] |= bit[log]
         # What the leader that has written the end of each log had when it was elected:
         self._elected_with = {log: [log[: log.index(log[-1])]] for log in self._logs if log}
-        for logs in tails.values() if vanished == "any" else ():
+        for logs in tails.values():
             for place, log in enumerate(logs):  # its last entry stands for several, also of the earlier terms
                 self._parts[log] |= sum(map(bit.__getitem__, logs[:place]))
                 self._longer[log] = 0

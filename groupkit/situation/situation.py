@@ -236,7 +236,7 @@ class Situation(GivenLogs):
         except OutOfTime:
             return _gave_up(seconds)
         if found is None:
-            return Answer("gave up", "No way was found, but there may be one with many entries that vanished again.")
+            return Answer("gave up", "No way was found, but there may be one with entries that vanished again.")
         if isinstance(found, str):
             later = "; give term= to try later ones" if self._term_is_open else ""
             return Answer("no", f"{found}.", [f"no peer is beyond term {question.last}{later}", RULES])
