@@ -3,6 +3,16 @@
 ``groupkit.check`` imports nothing from here; its warnings are in ``check/doubts.py``.
 """
 
+import warnings
+
+
+def warn_without_raising(text: str, category: type[Warning]) -> None:
+    """Gives a warning. Where warnings are errors it is only shown, since the caller must go on."""
+    try:
+        warnings.warn(text, category, stacklevel=2)
+    except category as warning:
+        warnings.showwarning(warning, category, __file__, 0)
+
 
 class AppFailureWarning(RuntimeWarning):
     """A script ended before an app had read the exception of one of its tasks."""
@@ -10,6 +20,10 @@ class AppFailureWarning(RuntimeWarning):
 
 class AppReplacedWarning(RuntimeWarning):
     """A new app has stopped another one of the same name."""
+
+
+class CompatibilityWarning(RuntimeWarning):
+    """A hint, a picture or an adaptation does not work with this version of Python or of a library."""
 
 
 class ConfigWarning(UserWarning):

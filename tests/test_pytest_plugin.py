@@ -323,7 +323,7 @@ def anyio_backend():
 
 @pytest.fixture(scope="module")
 async def service(anyio_backend):
-    yield
+    yield asyncio.get_running_loop()
 
 def note(name):
     with open(name, "a", encoding="utf-8") as file:
@@ -345,6 +345,7 @@ def with_app():
 @pytest.mark.anyio
 @pytest.mark.seeds(3)
 async def test_anyio(service):
+    assert service is asyncio.get_running_loop()
     note("anyio")
 
 @pytest.mark.anyio

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
 import sys
 import traceback
 from collections.abc import Iterator
@@ -21,6 +22,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, Final
 
+from groupkit.borrowed import Comfort
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.event_loop import nesting
 from groupkit.runtime.event_loop.defaults import in_script
@@ -28,7 +30,9 @@ from groupkit.runtime.futures import Wait, on_new_wait
 from groupkit.runtime.notebook import cells, kernels
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
+SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # the environment variable; with "0" the import leaves the kernel alone
 GRACE: Final = 0.1  # seconds of wall time in which a task that awaits a failed future takes its error
+OUTPUT: Final = Comfort("ipykernel", "what a task of a widget prints or raises may not appear")
 _log = logging.getLogger("groupkit")
 
 
@@ -38,7 +42,7 @@ def prepare_kernel() -> None:
     ``import groupkit`` calls this. Later would be too late, since a callback may make the first cluster.
     """
     shell = jupyter_shell()
-    if shell is not None:
+    if shell is not None and os.environ.get(SWITCH) != "0":
         cells.follow_cells(shell)
         kernels.adapt(shell.kernel, cells.note_widget, _watch_callback)
 
@@ -72,7 +76,8 @@ def _watch_callback(comm: Any) -> Iterator[None]:
     for future in started.union(*map(asyncio_internals.gathers_of, started)):
         future.add_done_callback(partial(_show_later_if_failed, cell))
     for task in started:
-        _print_below(cell, task)
+        with OUTPUT:
+            _print_below(cell, task)
 
     error = getattr(sys, "last_value", None)  # IPython sets it when it prints a traceback
     # If the traceback begins elsewhere, an ``Output`` widget has caught the error and shows it.
@@ -87,9 +92,12 @@ def _print_below(cell: cells.Cell, task: asyncio.Task[Any]) -> None:
     """
     frame, context = getattr(task.get_coro(), "cr_frame", None), asyncio_internals.next_context(task)
     if context is not None and frame is not None and frame.f_globals.get("__name__") == "__main__":
-        for variable, value in cell.context.items():
-            if "parent" in variable.name:  # ipykernel keeps there the request that output belongs to
-                context.run(variable.set, value)
+        # ipykernel keeps there the request that output belongs to. Early versions of 6 do not.
+        parents = [variable for variable in cell.context if "parent" in variable.name]
+        if not parents and sys.modules["ipykernel"].version_info >= (7,):
+            OUTPUT.lose("its context variables have other names")
+        for variable in parents:
+            context.run(variable.set, cell.context[variable])
 
 
 def _show_later_if_failed(cell: cells.Cell, future: asyncio.Future[Any]) -> None:

@@ -10,6 +10,7 @@ Disks contain the names of this module and of the ``REBUILDERS``, so these must 
 
 from __future__ import annotations
 
+import copyreg
 import io
 import pickle
 import threading
@@ -100,6 +101,8 @@ class States:
             return new_cell, (), (None, {"cell_contents": value.cell_contents})
         if kind in weakref.ProxyTypes:  # pickle would copy what it refers to
             raise TypeError("cannot pickle a weak reference")
+        if isinstance(value, BaseException) and not _is_rebuilt_by_call(value):
+            return copyreg.__newobj__, (kind, *value.args), vars(value)  # type: ignore[attr-defined]
         if kind is object or is_local(value):
             name = self._names.get(id(value.__code__ if kind is FunctionType else value))
             if name is not None and kind is FunctionType:
@@ -133,6 +136,17 @@ class States:
             except Exception as error:
                 reasons[name] = short_str(error)
         return reasons
+
+
+def _is_rebuilt_by_call(error: BaseException) -> bool:
+    """Whether pickle can rebuild ``error``. It calls the class with ``args``, which its ``__init__`` may not expect."""
+    kind = type(error)
+    if kind.__reduce__ is not BaseException.__reduce__ or type(kind.__init__) is not FunctionType:
+        return True
+    try:
+        return kind(*error.args).args == error.args
+    except Exception:
+        return False
 
 
 class _StateWriter(pickle.Pickler):

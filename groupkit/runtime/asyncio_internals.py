@@ -1,6 +1,7 @@
 """All private names of asyncio that groupkit uses to inspect futures, tasks and event loops; and its use of ctypes.
 
-``tests/runtime/test_asyncio_internals.py`` calls these functions, so it fails on a Python that has changed such a name.
+``check_names`` gives a warning for each name that is gone. The functions that read such a name then return a neutral
+answer. ``tests/runtime/test_asyncio_internals.py`` calls them, so it fails on a Python that has changed a name.
 """
 
 from __future__ import annotations
@@ -10,29 +11,80 @@ import inspect
 import sys
 import time
 from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from contextvars import Context
+from functools import cache
 from types import FrameType, ModuleType
 from typing import Any, Final
 
+from groupkit.borrowed import Comfort
+
 NO_TASK: Final = 0  # in the result of ``ready_tasks``: a callback that continues no task
+
+_UNREAD: Final = "an exception in a task of an app is only logged, unless it is a failed assert"
+_FOR_CELLS: Final = "a hint or a failure for the waiting cell may concern a task in the background"
+CALLBACKS: Final = Comfort("Python", f"{_FOR_CELLS}, and {_UNREAD}")
+GATHER: Final = Comfort("Python", _UNREAD)
+AWAITED: Final = Comfort("Python", _FOR_CELLS)
+FAILED_TASKS: Final = Comfort("Python", "a task that fails and is never awaited may not be reported")
+QUEUE: Final = Comfort("Python", "runs are slower, and a script whose wait cannot end gets a hint and no error")
+IDLE_LOOP: Final = Comfort("Python", "a script whose wait cannot end gets a hint and no error")
+QUIET_END: Final = Comfort("Python", 'asyncio may log "Task was destroyed but it is pending" for apps')
+TASK_GROUPS: Final = Comfort("Python", "a failure that a TaskGroup has raised is raised again at the end of the run")
+WALL_CLOCK: Final = Comfort("Python", "there is no hint when asyncio.sleep or asyncio.timeout counts real seconds")
+INNER_LOOP: Final = Comfort("Python", "run, storm and sweep do not work in a browser")
+INTERRUPTS: Final = Comfort("Python", "in a notebook, the stop button cannot end a run that never awaits")
+
+
+@cache
+def check_names() -> None:
+    """Looks for the private names on objects of a loop that never runs. The cache makes this happen once."""
+    with closing(asyncio.BaseEventLoop()) as loop, closing(asyncio.sleep(0)) as coroutine:
+        loop.set_exception_handler(lambda *_: None)  # the task stays pending
+        task = asyncio.Task(coroutine, loop=loop)
+        CALLBACKS.needs(task, "_callbacks")
+        AWAITED.needs(task, "_fut_waiter")
+        AWAITED.needs(asyncio.gather(task), "_children")
+        FAILED_TASKS.needs(task, "_log_traceback", "_exception")
+        QUIET_END.needs(task, "_log_destroy_pending")
+        QUEUE.needs(loop, "_ready")
+        QUEUE.needs(loop.call_soon(print), "_callback", "_context")
+    TASK_GROUPS.needs(asyncio.TaskGroup(), "_parent_task")
+    WALL_CLOCK.needs(asyncio.futures, "_set_result_unless_cancelled")
+    WALL_CLOCK.needs(asyncio.Timeout, "_on_timeout")
+    with GATHER:  # ``apps/task_errors.py`` reads these variables
+        for function, names in [("gather", {"outer", "children", "return_exceptions"}), ("shield", {"outer"})]:
+            for name in names.difference(inspect.unwrap(getattr(asyncio.tasks, function)).__code__.co_cellvars):
+                GATHER.lose(f"the variable {name} of asyncio.{function} is gone")
+
+
+def why_unread_is_unknown(call: str) -> str:
+    """Returns the error for a ``call`` that has to know which exceptions an app has read, or "" if that is known."""
+    lost = CALLBACKS if CALLBACKS.lost else GATHER
+    return lost.lost and lost.text(f"{call} cannot see which exceptions an app has read")
+
 
 # -- futures, tasks and threads
 
 
 def callbacks_of(future: Any) -> list[tuple[Callable[..., object], Context]]:
     """Returns the callbacks that ``future`` calls when it is done, each with its context."""
-    return list(future._callbacks or ())
+    return list(getattr(future, "_callbacks", None) or ())
+
+
+def may_have_callbacks(future: Any) -> bool:
+    """Whether ``future`` has a callback; True if that is not known."""
+    return bool(getattr(future, "_callbacks", True))
 
 
 def awaited_by(task: Any) -> Any:
     """Returns the future that ``task`` awaits; None if it is about to run."""
-    return task._fut_waiter
+    return getattr(task, "_fut_waiter", None)
 
 
 def has_unread_exception(task: Any) -> bool:
     """Whether ``task`` has failed, and its result was never asked for."""
-    return bool(task._log_traceback)
+    return bool(getattr(task, "_log_traceback", False))
 
 
 def may_stay_pending(task: Any) -> None:
@@ -59,13 +111,15 @@ def combines_futures(callback: object) -> bool:
 def gathers_of(task: Any) -> list[Any]:
     """Returns the futures of the calls of ``asyncio.gather`` that wait for ``task``."""
     calls = [call for call, _ in callbacks_of(task) if getattr(call, "__qualname__", "").startswith("gather.")]
-    return [inspect.getclosurevars(call).nonlocals["outer"] for call in calls if combines_futures(call)]
+    return [
+        inspect.getclosurevars(call).nonlocals["outer"] for call in calls if combines_futures(call) and not GATHER.lost
+    ]
 
 
 def parent_of(task: Any) -> Any:
     """Returns the task that has entered the TaskGroup of ``task``, or None."""
     owners: list[Any] = [getattr(callback, "__self__", None) for callback, _ in callbacks_of(task)]
-    return next((owner._parent_task for owner in owners if hasattr(type(owner), "_on_task_done")), None)
+    return next((getattr(one, "_parent_task", None) for one in owners if isinstance(one, asyncio.TaskGroup)), None)
 
 
 def frames_of(coroutine: Any) -> Iterator[FrameType]:
@@ -82,7 +136,9 @@ def awaited_functions(coroutine: Any, module: ModuleType | None = None) -> list[
 
 def exception_of(future: Any) -> Any:
     """Returns the exception of a future, or None. Unlike ``future.exception()``, this does not mark it as read."""
-    return future._exception
+    if hasattr(future, "_exception"):
+        return future._exception
+    return type(future).exception(future) if future.done() and not future.cancelled() else None
 
 
 def parts_of(future: Any) -> list[Any]:
@@ -109,35 +165,39 @@ def called_by_timeout() -> bool:
 
 def raise_in_thread(ident: int, error: type[BaseException]) -> None:
     """Raises ``error`` in another thread. A signal reaches the main thread only; CPython offers no other way."""
-    import ctypes  # a browser may lack it
+    with INTERRUPTS:
+        import ctypes  # a browser may lack it
 
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(error))
+        set_exception = ctypes.pythonapi.PyThreadState_SetAsyncExc
+    if not INTERRUPTS.lost:
+        set_exception(ctypes.c_ulong(ident), ctypes.py_object(error))
 
 
 # -- event loops
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
-    """Returns the loop that runs in this thread, or None.
-
-    ``asyncio.get_running_loop`` raises instead, and its exception would become the context of later errors."""
-    return asyncio._get_running_loop()
+    """Returns the loop that runs in this thread, or None."""
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
 
 
 @contextmanager
 def no_running_loop() -> Iterator[None]:
     """Hides the running loop and the current task of this thread inside the block."""
+    INNER_LOOP.needs(asyncio, "_set_running_loop", "_leave_task", "_enter_task")
+    if not INNER_LOOP.needs(asyncio.BaseEventLoop, "_process_events", "_write_to_self") or INNER_LOOP.lost:
+        raise RuntimeError(INNER_LOOP.text("this call needs a second event loop, so await the function in a cell"))
     loop = running_loop()
-    task = None if loop is None else asyncio.current_task(loop)
-    if loop is not None and task is not None:
-        asyncio._leave_task(loop, task)
-    asyncio._set_running_loop(None)
-    try:
+    with ExitStack() as undo:
+        if loop is not None and (task := asyncio.current_task(loop)) is not None:
+            asyncio._leave_task(loop, task)
+            undo.callback(asyncio._enter_task, loop, task)
+        asyncio._set_running_loop(None)
+        undo.callback(asyncio._set_running_loop, loop)
         yield
-    finally:
-        asyncio._set_running_loop(loop)
-        if loop is not None and task is not None:
-            asyncio._enter_task(loop, task)
 
 
 def due_count(loop: Any) -> int | None:
@@ -148,7 +208,7 @@ def due_count(loop: Any) -> int | None:
 
 def ready_queue(loop: Any) -> Collection[Any] | None:
     """Returns the queue of the handles that ``loop`` is going to call at once; None if it does not show that."""
-    return getattr(loop, "_ready", None)
+    return None if QUEUE.lost else getattr(loop, "_ready", None)
 
 
 def ready_tasks(loop: Any, ignored: type) -> set[int]:
@@ -158,7 +218,7 @@ def ready_tasks(loop: Any, ignored: type) -> set[int]:
     queue = ready_queue(loop)
     if queue is None:
         return {id(task) for task in asyncio.all_tasks(loop) if (future := awaited_by(task)) is None or future.done()}
-    calls = [handle._callback for handle in tuple(queue) if not handle._cancelled]  # other threads append to the queue
+    calls = [handle._callback for handle in tuple(queue) if not handle.cancelled()]  # other threads append to the queue
     return {NO_TASK if (task := task_of(call)) is None else id(task) for call in calls if type(call) is not ignored}
 
 
@@ -170,13 +230,13 @@ def next_context(task: Any) -> Context | None:
 
 def can_inspect(loop: Any) -> bool:
     """Whether ``planned_callbacks``, ``needs_shutdown`` and ``is_connected`` work: not for uvloop and Pyodide."""
-    try:
-        planned_callbacks(loop)
-        needs_shutdown(loop)
-        is_connected(loop)
-    except AttributeError:
-        return False
-    return True
+    if isinstance(loop, asyncio.BaseEventLoop) and not QUEUE.lost:
+        with IDLE_LOOP:
+            planned_callbacks(loop)
+            needs_shutdown(loop)
+            is_connected(loop)
+            return True
+    return False
 
 
 def planned_callbacks(loop: Any) -> list[Callable[..., object]]:
@@ -197,7 +257,7 @@ def is_connected(loop: Any) -> bool:
     else:  # on Windows: operations under way, without cancelled ones and the loop's own
         reads_itself = loop._self_reading_future is not None
         connections = len(selector._cache) - len(selector._unregistered) - reads_itself
-    return connections > 0 or bool(getattr(loop, "_signal_handlers", None))  # Windows has none
+    return connections > 0 or (sys.platform != "win32" and bool(loop._signal_handlers))
 
 
 class InnerLoop(asyncio.BaseEventLoop):

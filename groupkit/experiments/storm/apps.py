@@ -32,6 +32,7 @@ from groupkit.printing import silence
 from groupkit.runtime.apps.context import clock_watcher
 from groupkit.runtime.apps.task_errors import is_excusable
 from groupkit.runtime.apps.tasks import belongs_to_apps
+from groupkit.runtime.asyncio_internals import why_unread_is_unknown
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -70,6 +71,8 @@ class Apps:
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
         self._cluster, self._setup, self._clocks = cluster, setup, run_of(cluster).pump.clocks
+        if setup is not None and (why := why_unread_is_unknown("a storm with setup=")):
+            raise RuntimeError(why)
         before = asyncio.all_tasks()
         returned = None if setup is None else _call_setup(cluster, setup)
         if not all(map(belongs_to_apps, asyncio.all_tasks() - before)):

@@ -137,6 +137,8 @@ class RealCalls:
         on_thread, name = self._thread.is_worker, _clock_name(function, _arguments_given(frame))
         if name == SLEEP and on_thread:  # it stands for work that blocks
             return
+        if name == "datetime.today" and isinstance(time.time, StandIn) and not on_thread:  # it calls time.time
+            return
         while frame.f_back is not None and (
             frame.f_code is _call_visibly.__code__
             or (frame.f_globals is vars(time_and_random) and (name == SLEEP or on_thread))
@@ -145,6 +147,8 @@ class RealCalls:
         calls, name = (self.clocks, name) if name else (self.draws, _random_name(function))
         if name and _is_for_user(frame):
             _, _, caller = frame.f_code.co_qualname.rpartition(">.")  # without "outer.<locals>."
+            if caller == "__init__":  # a dataclass or attrs has written it
+                caller = f"a default of {type(frame.f_locals.get('self')).__name__}"
             calls[RealCall(name, frame.f_globals.get("__name__", ""), caller, on_thread)] = None
 
     def _note_defaults(self, value: Any) -> None:
@@ -178,7 +182,7 @@ def _way_out(call: RealCall, user_code: UserCode) -> str:
     if call.on_thread:
         advice = f"Threads have the real clock: call {simulated} in the app, and give the value to the thread"
     elif call.module in user_code:
-        advice = f"Write 'import time', and call {simulated}"
+        advice = f"Write 'import time', and call {simulated}. Where a function is expected, write lambda: {simulated}"
     else:
         advice = (
             f"If {call.module.partition('.')[0]} takes a time or a clock, give it {simulated} or a lambda that calls "

@@ -29,6 +29,7 @@ from uuid import uuid4
 
 import cloudpickle
 
+from groupkit.borrowed import Comfort
 from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, error_text, name_of, run_jobs, short_text
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
@@ -156,6 +157,7 @@ def _ready() -> bool:
 
 # -- All runs on an executor ---------------------------------------------------------------------------------------
 
+POOL_SETTINGS = Comfort("Python", "a process pool that breaks is replaced by one with the default settings")
 CHUNKS = 64  # about so many, so that any number of workers is busy until the end
 LARGEST_CHUNK = 32  # runs: a lost worker loses little, and the progress bar moves
 QUIET = 30.0  # seconds of wall time without a result, after which Dask is asked whether it has workers
@@ -317,6 +319,7 @@ class ExecutorRuns:
                 self._give_up(number, "its executor broke: make a new one, and sweep again over what is missing")
             return
         self.replaced = True
+        POOL_SETTINGS.needs(self._executor, "_max_workers", "_initializer", "_initargs", "_mp_context")
         workers = int(getattr(self._executor, "_max_workers", 1))
         while self._missing:
             suspects = self._run_in_new_pool(list(self._missing), workers)

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app, unwatched
+from groupkit.runtime.apps.threads import context_of_thread
 
 NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")  # they plan callbacks in the context of an app, too
 # The position of the callback among the arguments of each method.
@@ -34,6 +35,8 @@ def _plan(
     """Stands in for the method ``name``, whose argument at ``position`` is the callback.
 
     ``replaced`` is the attribute of this name that the loop object had before, if any."""
+    if name == "call_soon_threadsafe" and context is None and current_app.get() is None:
+        context = context_of_thread(loop)
     app = current_app.get() if context is None else context.get(current_app)
     if app is not None and app.loop is loop and len(arguments) > position and _is_of_app(arguments[position]):
         callback, *its_arguments = arguments[position:]

@@ -126,8 +126,7 @@ class TaskError:
             self._watch(outer)
         else:
             self.excuse()
-            if not outer._cancel_requested:  # or it is going to raise CancelledError in place of the list
-                self._watch_list(outer)
+            self._watch_list(outer)
 
     def _watch_chained(self, values: Iterable[Any]) -> None:
         """Follows the exception to the future among ``values`` that a thread can wait for, and settles it otherwise."""
@@ -154,9 +153,10 @@ def _noting_reads(base: Any) -> Any:
 
     class Gathered(base):  # type: ignore[misc]
         def result(self) -> Any:
+            results = super().result()  # a gather that was cancelled raises an error in place of its list
             for settle, _ in self.on_read:
                 settle()
-            return super().result()
+            return results
 
         def __await__(self) -> Any:
             self.result()  # asyncio's own ``__await__`` does not call it

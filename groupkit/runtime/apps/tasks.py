@@ -34,7 +34,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit import printing
 from groupkit.runtime import asyncio_internals
-from groupkit.runtime.apps import callbacks, time_and_random
+from groupkit.runtime.apps import callbacks, threads, time_and_random
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.apps.task_errors import TaskError, is_excusable, keep_from_log
 from groupkit.runtime.apps.time_and_random import TimeAndRandom
@@ -47,7 +47,8 @@ if TYPE_CHECKING:
 
 LAST_STEPS: Final = 100  # of a task after its end, for ``finally`` blocks that await
 MOST_CALLS: Final = 50_000  # of groupkit in one step; more are taken for an endless loop
-STEP_FILES: Final = (__file__, printing.__file__, time_and_random.__file__)  # their frames surround the user's code
+# The frames of these files surround the user's code.
+STEP_FILES: Final = (__file__, printing.__file__, threads.__file__, time_and_random.__file__)
 
 
 class EndlessLoop(BaseException):
@@ -231,7 +232,7 @@ class AppTasks:
     def step(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """Calls ``function`` as one step of the app, and returns its result."""
         if self._time_and_random is not None:
-            function, arguments = self._time_and_random.call, (function, *arguments)
+            function, arguments = threads.noting_threads, (self.loop, self._time_and_random.call, function, *arguments)
         output = printing.Capture(logs=True)
         loop_attributes = vars(self.loop)
         outer_create_task = loop_attributes.get("create_task")  # steps are nested during ``run_sync``
@@ -290,6 +291,10 @@ class AppTasks:
 
     def _expect_reading(self, task: asyncio.Future[Any], error: BaseException) -> None:
         """Keeps the exception of ``task`` as a ``TaskError``, since the app may still read it."""
+        if asyncio_internals.CALLBACKS.lost or asyncio_internals.GATHER.lost:
+            if not is_excusable(error):
+                self.fail(error)
+            return
         raised = TaskError(task, error, self.pump.world.now, self._error_dropped)
         others = [earlier for earlier in self.unread if earlier.error is not error]  # it may pass from task to task
         self._task_errors = [*others, raised]

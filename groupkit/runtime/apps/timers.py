@@ -121,7 +121,8 @@ class AppTimers:
             func = partial(copy_context().run, func if watcher is None else watcher.on_thread(func))
         work = executor.submit(func, *arguments)
         if concurrent.futures.wait([work], THREAD_WAIT).not_done:
-            self._app.pump.wall_clock_warnings.app_uses(f"a thread that takes more than {THREAD_WAIT:g} s")
+            thread = f"a thread that waits for the event loop, or takes more than {THREAD_WAIT:g} s"
+            self._app.pump.wall_clock_warnings.app_uses(thread)
         future = asyncio.wrap_future(work)
         if future.done():  # on newer Pythons. A callback would come too late, after the app has read the exception
             self._app.thread_finished(future)

@@ -42,6 +42,11 @@ class UnreadErrors:
         """Returns the exceptions that were collected since the last call, and forgets them."""
         raised = [error for task in self._tasks if (error := asyncio_internals.exception_of(task)) is not None]
         futures: list[asyncio.Future[Any]] = [*self._tasks]
+        if raised:
+            asyncio_internals.check_names()
+        if raised and asyncio_internals.FAILED_TASKS.lost:
+            loss = f"a task has raised {raised[0]!r}, and it is not known whether the test has seen that"
+            raise RuntimeError(asyncio_internals.FAILED_TASKS.text(loss))
         if raised:  # a gather has read the exception of its task, and holds it
             futures += [holder for holder in gc.get_referrers(*raised) if asyncio.isfuture(holder)]
         unread = [future.exception() for future in futures if asyncio_internals.has_unread_exception(future)]
@@ -117,7 +122,7 @@ class Oversights:
 def _is_dropped(wait: asyncio.Future[None]) -> bool:
     """Whether ``wait`` is pending and not awaited, or has an error that was never raised."""
     if not wait.done():
-        return not asyncio_internals.callbacks_of(wait)
+        return not asyncio_internals.may_have_callbacks(wait)
     error = None if wait.cancelled() else wait.exception()
     return error is not None and error.__traceback__ is None
 

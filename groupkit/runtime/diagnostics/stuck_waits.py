@@ -21,6 +21,7 @@ import weakref
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.borrowed import Comfort
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.event_loop.planned_callbacks import may_have_work
@@ -34,6 +35,7 @@ CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise ch
 CHECKS_BEFORE_HINT: Final = 8  # of any hint: about two seconds, longer than a menu of the dashboard holds the time
 SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
 SETTLED_WITH_APPS: Final = 3600.0  # an app may still repair a fault, so a script waits much longer for that
+HINTS: Final = Comfort("Python", "a wait that cannot end may get no hint and no error")
 _log = logging.getLogger("groupkit")
 
 
@@ -117,6 +119,10 @@ class StuckWaits:
         """Counts one check for the first wait of the running cell that has a reason not to end.
 
         After ``CHECKS_BEFORE_HINT`` checks in a row with one ``cause``, logs a hint with ``state`` and that reason."""
+        with HINTS:
+            self._count(pump, cause, state, reason_of)
+
+    def _count(self, pump: Pump, cause: object, state: str, reason_of: Callable[[Wait[Any]], str]) -> None:
         waits, context = waits_of_cell(pump)
         will_end = not pump.paused and any(wait.timed for wait in waits)
         with_reasons = ((wait, reason) for wait in waits if (reason := reason_of(wait)))
@@ -144,12 +150,13 @@ def _nothing_can_happen(loop: Any, older_threads: Collection[threading.Thread]) 
     Threads that are older than the network are taken not to use it; but a task may wait for one of them. False if the
     loop is not one of asyncio's own.
     """
-    if may_have_work(loop) or asyncio_internals.is_connected(loop):
-        return False
-    others = [thread for thread in threading.enumerate() if thread is not threading.current_thread()]
-    if any(thread not in older_threads for thread in others):
-        return False
-    return not others or all(_awaits_network(asyncio_internals.awaited_by(task)) for task in asyncio.all_tasks(loop))
+    with HINTS:
+        if may_have_work(loop) or asyncio_internals.is_connected(loop):
+            return False
+        others = [thread for thread in threading.enumerate() if thread is not threading.current_thread()]
+        if all(thread in older_threads for thread in others):
+            return not others or all(map(_awaits_network, map(asyncio_internals.awaited_by, asyncio.all_tasks(loop))))
+    return False
 
 
 def _awaits_network(future: Any) -> bool:

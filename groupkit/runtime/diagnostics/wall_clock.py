@@ -125,7 +125,8 @@ def _check_sleep(ref: weakref.ref[WallClockWarnings], loop: asyncio.AbstractEven
     """Calls ``check_sleep``. The reference is weak, so that the loop does not keep a forgotten network in memory."""
     checker = ref()
     if checker is not None:
-        checker.check_sleep(loop)
+        with asyncio_internals.WALL_CLOCK:
+            checker.check_sleep(loop)
 
 
 def _only_sleeps(loop: asyncio.AbstractEventLoop) -> bool:

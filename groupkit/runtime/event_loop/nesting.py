@@ -9,10 +9,15 @@ from __future__ import annotations
 import asyncio
 import sys
 import traceback
-from types import FrameType
+from types import FrameType, FunctionType
 from typing import Any, Final
 
+from groupkit.borrowed import Comfort
+
 AWAITED: Final = "f"  # the local variable in which nest-asyncio's ``run_until_complete`` keeps its future
+_LOSS: Final = "a nested wait gets no hints, and only run_sync lets virtual time pass in it"
+NESTED: Final = {name: Comfort(name, _LOSS) for name in ("nest_asyncio", "nest_asyncio2")}
+HIDDEN_TASKS: Final = Comfort("Python", "after nest_asyncio.apply(), apps and timeouts may not find their task")
 
 
 def apply(loop: asyncio.AbstractEventLoop) -> None:
@@ -23,6 +28,10 @@ def apply(loop: asyncio.AbstractEventLoop) -> None:
         except ImportError:
             import nest_asyncio as nest
         nest.apply(loop)
+        comfort = NESTED[nest.__name__]
+        with comfort:
+            if comfort.needs(loop, "_nest_patched") and AWAITED not in loop.run_until_complete.__code__.co_varnames:
+                comfort.lose(f"the variable {AWAITED} of run_until_complete is gone")
     show_tasks()
 
 
@@ -66,9 +75,11 @@ def show_tasks() -> None:
     so apps, ``run`` and ``asyncio.timeout`` would find no task at all."""
     global _may_hide_tasks
     tasks: Any = asyncio.tasks
-    if not _may_hide_tasks or tasks.Task is not tasks._PyTask:
+    if not _may_hide_tasks or not isinstance(tasks.Task.get_coro, FunctionType):  # the class is still the one in C
         return
     _may_hide_tasks = False
+    if not HIDDEN_TASKS.needs(tasks, "_py_current_task", "_py_all_tasks"):
+        return
     current_in_c, all_in_c = tasks.current_task, tasks.all_tasks
 
     def current_task(loop: asyncio.AbstractEventLoop | None = None) -> Any:

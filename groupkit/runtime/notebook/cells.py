@@ -19,10 +19,14 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass, field
+from functools import cache
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from groupkit.borrowed import Comfort
 from groupkit.runtime.apps.context import current_app, outside_apps
 from groupkit.runtime.asyncio_internals import (
+    AWAITED,
+    CALLBACKS,
     awaited_by,
     awaited_functions,
     callbacks_of,
@@ -40,6 +44,7 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
 RUNS_CELL: Final = "run_cell_async"  # the function of IPython that runs a cell
+CELLS: Final = Comfort("IPython", "hints and failures may appear at another cell, or concern a task in the background")
 
 
 # -- the cell that code belongs to
@@ -82,7 +87,9 @@ def current_cell() -> Cell:
     JupyterLab and VS Code name it in ``cellId``, Colab in ``colab.cell_id``. Outside Jupyter all its texts are ""."""
     if (cell := _callback_cell.get()) is not None:
         return cell
-    request = getattr(jupyter_shell(), "get_parent", dict[str, Any])() or {}
+    request: dict[str, Any] = {}
+    with CELLS:
+        request = getattr(jupyter_shell(), "get_parent", dict[str, Any])() or {}
     header, metadata, content = (request.get(part) or {} for part in ("header", "metadata", "content"))
     cell_id = metadata.get("cellId") or (metadata.get("colab") or {}).get("cell_id") or ""
     return Cell(cell_id, content.get("code", ""), header.get("msg_id", ""), outside_apps(copy_context))
@@ -120,7 +127,10 @@ def outside_cells() -> Iterator[None]:
 
 def close_former(run: Closable) -> None:
     """Ends the simulations that an earlier execution of the current cell began, and notes that it begins ``run``."""
-    if jupyter_shell() is None or not (cell := current_cell()).id:
+    if (shell := jupyter_shell()) is None:
+        return
+    follow_cells(shell)  # the import has not done so if it had to leave the kernel alone
+    if not (cell := current_cell()).id:
         return
     execution, runs = _made_by.setdefault(cell.id, (cell.execution, weakref.WeakSet()))
     if execution != cell.execution and _callback_cell.get() is None:  # a widget may be left from an earlier execution
@@ -146,12 +156,15 @@ _running: RunningCell | None = None  # None between cells
 _begun_by: ContextVar[RunningCell | None] = ContextVar("groupkit_cell", default=None)
 
 
+@cache
 def follow_cells(shell: Any) -> None:
-    """Notes from now on when the cells of this IPython shell begin and end. A second call does no harm."""
-    shell.events.register("pre_run_cell", _cell_begins)
-    shell.events.register("post_run_cell", _cell_ends)
-    if called_by_cell():
-        _cell_begins(None)
+    """Notes from now on when the cells of this IPython shell begin and end. The cache makes this happen once."""
+    with CELLS:
+        CELLS.needs(shell, RUNS_CELL)
+        shell.events.register("post_run_cell", _cell_ends)
+        shell.events.register("pre_run_cell", _cell_begins)
+        if called_by_cell():
+            _cell_begins(None)
 
 
 def called_by_cell() -> bool:
@@ -159,14 +172,14 @@ def called_by_cell() -> bool:
     return any(frame.f_code.co_name == RUNS_CELL for frame, _ in traceback.walk_stack(sys._getframe()))
 
 
-def _cell_begins(_: object) -> None:
+def _cell_begins(*_: object) -> None:
     global _running
     if threading.current_thread() is threading.main_thread():  # not in a subshell
         _running = _running or RunningCell()  # %%capture runs a cell inside a cell
         _begun_by.set(_running)
 
 
-def _cell_ends(_: object) -> None:
+def _cell_ends(*_: object) -> None:
     global _running
     if threading.current_thread() is threading.main_thread() and _running is not None:
         cell, _running = _running, None
@@ -198,8 +211,13 @@ def waits_of_cell(pump: Pump) -> tuple[list[Wait[Any]], Context]:
 
     Those of tasks in the background are left out. Outside Jupyter there are no cells, and all futures count."""
     waits, shell = list(pump.awaited), jupyter_shell()
-    if shell is None or in_script():
-        return waits, copy_context()
+    if not (shell is None or in_script() or CELLS.lost or CALLBACKS.lost or AWAITED.lost):
+        with CELLS:
+            return _blocking(pump, waits, shell)
+    return waits, copy_context()
+
+
+def _blocking(pump: Pump, waits: list[Wait[Any]], shell: Any) -> tuple[list[Wait[Any]], Context]:
     if (nested := nested_wait()) is not None:  # of run_sync, or of asyncio.run after nest_asyncio.apply()
         blocking = parts_of(nested)
     else:

@@ -19,7 +19,8 @@ figures of the cell that awaits.
 What always holds
 -----------------
 - A kernel is adapted completely or not at all. The constructors only look private names up, and ``install`` replaces
-  them. A kernel that lacks one stays as it is, and so do ipykernel 7.0 to 7.3.
+  them. A kernel that lacks one stays as it is, with a warning. So do ipykernel 7.0 to 7.3, without one.
+- Each replacement calls the kernel's own function with all arguments that it got, also if its own part fails.
 - While a cell runs, "busy" follows each "idle" that the adapter adds, so the page never shows an idle kernel then.
 - Messages on a subshell are handled by the kernel's own code.
 
@@ -28,18 +29,21 @@ This file has all private names of ipykernel and of matplotlib's backends that g
 
 from __future__ import annotations
 
-import os
 import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from contextvars import copy_context
+from inspect import signature
 from typing import Any, Final
 
+from groupkit.borrowed import Comfort
 from groupkit.runtime.notebook.cells import called_by_cell
 
-SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # the environment variable; "0" switches all of this off
+CLICKS: Final = Comfort("ipykernel", "while a cell awaits, clicks and sliders may be late, or run on another thread")
+INLINE: Final = Comfort("matplotlib_inline", "a click may show the unfinished figure of a cell that awaits")
+IPYMPL: Final = Comfort("ipympl", "a click may take the figure of a cell that awaits")
 Message = dict[str, Any]  # of the Jupyter protocol
 OnOpen = Callable[[Any], None]  # gets the comm of a widget
 AroundCallbacks = Callable[[Any], AbstractContextManager[None]]  # gets the comm of a widget, too
@@ -49,16 +53,17 @@ def adapt(kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> No
     """Adapts ipykernel 6, or 7 from 7.4 on. A second call changes nothing.
 
     From now on ``on_open(comm)`` is called for each widget, and its callbacks run inside ``around_callbacks(comm)``."""
-    major, *_ = getattr(sys.modules.get("ipykernel"), "version_info", (0,))
-    adapter_class = {6: _Kernel6, 7: _Kernel7}.get(major)
-    if adapter_class is None or is_adapted(kernel) or os.environ.get(SWITCH) == "0":
+    version = getattr(sys.modules.get("ipykernel"), "version_info", (0,))[:2]
+    if version < (6,) or (7,) <= version < (7, 4) or is_adapted(kernel) or not _is_ipykernel(kernel):
         return
-    try:
-        adapter = adapter_class(kernel, on_open, around_callbacks)
-    except (AttributeError, KeyError):  # a private name is missing
-        return
-    adapter.install()
-    kernel._groupkit_adapted = True
+    with CLICKS:
+        (_Kernel6 if version < (7,) else _Kernel7)(kernel, on_open, around_callbacks).install()
+        kernel._groupkit_adapted = True
+
+
+def _is_ipykernel(kernel: Any) -> bool:
+    """Whether ``kernel`` is one of ipykernel. JupyterLite and xeus have others, and a module of that name."""
+    return any(kind.__module__.startswith("ipykernel.") for kind in type(kernel).__mro__)
 
 
 def is_adapted(kernel: Any) -> bool:
@@ -90,28 +95,42 @@ class _Adapter:
         self.kernel.shell_handlers["comm_msg"] = self.handle
         self.kernel._publish_status = self.publish
 
-    def _register(self, comm: Any) -> Any:
+    def _register(self, comm: Any, *more: Any, **options: Any) -> Any:
         """Registers a new comm. For a widget, also notes which cell and which shell make it."""
-        if _is_widget(comm):
-            self._on_open(comm)
-            comm._groupkit_subshell = None if _on_main_thread() else self._subshell()
-        return self._usual_register(comm)
+        with CLICKS:
+            if _is_widget(comm):
+                self._on_open(comm)
+                comm._groupkit_subshell = None if _on_main_thread() else self._subshell()
+        return self._usual_register(comm, *more, **options)
 
     def _subshell(self) -> str | None:
         """Returns the subshell whose request is being handled; None for the main shell."""
         return (self.kernel.get_parent("shell").get("header") or {}).get("subshell_id")
 
-    def handle(self, stream: Any, sender: Any, message: Message) -> Any:
+    def handle(self, *arguments: Any, **options: Any) -> Any:
         """Runs the callbacks for one ``comm_msg``."""
         if not _on_main_thread():
-            return self._usual_handle(stream, sender, message)
-        comm = self.comms.get(message["content"].get("comm_id"))
-        with _inline_figures_set_aside(), _ipympl_figures_set_aside(), _stoppable(), self._around_callbacks(comm):
-            return self._usual_handle(stream, sender, message)
+            return self._usual_handle(*arguments, **options)
+        with CLICKS, ExitStack() as around:
+            with INLINE:
+                around.enter_context(_inline_figures_set_aside())
+            with IPYMPL:
+                around.enter_context(_ipympl_figures_set_aside())
+            with CLICKS:
+                _, _, message, *_ = arguments
+                around.enter_context(_stoppable())
+                around.enter_context(self._around_callbacks(self.comms.get(message["content"].get("comm_id"))))
+            return self._usual_handle(*arguments, **options)
+        return None
 
-    def publish(self, status: str, channel: str, parent: Message | None = None) -> None:
+    def publish(self, *arguments: Any, **options: Any) -> Any:
         """Publishes the status "busy" or "idle" for a message, and notes which cell runs."""
-        self._usual_publish(status, channel, parent)
+        result = self._usual_publish(*arguments, **options)
+        with CLICKS:
+            self._note_status(*arguments, **options)
+        return result
+
+    def _note_status(self, status: str, channel: str, parent: Message | None = None, *_: Any, **__: Any) -> None:
         if channel == "shell" and _on_main_thread():
             message = parent or self.kernel.get_parent("shell")
             if message.get("msg_type") == "execute_request":
@@ -134,11 +153,15 @@ class _Kernel7(_Adapter):
         self._comm_class = sys.modules["ipykernel.comm.comm"].BaseComm
         self._usual_route = self._comm_class._reply_subshell_for  # chooses the shell for the next message of a comm
         self._usual_dispatch = kernel.dispatch_shell
+        if "concurrent" not in signature(type(kernel).dispatch_shell).parameters:
+            CLICKS.lose("the argument concurrent of dispatch_shell is gone")
 
     def install(self) -> None:
         def route(comm: Any, *arguments: Any, **options: Any) -> Any:
             subshell = self._usual_route(comm, *arguments, **options)
-            return self._home_of(comm) if _is_widget(comm) else subshell
+            with CLICKS:
+                return self._home_of(comm) if _is_widget(comm) else subshell
+            return subshell
 
         super().install()
         self._comm_class._reply_subshell_for = route
@@ -153,10 +176,11 @@ class _Kernel7(_Adapter):
     async def _dispatch(self, *arguments: Any, **options: Any) -> None:
         """Handles any message as usual, and confirms a ``comm_msg`` that has arrived during a cell."""
         await self._usual_dispatch(*arguments, **options)
-        if options.get("concurrent") and _on_main_thread():
-            message = self.kernel.get_parent("shell")
-            if message.get("msg_type") == "comm_msg" and message is not self.confirmed:  # a later kernel may do it
-                self.confirm(message)
+        with CLICKS:
+            if options.get("concurrent") and _on_main_thread():
+                message = self.kernel.get_parent("shell")
+                if message.get("msg_type") == "comm_msg" and message is not self.confirmed:  # a later kernel may do it
+                    self.confirm(message)
 
 
 class _Kernel6(_Adapter):
@@ -176,8 +200,9 @@ class _Kernel6(_Adapter):
 
     def _receive(self, parts: list[Any]) -> None:
         """Gets each message of the shell channel, as the raw parts in which it has arrived."""
-        if self._is_for_widget(parts):
-            copy_context().run(self._handle_at_once, parts)
+        if not CLICKS.lost and self._is_for_widget(parts):
+            with CLICKS:
+                copy_context().run(self._handle_at_once, parts)
         else:
             self._enqueue(self.kernel.dispatch_shell, parts)
 
@@ -256,7 +281,7 @@ def _inline_figures_set_aside() -> Iterator[None]:
 
     After each message of a widget, that backend shows and closes all figures."""
     inline: Any = sys.modules.get("matplotlib_inline.backend_inline")
-    if not getattr(getattr(inline, "show", None), "_to_draw", None):
+    if inline is None or not INLINE.needs(inline.show, "_to_draw", "_draw_called") or not inline.show._to_draw:
         yield
         return
     figures, to_draw = dict(inline.Gcf.figs), inline.show._to_draw
@@ -274,8 +299,9 @@ def _ipympl_figures_set_aside() -> Iterator[None]:
     """Hides the figures of the awaiting cell from ipympl (``%matplotlib widget``) inside the block.
 
     ipympl would send them as an answer to the widget's message, for which the page has no output area."""
-    backend: Any = getattr(sys.modules.get("ipympl.backend_nbagg"), "_Backend_ipympl", None)
-    if not getattr(backend, "_to_show", None):
+    module: Any = sys.modules.get("ipympl.backend_nbagg")
+    backend: Any = module and IPYMPL.needs(module, "_Backend_ipympl") and module._Backend_ipympl
+    if not (backend and IPYMPL.needs(backend, "_to_show", "_draw_called") and backend._to_show):
         yield
         return
     to_show, backend._to_show = backend._to_show, []

@@ -242,7 +242,7 @@ def test_each_real_clock_is_named(how, where):
 @pytest.mark.parametrize("where", PLACES)
 def test_a_clock_that_is_not_called_is_not_named(where):
     def work():
-        then = dt.datetime.fromtimestamp(0)
+        then = dt.datetime.fromtimestamp(0) if where == "to_thread" else dt.datetime.today()
         return Plain(then), Attrs(then), Outer(parts=[{"made": then}]), queue.Queue().put(1, timeout=1)
 
     assert storm_that_calls(work, where)
@@ -252,7 +252,7 @@ def test_a_clock_that_is_not_called_is_not_named(where):
     ("work", "where", "advice"),
     [
         (time.time, "to_thread", r"call time\.time\(\) in the app, and give the value to the thread"),
-        (Plain, "app", r"call datetime\.fromtimestamp\(time\.time\(\), tz\)"),
+        (Plain, "app", r"a default of Plain in .* lambda: datetime\.fromtimestamp\(time\.time\(\), tz\)"),
         (
             lambda: __import__("timeit").timeit(number=1),
             "app",

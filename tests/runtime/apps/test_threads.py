@@ -1,6 +1,7 @@
 """What an app plans from a thread belongs to the app: ``run_coroutine_threadsafe`` and ``call_soon_threadsafe``."""
 
 import asyncio
+import threading
 from contextlib import suppress
 
 import pytest
@@ -8,7 +9,17 @@ import pytest
 from groupkit import AppFailed, Cluster, storm
 from tests.helpers import virtual
 
+
+async def on_own_thread(work):
+    results = []
+    thread = threading.Thread(target=lambda: results.append(work()))
+    thread.start()
+    thread.join()
+    return results.pop()
+
+
 WAYS = {
+    "own thread": on_own_thread,
     "in a step": lambda work: asyncio.sleep(0, work()),
     "to_thread": asyncio.to_thread,
     "run_in_executor": lambda work: asyncio.get_running_loop().run_in_executor(None, work),

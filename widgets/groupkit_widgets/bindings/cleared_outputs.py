@@ -15,8 +15,10 @@ from typing import Any
 
 import ipywidgets
 
+from groupkit.borrowed import Comfort
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
+CLEARED = Comfort("ipywidgets", "a binding or plot goes on after its Output was cleared")
 VIEW = "application/vnd.jupyter.widget-view+json"
 _shown: weakref.WeakKeyDictionary[Any, list[str]] = weakref.WeakKeyDictionary()  # Output -> the ids of its widgets
 _listeners: dict[Callable[[Cleared], None], None] = {}
@@ -45,7 +47,8 @@ def capturing() -> list[Any]:
 def listen(listener: Callable[[Cleared], None]) -> None:
     """Calls ``listener`` from now on whenever an Output is cleared."""
     _listeners[listener] = None
-    _wrap_publisher(jupyter_shell().display_pub)
+    with CLEARED:
+        _wrap_publisher(jupyter_shell().display_pub)
 
 
 def forget(listener: Callable[[Cleared], None]) -> None:
@@ -58,22 +61,24 @@ def _wrap_publisher(publisher: Any) -> None:
     """Wraps ``publish`` and ``clear_output`` of IPython's display publisher. The cache makes this happen only once."""
     usual_publish, usual_clear = publisher.publish, publisher.clear_output
 
-    def publish(data: Any, *arguments: Any, **options: Any) -> Any:
-        if _listeners and VIEW in data:
-            for output in capturing():
-                _shown.setdefault(output, []).append(data[VIEW]["model_id"])
-        return usual_publish(data, *arguments, **options)
+    def publish(*arguments: Any, **options: Any) -> Any:
+        with CLEARED:
+            if _listeners and VIEW in (data := arguments[0] if arguments else options["data"]):
+                for output in capturing():
+                    _shown.setdefault(output, []).append(data[VIEW]["model_id"])
+        return usual_publish(*arguments, **options)
 
     def clear_output(*arguments: Any, **options: Any) -> Any:
-        if _listeners and (outputs := capturing()):
-            # The innermost Output is cleared. Its widgets are those that all capturing Outputs contain.
-            widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))
-            if len(outputs) == 1:
-                _shown.pop(outputs[0], None)
-            caller = sys._getframe(2)  # of IPython's function ``clear_output``
-            by_interact = caller.f_globals.get("__name__") == ipywidgets.interactive.__module__
-            for listener in list(_listeners):
-                listener(Cleared(set(outputs), widgets, by_interact))
+        with CLEARED:
+            if _listeners and (outputs := capturing()):
+                # The innermost Output is cleared. Its widgets are those that all capturing Outputs contain.
+                widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))
+                if len(outputs) == 1:
+                    _shown.pop(outputs[0], None)
+                caller = sys._getframe(2)  # of IPython's function ``clear_output``
+                by_interact = caller.f_globals.get("__name__") == ipywidgets.interactive.__module__
+                for listener in list(_listeners):
+                    listener(Cleared(set(outputs), widgets, by_interact))
         return usual_clear(*arguments, **options)
 
     publisher.publish, publisher.clear_output = publish, clear_output
@@ -90,6 +95,8 @@ def _contents(widget: Any, seen: set[Any]) -> Iterator[Any]:
 
 def _open_widgets() -> dict[str, Any]:
     """Returns all open widgets by their id. ipywidgets 8 has no public name for them."""
-    module = sys.modules[ipywidgets.Widget.__module__]
-    widgets: dict[str, Any] = module._instances if hasattr(module, "_instances") else ipywidgets.Widget.widgets
+    widgets: dict[str, Any] = {}
+    with CLEARED:
+        module = sys.modules[ipywidgets.Widget.__module__]
+        widgets = module._instances if hasattr(module, "_instances") else ipywidgets.Widget.widgets
     return widgets
