@@ -11,7 +11,7 @@ import inspect
 import sys
 import time
 from collections.abc import Callable, Collection, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import Context
 from functools import cache
 from types import FrameType, ModuleType
@@ -230,8 +230,9 @@ def next_context(task: Any) -> Context | None:
 
 def can_inspect(loop: Any) -> bool:
     """Whether ``planned_callbacks``, ``needs_shutdown`` and ``is_connected`` work: not for uvloop and Pyodide."""
-    if isinstance(loop, asyncio.BaseEventLoop) and not QUEUE.lost:
-        with IDLE_LOOP:
+    if not QUEUE.lost:
+        of_asyncio = isinstance(loop, asyncio.BaseEventLoop) and type(loop).__module__.startswith("asyncio.")
+        with IDLE_LOOP if of_asyncio else suppress(AttributeError):
             planned_callbacks(loop)
             needs_shutdown(loop)
             is_connected(loop)
@@ -257,7 +258,8 @@ def is_connected(loop: Any) -> bool:
     else:  # on Windows: operations under way, without cancelled ones and the loop's own
         reads_itself = loop._self_reading_future is not None
         connections = len(selector._cache) - len(selector._unregistered) - reads_itself
-    return connections > 0 or (sys.platform != "win32" and bool(loop._signal_handlers))
+    has_signals = isinstance(loop, asyncio.SelectorEventLoop) and sys.platform != "win32"
+    return connections > 0 or (has_signals and bool(loop._signal_handlers))
 
 
 class InnerLoop(asyncio.BaseEventLoop):
@@ -266,7 +268,6 @@ class InnerLoop(asyncio.BaseEventLoop):
     def __init__(self) -> None:
         super().__init__()
         self._selector = _SleepingSelector()
-        self._signal_handlers: dict[int, Any] = {}
 
     def _process_events(self, events: object) -> None:
         """Does nothing, since there are no connections."""
