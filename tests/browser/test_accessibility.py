@@ -1,0 +1,67 @@
+"""axe-core finds nothing serious in the replay page and the dashboard, and a figure has a text alternative."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from tests.browser.dashboards import PLOTS, led_dashboard, open_drawer, wait_attribute
+
+pytestmark = [pytest.mark.browser, pytest.mark.registry]
+
+ROOT = Path(__file__).parents[2]
+FINDINGS = """async (css) => (await axe.run(css, { resultTypes: ["violations"] })).violations
+  .filter(({ impact }) => impact === "serious" || impact === "critical")
+  .flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`))"""
+
+
+@pytest.fixture(scope="module")
+def axe():
+    subprocess.run([sys.executable, "-c", "import dev; raise SystemExit(dev.node('-v'))"], cwd=ROOT, check=True)
+    source = (ROOT / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
+
+    def findings(page, css):
+        page.evaluate(f"() => {{ {source} }}")
+        return page.evaluate(FINDINGS, css)
+
+    return findings
+
+
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+def test_the_replay_page(page, axe, tmp_path, scheme):
+    async def main():
+        async with Cluster(5, machine=Counter, quorum="bonded", seed=7) as cluster:
+            leader = await cluster.when().leader_elected()
+            await cluster[leader].group.execute(Counter.Increment(1))
+            cluster.partition({leader, "a"})
+            await cluster.clock.advance(10)
+            cluster.timeline.to_html(tmp_path / "run.html", at=cluster.clock.now)
+            return cluster.timeline.leadership().query("open")
+
+    leaders = run(main)
+    page.emulate_media(color_scheme=scheme)
+    page.goto((tmp_path / "run.html").as_uri())
+    page.locator(".gk-sentences li").first.wait_for()
+    assert axe(page, "html") == []
+    assert len(leaders) == 2
+    said = page.locator(".gk-timeline").get_attribute("aria-valuetext")
+    assert all(f"{leader} leads term {term}" in said for leader, term in zip(leaders["leader"], leaders["term"])), said
+
+
+def test_the_dashboard_and_a_figure(notebook, axe):
+    cells = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(5)", "cluster.timeline.plot();"
+    nb = led_dashboard(notebook, *cells, build=PLOTS)
+    nb.run_cell(1)
+    nb.run_cell(2)
+    assert " s: no leader for " in nb.locator("img").last.get_attribute("alt")
+    open_drawer(nb)
+    for theme in ("light", "dark"):
+        nb.theme(theme)
+        nb.locator(".gk-timeline").first.press("End")
+        wait_attribute(nb, ".gk", "data-state", "live")
+        assert axe(nb.lab.page, ".jp-OutputArea") == []
+        nb.locator(".gk-timeline").first.press("ArrowLeft")
+        wait_attribute(nb, ".gk", "data-state", "past")
+        assert axe(nb.lab.page, ".jp-OutputArea") == []
