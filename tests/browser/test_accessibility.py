@@ -44,6 +44,7 @@ def test_the_replay_page(page, axe, tmp_path, scheme):
     page.emulate_media(color_scheme=scheme)
     page.goto((tmp_path / "run.html").as_uri())
     page.locator(".gk-sentences li").first.wait_for()
+    page.locator("[aria-pressed=false]").first.click()
     assert axe(page, "html") == []
     assert len(leaders) == 2
     said = page.locator(".gk-timeline").get_attribute("aria-valuetext")
