@@ -5,6 +5,8 @@
 
 import warnings
 
+from groupkit.bases import GroupkitWarning
+
 
 def warn_without_raising(text: str, category: type[Warning]) -> None:
     """Gives a warning. Where warnings are errors it is only shown, since the caller must go on."""
@@ -14,61 +16,61 @@ def warn_without_raising(text: str, category: type[Warning]) -> None:
         warnings.showwarning(warning, category, __file__, 0)
 
 
-class AppFailureWarning(RuntimeWarning):
+class AppFailureWarning(RuntimeWarning, GroupkitWarning):
     """A script ended before an app had read the exception of one of its tasks."""
 
 
-class AppReplacedWarning(RuntimeWarning):
+class AppReplacedWarning(RuntimeWarning, GroupkitWarning):
     """A new app has stopped another one of the same name."""
 
 
-class CompatibilityWarning(RuntimeWarning):
+class CompatibilityWarning(RuntimeWarning, GroupkitWarning):
     """A hint, a picture or an adaptation does not work with this version of Python or of a library."""
 
 
-class ConfigWarning(UserWarning):
+class ConfigWarning(UserWarning, GroupkitWarning):
     """A setting is allowed, but is probably meant in another unit."""
 
 
-class ExploreWarning(RuntimeWarning):
+class ExploreWarning(RuntimeWarning, GroupkitWarning):
     """A search left something untried, or began with logs that cannot arise, so its result may say little."""
 
 
-class InvariantWarning(RuntimeWarning):
+class InvariantWarning(RuntimeWarning, GroupkitWarning):
     """An invariant seems unable to fail."""
 
 
-class MachineWarning(RuntimeWarning):
+class MachineWarning(RuntimeWarning, GroupkitWarning):
     """A state machine may not work as before after a restart."""
 
 
-class NodeWarning(RuntimeWarning):
+class NodeWarning(RuntimeWarning, GroupkitWarning):
     """A method of a ``Node`` class seems to have a mistake, such as a missing ``self``."""
 
 
-class NotAwaitedWarning(RuntimeWarning):
+class NotAwaitedWarning(RuntimeWarning, GroupkitWarning):
     """A future was used as a condition, without ``await``. It is always true."""
 
 
-class OldDiskWarning(UserWarning):
+class OldDiskWarning(UserWarning, GroupkitWarning):
     """A disk of an earlier version opens, but that version may have read it differently."""
 
 
-class OversightWarning(UserWarning):
+class OversightWarning(UserWarning, GroupkitWarning):
     """A test passed, but it never looked at something that went wrong."""
 
 
-class PredicateWarning(RuntimeWarning):
+class PredicateWarning(RuntimeWarning, GroupkitWarning):
     """The function given to ``drop`` or ``authorize`` raised an exception."""
 
 
-class RepeatabilityWarning(RuntimeWarning):
+class RepeatabilityWarning(RuntimeWarning, GroupkitWarning):
     """Simulated code uses the real clock, real random numbers or real input, so its run may not repeat."""
 
 
-class StormWarning(RuntimeWarning):
+class StormWarning(RuntimeWarning, GroupkitWarning):
     """A storm held, but that may say little."""
 
 
-class SweepWarning(UserWarning):
+class SweepWarning(UserWarning, GroupkitWarning):
     """A sweep was interrupted, lost some of its workers, or all of its runs ended in an error."""

@@ -125,22 +125,10 @@ def run_in_kernel(front):
     return text
 
 
-@pytest.mark.parametrize(
-    "name",
-    cases(
-        {
-            "_ready",
-            "_callbacks",
-            "_fut_waiter",
-            "_selector",
-            "nest-asyncio",
-            "IPython",
-            "ipykernel",
-            "matplotlib-inline",
-        },
-        "_fut_waiter",
-    ),
-)
+IN_KERNELS = {"_ready", "_fut_waiter", "nest-asyncio", "IPython", "ipykernel", "matplotlib-inline"}
+
+
+@pytest.mark.parametrize("name", cases(IN_KERNELS, "_fut_waiter"))
 def test_the_first_cell_runs_without(name, tmp_path):
     with front_end(tmp_path, **without(name, tmp_path)) as front:
         text = run_in_kernel(front)

@@ -8,14 +8,15 @@ from collections import Counter
 from collections.abc import Sequence
 from traceback import walk_stack
 
+from groupkit.bases import GroupkitWarning
 from groupkit.check.models import Operation
 
 
-class HistoryWarning(RuntimeWarning):
+class HistoryWarning(RuntimeWarning, GroupkitWarning):
     """A history lacks something, so its verdict may say little."""
 
 
-class ModelWarning(RuntimeWarning):
+class ModelWarning(RuntimeWarning, GroupkitWarning):
     """A model seems to have a mistake."""
 
 

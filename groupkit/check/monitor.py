@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from time import monotonic
 from typing import Final, TypeVar
 
+from groupkit.bases import GroupkitError
 from groupkit.check.short_text import short_repr
 
 T = TypeVar("T")
@@ -15,7 +16,7 @@ POLL_EVERY: Final = 0.02  # seconds; a short check never asks the system
 REPORT_EVERY: Final = 5.0  # seconds
 
 
-class MemoryBound(MemoryError):
+class MemoryBound(MemoryError, GroupkitError):
     """The work needs more than ``max_memory``."""
 
 

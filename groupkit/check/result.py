@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from html import escape
 from typing import TYPE_CHECKING, Any
 
+from groupkit.bases import GroupkitError
 from groupkit.check.doubts import doubt, warn_user
 from groupkit.check.models import Operation
 from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 LINES_SHOWN, BARS_SHOWN = 12, 30  # of the failing prefix, as text and in a cell's output
 
 
-class Undecided(RuntimeError):
+class Undecided(RuntimeError, GroupkitError):
     """The check ended before the verdict was certain, so the result is neither true nor false."""
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from groupkit.bases import GroupkitError
 from groupkit.cluster.waits.obstacles import lost_majority
 from groupkit.plain import opened, short_repr
 from groupkit.raft.errors import CommandError as CommandError
@@ -69,7 +70,7 @@ class Refused(CommandError):
         self.reason = reason
 
 
-class NodeFailed(Exception):
+class NodeFailed(GroupkitError):
     """A handler of ``peer`` raised an exception (``__cause__``), and that peer has stopped."""
 
     def __init__(self, text: str, peer: str = "", handler: str = "") -> None:
@@ -78,7 +79,7 @@ class NodeFailed(Exception):
         self.handler = handler
 
 
-class QueryError(Exception):
+class QueryError(GroupkitError):
     """A query could not be answered."""
 
 
@@ -104,11 +105,11 @@ def as_timeout(error: CommandError) -> CommandError:
     return error if kind is None else kind(str(error), error.commands)
 
 
-class GroupTerminated(Exception):
+class GroupTerminated(GroupkitError):
     """The peer has left the group, or the network was closed."""
 
 
-class SafetyViolated(AssertionError):
+class SafetyViolated(AssertionError, GroupkitError):
     """With ``strict=True``: a safety property was violated. ``violation`` says which one, where and when."""
 
     def __init__(self, violation: Any) -> None:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from html import escape
 from typing import TYPE_CHECKING, Any
 
+from groupkit.bases import GroupkitError
 from groupkit.timeline.pictures.colours import LIGHT
 
 if TYPE_CHECKING:
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 
-class NotGraded(Exception):
+class NotGraded(GroupkitError):
     """A check has not shown how many points a solution earns. The text says why."""
 
 

@@ -10,6 +10,7 @@ from itertools import permutations
 from typing import Any, Final
 
 from groupkit.arguments import whole
+from groupkit.bases import GroupkitError
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.invariants import copied_invariants
@@ -20,11 +21,11 @@ from groupkit.experiments.explore import explore
 from groupkit.experiments.storm import storm
 
 
-class Mistake(Exception):
+class Mistake(GroupkitError):
     """A run has shown that a solution is wrong. The text says what happened."""
 
 
-class NotReached(Exception):
+class NotReached(GroupkitError):
     """A run has not come to the situation that it is about, so it shows nothing. The text names the situation."""
 
 

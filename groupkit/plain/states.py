@@ -21,6 +21,7 @@ from functools import cached_property
 from types import CellType, FunctionType
 from typing import Any, Final
 
+from groupkit.bases import GroupkitError
 from groupkit.plain.definitions import Scope, definitions, is_local
 from groupkit.plain.pickles import Unpickler
 from groupkit.plain.text import short_str
@@ -29,7 +30,7 @@ LOCK: Final = type(threading.Lock())
 RLOCK: Final = type(threading.RLock())
 
 
-class NeedsOwner(pickle.UnpicklingError):
+class NeedsOwner(pickle.UnpicklingError, GroupkitError):
     """Raised when a pickle with placeholders is loaded by anything but ``States.load``."""
 
 

@@ -21,6 +21,7 @@ from importlib import import_module
 from types import FunctionType
 from typing import Any, Final
 
+from groupkit.bases import GroupkitError
 from groupkit.plain import BLANK, Packed, of_groupkit
 from groupkit.plain.states import REBUILDERS, definition, local_function, the_owner
 from groupkit.plain.user_code import file_of, is_library, package_of
@@ -75,7 +76,7 @@ LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}  # packa
 BASES: Final = (int, float, str, bytes, tuple, list, dict, set, frozenset, StateMachine)  # their subclasses are data
 
 
-class NotData(pickle.UnpicklingError):
+class NotData(pickle.UnpicklingError, GroupkitError):
     """A pickle names something that is not known to be data."""
 
 

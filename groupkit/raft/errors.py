@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from groupkit.bases import GroupkitError
 
-class CommandError(Exception):
+
+class CommandError(GroupkitError):
     """Commands were not executed, or perhaps not. ``commands`` has them as they were given to the call."""
 
     def __init__(self, text: str, commands: Sequence[Any] = ()) -> None:

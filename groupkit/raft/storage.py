@@ -20,6 +20,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from groupkit.bases import GroupkitError
 from groupkit.plain import Stamp, from_bytes, short_repr, to_bytes
 from groupkit.plain.states import NeedsOwner
 from groupkit.raft.disk_imports import check_imported
@@ -66,7 +67,7 @@ class LogStorage(Protocol):
         """Release the disk."""
 
 
-class DiskError(Exception):
+class DiskError(GroupkitError):
     """The disk raised ``cause`` in one of its methods, ``call``."""
 
     def __init__(self, call: str, cause: BaseException) -> None:
@@ -192,7 +193,7 @@ CREATE TABLE snapshot (idx INTEGER, stamp BLOB, data BLOB, latest BLOB, sum INTE
 """  # every row ends with a checksum of the rest: SQLite itself keeps none
 
 
-class DamagedLog(Exception):
+class DamagedLog(GroupkitError):
     """A file cannot be used as a peer's disk. The text has its path and what is wrong; the file was left as it is."""
 
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.arguments import is_whole
 from groupkit.arguments import seconds as check_seconds
+from groupkit.bases import GroupkitError
 from groupkit.plain import PeerId
 
 if TYPE_CHECKING:
@@ -128,7 +129,7 @@ def _deliver(
 # -- single messages on their way --------------------------------------------------------------------------------------
 
 
-class NotInFlight(LookupError):
+class NotInFlight(LookupError, GroupkitError):
     """No message of that number is on its way; the text says what became of it, and which messages there are."""
 
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
+from groupkit.bases import GroupkitError
+
 Log = tuple[int, ...]  # the term of each entry
 Logs = Mapping[str, Log]
 VOTING: Final = "A peer votes only for a log that is at least as up to date as its own (Election Restriction, 5.4.1)"
@@ -23,7 +25,7 @@ class Turn(NamedTuple):
     logs: Logs
 
 
-class OutOfTime(Exception):
+class OutOfTime(GroupkitError):
     """The seconds of a search have passed."""
 
 

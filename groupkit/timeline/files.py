@@ -54,6 +54,7 @@ from contextlib import suppress
 from operator import is_
 from typing import IO, Any, NoReturn
 
+from groupkit.bases import GroupkitError
 from groupkit.plain import decode, encode
 from groupkit.sim.recorder import Recorder, Row, SavedMessage, Sent, Upcoming, Waits
 from groupkit.timeline import schema, value_checks
@@ -193,7 +194,7 @@ def _version() -> str:
 
 
 # Loading
-class TimelineFileError(ValueError):
+class TimelineFileError(ValueError, GroupkitError):
     """A file that is not a complete, readable timeline. ``path`` and ``line`` (from 1) say where."""
 
     def __init__(self, path: str | os.PathLike[str], line: int, what: str) -> None:

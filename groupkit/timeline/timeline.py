@@ -8,6 +8,7 @@ from html import escape
 from typing import TYPE_CHECKING, Self
 
 from groupkit.arguments import require, seconds
+from groupkit.bases import GroupkitWarning
 from groupkit.timeline import files
 from groupkit.timeline.analysis import excerpts
 from groupkit.timeline.compare import Difference, difference, digest
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from matplotlib.figure import FigureBase
 
 
-class RowsLetGo(UserWarning):
+class RowsLetGo(UserWarning, GroupkitWarning):
     """Warns that a frame lacks the beginning of the run, which the recorder has dropped to bound its memory."""
 
 

@@ -41,7 +41,7 @@ def test_simulation_and_protocol_know_no_event_loop_no_wall_time_and_no_frames()
 @pytest.mark.habit
 def test_the_simulated_world_knows_no_protocol():
     inside = {name.split(".")[1] for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")}
-    assert inside <= {"sim", "plain", "arguments", "warning_types"}
+    assert inside <= {"sim", "plain", "arguments", "bases", "warning_types"}
 
 
 @pytest.mark.habit
@@ -49,7 +49,8 @@ def test_check_stands_alone_on_the_standard_library():
     strangers = [
         (file, name)
         for file, name in imports_of(ALONE.replace(".", "/"))
-        if name.split(".")[0] not in sys.stdlib_module_names | {"matplotlib"} and not name.startswith(ALONE)
+        if name.split(".")[0] not in sys.stdlib_module_names | {"matplotlib"}
+        and not name.startswith((ALONE, "groupkit.bases."))
     ]
     assert strangers == [("groupkit/check/monitor.py", "psutil")]  # which works without it, too
     ask = f"import sys, {ALONE}; print('matplotlib' in sys.modules)"  # only when somebody asks for a picture

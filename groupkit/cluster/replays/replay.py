@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from groupkit.arguments import seconds
+from groupkit.bases import GroupkitError
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariants import copied_invariants
 from groupkit.cluster.network import run_of
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
 
 
-class ReplayDiverged(Exception):
+class ReplayDiverged(GroupkitError):
     """A replayed run differs from its recording. ``difference`` is the first difference."""
 
     def __init__(self, difference: Difference) -> None:

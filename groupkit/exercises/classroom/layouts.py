@@ -17,6 +17,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
+from groupkit.bases import GroupkitError
 from groupkit.exercises.grading.file_formats import decoded
 
 Name = tuple[str, ...]  # the folders and the name of a file. That of an empty folder ends with ""
@@ -47,7 +48,7 @@ STUDENT_WORK: Final = re.compile(r".*\.(py|ipynb|zip)", re.IGNORECASE)
 ASSIGNMENT_NAME: Final = re.compile(r"(ps|hw|homework|assignment|lab|week|sheet|exercise)[ _-]*\d{1,2}", re.IGNORECASE)
 
 
-class UnclearLayout(ValueError):
+class UnclearLayout(ValueError, GroupkitError):
     """It is not clear which files belong to which student. The text names the option that states it."""
 
 

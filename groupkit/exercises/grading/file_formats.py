@@ -11,8 +11,10 @@ import tokenize
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from groupkit.bases import GroupkitError
 
-class Unreadable(ValueError):
+
+class Unreadable(ValueError, GroupkitError):
     """A file that cannot be graded. The text says why."""
 
 

@@ -20,6 +20,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from groupkit.bases import GroupkitError
 from groupkit.exercises.empty_or_copied import owner
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grading.handed_out import SCAFFOLDS, classes_in, lesson_classes
@@ -30,7 +31,7 @@ from groupkit.textbook import Raft
 Solution = tuple[ClassDefinition, ...]  # one class for each name in the ``takes`` of the exercise
 
 
-class Unclear(Exception):
+class Unclear(GroupkitError):
     """A file may have a solution, but it cannot be graded. The text says why."""
 
 

@@ -46,6 +46,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any, Final, NamedTuple
 
+from groupkit.bases import GroupkitError
 from groupkit.experiments.explore.models.model import (
     Action,
     Limits,
@@ -86,7 +87,7 @@ Reactions = dict[int, tuple[int, ...]]  # of one event: ``_key`` -> what it adds
 Delivery = tuple[int, tuple[int, int, Reactions, Action, int]]  # its sleep bit; its ``Option`` as a faster, plain tuple
 
 
-class HandlerFailed(Exception):
+class HandlerFailed(GroupkitError):
     """A handler raised an exception in the event ``action``. The text names that exception.
 
     ``place`` is the place in the ``Tree`` of the state in which it ran, or -1 at the start. Only ``expand`` knows

@@ -18,6 +18,7 @@ from inspect import isawaitable, isfunction
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.arguments import check_function
+from groupkit.bases import GroupkitError
 from groupkit.bytecode import global_paths, may_return_none
 from groupkit.cluster.apps import App, AppFailed, first_error, unread_errors
 from groupkit.cluster.invariants import is_verdict, name_of
@@ -51,7 +52,7 @@ LONGEST_CHECK: Final = 600  # virtual seconds
 IDLE: Final = 1000  # iterations of the event loop, after which a check that awaits nothing of the cluster is stuck
 
 
-class CheckFailed(Exception):
+class CheckFailed(GroupkitError):
     """The function that ``setup`` returned does not hold, or an app has never read an exception."""
 
     def __init__(self, text: str, culprit: Culprit) -> None:
@@ -59,7 +60,7 @@ class CheckFailed(Exception):
         self.culprit = culprit
 
 
-class WrongSetup(TypeError):
+class WrongSetup(TypeError, GroupkitError):
     """A mistake in ``setup`` or its check that keeps the storm from judging the run. The apps have not failed."""
 
 

@@ -16,6 +16,7 @@ from itertools import count
 from random import Random
 from typing import Final, NamedTuple
 
+from groupkit.bases import GroupkitError
 from groupkit.experiments.explore.models.model import Action, Link
 from groupkit.experiments.explore.space import Space, State
 
@@ -27,11 +28,11 @@ AHEAD: Final = 300  # events for which a run from the beginning goes on though t
 Before = Mapping[State, tuple[State, Action] | None]  # the step that first led to each state
 
 
-class TooManyStates(Exception):
+class TooManyStates(GroupkitError):
     """Too many states follow a state, and the goal is true in none of those that were tried."""
 
 
-class FailedLater(Exception):
+class FailedLater(GroupkitError):
     """A handler raised an exception on the way to the goal, in the last step of ``way``. The text names it."""
 
     def __init__(self, error: str, way: list[Action]) -> None:
