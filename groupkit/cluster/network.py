@@ -10,6 +10,7 @@ import inspect
 import weakref
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from enum import Enum
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, Never, Self
@@ -45,6 +46,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
     from groupkit.timeline.violation import Violation
 
+NO_PEER: Final = Enum("Missing", ["peer"]).peer  # type: ignore[attr-defined]  # so that the error can name the call
 FOR_ALL_PEERS: Final = {  # the end of the error for a call without a peer
     "restart": ". cluster.restart(cluster.status().down) restarts all that are down",
     "thaw": ". cluster.recover() ends all faults",
@@ -181,7 +183,7 @@ class Network(HelpfulHandle):
 
     # -- faults
 
-    def kill(self, peer: Any = ..., *more: Any) -> None:
+    def kill(self, peer: Any = NO_PEER, *more: Any) -> None:
         """Crash a peer, or several. It loses its memory and keeps its disk. ``restart`` starts it again.
 
         Parameters
@@ -193,7 +195,7 @@ class Network(HelpfulHandle):
         """
         self._do_each("kill", peer, *more)
 
-    def restart(self, peer: Any = ..., wipe: Any = False, *more: Any) -> None:
+    def restart(self, peer: Any = NO_PEER, wipe: Any = False, *more: Any) -> None:
         """Start a killed peer again, or several. It continues from the state on its disk.
 
         Parameters
@@ -209,7 +211,7 @@ class Network(HelpfulHandle):
         second = [] if wipe is False else [wipe]
         self._do_each("restart", peer, *second, *more)
 
-    def freeze(self, peer: Any = ..., *more: Any) -> None:
+    def freeze(self, peer: Any = NO_PEER, *more: Any) -> None:
         """Pause a peer, or several, until ``thaw``. It keeps its memory, and messages to it wait.
 
         Parameters
@@ -221,7 +223,7 @@ class Network(HelpfulHandle):
         """
         self._do_each("freeze", peer, *more)
 
-    def thaw(self, peer: Any = ..., *more: Any) -> None:
+    def thaw(self, peer: Any = NO_PEER, *more: Any) -> None:
         """Let a frozen peer continue, or several.
 
         Parameters
@@ -236,7 +238,7 @@ class Network(HelpfulHandle):
     def _do_each(self, verb: str, *arguments: Any) -> None:
         """Cause the fault ``verb`` once for each peer among ``arguments``."""
         self._pump.check_caller(verb)
-        if arguments[0] is ...:
+        if arguments[0] is NO_PEER:
             example = f"cluster.{verb}({next(iter(self._world.processes), 'a')!r})"
             raise TypeError(f"{verb} takes a peer, as in {example}{FOR_ALL_PEERS.get(verb, '')}")
         for call in faults.for_each_peer(self._world, verb, arguments):
@@ -309,7 +311,7 @@ class Network(HelpfulHandle):
         """
         self._run.do("partition", *sides)
 
-    def isolate(self, peer: Any = ..., *more: Never) -> None:
+    def isolate(self, peer: Any = NO_PEER, *more: Never) -> None:
         """Cut all links of one peer, until ``heal``."""
         self._do_each("isolate", peer, *more)
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import warnings
 from dataclasses import InitVar, dataclass, field, fields, replace
-from functools import cached_property, update_wrapper
+from functools import cached_property
+from inspect import signature
 from typing import Any, Final, Self
 
 from groupkit.arguments import SHORTEST, check_switch, choice, is_whole, seconds
@@ -156,7 +157,10 @@ class ConsensusConfig:
         return repr(sorted((name, value) for name, value in settings if name in _IN_EVERY_ID or value != default[name]))
 
 
-update_wrapper(ConsensusConfig.__new__, ConsensusConfig.__init__, assigned=())  # so that help shows the settings
+_SIGNATURE: Final = signature(ConsensusConfig.__init__)
+vars(ConsensusConfig.__new__)["__signature__"] = _SIGNATURE.replace(  # so that help shows the settings, and only those
+    parameters=[parameter for name, parameter in _SIGNATURE.parameters.items() if name != "_unnamed"]
+)
 
 _IN_EVERY_ID: Final = frozenset(
     {
