@@ -161,7 +161,7 @@ class Periods:
         self._committed: dict[str, int] = {}  # by peer
         self._faults: dict[str, PeerFaults] = {}
         self._signs = Signs(meta)
-        self._writes = Writes(meta, self._show_writes)
+        self._writes = Writes(meta, start, self._show_writes)
         self._bar_of_writes: dict[str, int] = {}  # look -> the number of its newest bar
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)

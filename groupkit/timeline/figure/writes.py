@@ -42,15 +42,17 @@ class _Stretch:
 
 
 class Writes:
-    """A reader for the rows of ``commands()``. ``meta`` is that of the run.
+    """A reader for the rows of ``commands()``. ``meta`` is that of the run, which is known from ``start`` on.
 
     It calls ``show(start, end, sign)`` when a bar is new or has changed. ``end`` is None while a write still waits.
     """
 
-    def __init__(self, meta: Mapping[str, Any], show: Callable[[float, float | None, Sign], None]) -> None:
+    def __init__(
+        self, meta: Mapping[str, Any], start: float, show: Callable[[float, float | None, Sign], None]
+    ) -> None:
         self.long = max(SHORTEST_WAIT, LATENCIES * max(Latencies.of_run(meta).extremes()))
         self._noun = "write" if meta.get("quorum") else "request"  # those to a user's node may be reads
-        self._show = show
+        self._start, self._show = start, show
         self._pending: OrderedDict[int, tuple[float, int]] = OrderedDict()  # number -> when submitted, how many
         self._waits: _Stretch | None = None
         self._failures: _Stretch | None = None
@@ -102,6 +104,8 @@ class Writes:
         waits = self._waits
         assert waits is not None
         noun, longest, whole = self._noun, duration_text(waits.longest), duration_text(waits.end - waits.start)
+        if waits.start < self._start:  # what other writes did before is not known
+            whole = f"at least {duration_text(waits.end - self._start)}"
         if waits.end - waits.start <= waits.longest + self.long:
             labels = f"{noun}s wait {longest}", f"wait {longest}"
         elif waits.success >= waits.end - self.long:
