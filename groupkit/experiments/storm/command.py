@@ -36,6 +36,7 @@ from groupkit.experiments.storm.unchecked import cannot_fail, needs_history
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.machines import KeyValue
 from groupkit.nodes.node import Node
+from groupkit.printing import silence
 from groupkit.raft.machine import StateMachine
 from groupkit.runtime.notebook.interrupts import catch_interrupts
 from groupkit.warning_types import StormWarning
@@ -180,7 +181,8 @@ def _shrink_in_worker(task: StormTask, seed: int) -> Failure:
 
 
 def _shrink_one(task: StormTask, seed: int) -> Failure:
-    result = _storm(task, seed, shrink=True)
+    with silence(logs=True):  # another worker has printed and logged this run
+        result = _storm(task, seed, shrink=True)
     if result:
         return Failure(report=f"storm {seed} held when it ran again: it depends on something other than its seed")
     again = with_variable(_command(task, seed), own_hash_seed() or result.hashing.seed)

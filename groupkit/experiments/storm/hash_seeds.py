@@ -21,9 +21,11 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.experiments.explore.models.global_state import Outside
+from groupkit.bytecode import globals_read
 from groupkit.experiments.processes import own_processes
-from groupkit.plain.user_code import UserCode, under_test
+from groupkit.experiments.storm.report import INTERRUPTED
+from groupkit.experiments.storm.trace import used_by
+from groupkit.plain.user_code import under_test
 from groupkit.printing import silence
 from groupkit.runtime.event_loop import pyodide
 
@@ -82,6 +84,9 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     if _is_new_process or pyodide.IN_BROWSER or not failed.repeats or not _has_sets(again.keywords):
         return HashSeed()
     own = own_hash_seed()
+    unchecked = HashSeed(own, "not checked whether the failure depends on the order of a set" if own is None else "")
+    if failed.note == INTERRUPTED:  # the user does not want to wait
+        return unchecked
     outcomes: dict[int, tuple[str, ...]] = {}
     try:
         for first in range(0, MOST, AT_ONCE):
@@ -91,9 +96,10 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
                 outcomes |= {seed: pickle.loads(run.result(LONGEST)) for seed, run in runs.items()}
             if own is not None or any(map(all, outcomes.values())):
                 break
+    except KeyboardInterrupt:
+        return unchecked
     except Exception as error:  # such as an argument that cannot be pickled
-        why = f"not checked whether the failure depends on the order of a set: a new process gave {error!r}"
-        return HashSeed(own, why if own is None else "")
+        return HashSeed(own, unchecked.note and f"{unchecked.note}: a new process gave {error!r}")
     ours = tuple(map(_verdict, [failed, *([] if failed.shown is None else [failed.shown])]))
     if own is not None:
         outcomes = {own: ours, **outcomes}
@@ -121,15 +127,15 @@ def _verdict(storm: Storm) -> str:
 def _has_sets(arguments: Mapping[str, Any]) -> bool:
     """Whether the user's functions, or those that they use, make or name a set, or call ``hash``."""
     given = [*filter(callable, under_test([arguments, *arguments["invariants"]]))]
-    bound = [getattr(function, "keywords", None) for function in arguments.values()]  # of a partial
-    user_code = UserCode(given)
-    found = Outside(given, {"the arguments": [given, bound]}).shared.values()
-    return any(isinstance(value, set | frozenset) or _makes_set(value, user_code) for value in found)
+    partials = [value for value in arguments.values() if isinstance(value, partial)]  # they may hold sets
+    return any(isinstance(value, set | frozenset) or _makes_set(value) for value in used_by([*given, *partials]))
 
 
-def _makes_set(function: Any, user_code: UserCode) -> bool:
-    if not inspect.isfunction(function) or function.__module__ not in user_code:
+def _makes_set(function: Any) -> bool:
+    if not inspect.isfunction(function):
         return False
+    if any(isinstance(function.__globals__.get(name), frozenset) for name in globals_read(function.__code__)):
+        return True
     with suppress(OSError, SyntaxError):  # its source is not known, or is a part of a line
         return any(map(_is_set, ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function))))))
     return not {"set", "frozenset", "hash"}.isdisjoint(function.__code__.co_names)

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 LAST_EVENTS: Final = 12  # that a report shows, and as many printed lines
 LAST_FAULTS: Final = 30  # a storm that was not shrunk has hundreds
 BAR_TITLE: Final = "shrinking storm"  # of the progress bar, which a report replaces
+INTERRUPTED: Final = "shrinking was interrupted, so some of these actions may not be needed"
 SEARCHED: Final = 1000  # messages that were sent last, among which those are that arrived last
 MOST_STATES: Final = 5  # different states of peers that a report shows
 

@@ -80,13 +80,24 @@ def trace_of_function(function: Any) -> Trace:
     return Trace(None, "\n".join(lines))
 
 
+def used_by(subjects: Sequence[Any]) -> list[Any]:
+    """Returns the user's functions and the objects that ``subjects`` reach, also through a table of handlers."""
+    user_code, functions = UserCode(subjects), list(subjects)
+    found: dict[int, Any] = {}
+    while functions:
+        found |= Outside(functions, {"the subjects": functions}).shared | {id(one): one for one in functions}
+        tables = [value for value in found.values() if isinstance(value, dict | list)]
+        members = [one for table in tables for one in (table.values() if isinstance(table, dict) else table)]
+        functions = [one for one in members if inspect.isfunction(one) and id(one) not in found]
+    return [value for value in found.values() if not inspect.isfunction(value) or value.__module__ in user_code]
+
+
 def source_of(subjects: Sequence[Any], without: str) -> list[str]:
     """Returns the lines of these classes and functions, and of the user's functions that they use.
 
     Lines that the text ``without`` shows are left out. Of long code it returns only where the subjects are.
     """
-    user_code = UserCode(subjects)
-    used = [one for one in Outside(subjects).shared.values() if inspect.isfunction(one) and one.__module__ in user_code]
+    used = filter(inspect.isfunction, used_by(subjects))
     files: dict[str, dict[int, str]] = {}
     places = []
     for definition in [*subjects, *used]:

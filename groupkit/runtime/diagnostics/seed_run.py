@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TextIO
 
 if TYPE_CHECKING:
     from groupkit.runtime.diagnostics.pending_errors import PendingError
@@ -24,4 +24,5 @@ class SeedRun:
 
 
 in_storm = ContextVar("groupkit_in_storm", default=False)  # the plugin leaves its logs to the storm's report
+terminal: TextIO | None = None  # for progress bars while pytest captures stderr
 running: SeedRun | None = None  # None outside of tests with the mark ``seeds``

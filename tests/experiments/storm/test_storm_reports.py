@@ -8,13 +8,14 @@ import shlex
 import signal
 import subprocess
 import sys
+from functools import partial
 from random import Random
 
 import pytest
 
 from groupkit import Node, Rules, StateMachine, storm
 from groupkit.codegen.import_paths import load_file
-from groupkit.experiments.storm import shrink
+from groupkit.experiments.storm import hash_seeds, shrink
 from groupkit.experiments.storm.play import play
 
 PROGRAM = """
@@ -105,6 +106,15 @@ def test_the_one_entry_that_differs_is_named():
     assert "async def idle" in str(checks(returns)).partition("the code under test:")[2]
 
 
+def test_the_code_under_test_has_the_handlers_of_a_table():
+    def pick():
+        return "the first"
+
+    handlers = {"pick": [pick]}
+    report = str(checks(lambda: not handlers))
+    assert '"the first"' in report.partition("the code under test:")[2].partition("as a script")[0]
+
+
 def test_odd_values_do_not_end_the_report_and_passwords_stay_out():
     class Settings(dict):
         __getattr__ = dict.__getitem__
@@ -182,6 +192,20 @@ def test_an_interrupt_keeps_the_best_so_far():
 
 
 # -- Under pytest, and in new processes
+
+NAMES, TABLE = frozenset("ab"), {"pick": lambda names: set(names).pop()}
+
+
+def test_sets_are_noticed_wherever_the_code_gets_them():
+    def has_sets(setup):
+        return hash_seeds._has_sets({"setup": setup, "invariants": ()})
+
+    def takes(cluster, names):
+        return list(names)
+
+    assert has_sets(lambda cluster: NAMES) and has_sets(lambda cluster: TABLE["pick"]("ab"))
+    assert has_sets(partial(takes, names={"a"})) and not has_sets(partial(takes, names=["a"]))
+
 
 ROUTER = """
 import asyncio, logging
