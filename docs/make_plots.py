@@ -11,7 +11,6 @@ import re
 import sys
 from collections.abc import Callable
 from functools import partial
-from itertools import cycle
 from pathlib import Path
 
 import matplotlib as mpl
@@ -46,29 +45,26 @@ async def story() -> Timeline:
     """The leader dies, the first election has no winner, and later the new leader is cut off with one other peer."""
     async with Cluster(5, machine=Counter, config=BRISK, seed=SEED) as cluster:
         leader = await cluster.when().leader_elected()
-        await busy(cluster, 4.0)
+        cluster.client(every=0.2)
+        await until(cluster, 4.0)
         cluster.kill(leader)
-        await busy(cluster, 4.5)
+        await until(cluster, 4.5)
         for peer in cluster:
             if peer.alive:
-                cluster.timeout_now(peer)  # all at once: nobody wins
-        await busy(cluster, 8.0)
+                cluster.timeout_now(peer)  # all at once, so the vote is split
+        await until(cluster, 8.0)
         cluster.restart(leader)
-        await busy(cluster, SPLIT)
+        await until(cluster, SPLIT)
         cluster.partition({cluster.leader(), leader})
-        await busy(cluster, HEALED)
+        await until(cluster, HEALED)
         cluster.heal()
-        await busy(cluster, 18.0)
+        await until(cluster, 18.0)
         return cluster.timeline
 
 
-async def busy(cluster: Cluster, until: float) -> None:
-    """Up to ``until`` (virtual seconds) the peers take turns in handing in a command; nobody waits for the outcome."""
-    for peer in cycle(cluster):
-        if cluster.clock.now >= until:
-            return
-        peer.group.execute(Counter.Increment(1))
-        await cluster.clock.sleep(0.2)
+async def until(cluster: Cluster, time: float) -> None:
+    """Wait until this virtual second."""
+    await cluster.clock.sleep(time - cluster.clock.now)
 
 
 async def waiting(seed: int, leader_lost_by: str, timeout: float = 2.0) -> dict[str, float]:

@@ -18,7 +18,7 @@ from tests.browser.notebook import Notebook
 DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\nDashboard(cluster)",
+    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster)",
     "cluster.kill(cluster.leader())",
     "await cluster.when().leader_changed()",
     "cluster.timeline.plot(figsize=(6, 2.5));",
@@ -33,17 +33,17 @@ def click(notebook: Notebook, button: str, times: int) -> None:
 
 
 def beside_the_cells(lab: Lab, path: Path) -> None:
-    """For the README: kill, await and plot, with the dashboard in its panel."""
+    """For the README: kill, await and plot, with the dashboard in its panel. Only the cells act on the cluster."""
     lab.page.set_viewport_size({"width": 1180, "height": 630})
     notebook = lab.open(lab.write("election.ipynb", CELLS))
     lab.page.evaluate("() => localStorage.setItem('groupkit.tour', '\"over\"')")
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
     notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
-    click(notebook, "Write", 4)
+    lab.page.wait_for_timeout(2000)  # the client writes
     notebook.run_cell(1)
     notebook.run_cell(2)
-    click(notebook, "Write", 4)
+    lab.page.wait_for_timeout(1500)
     notebook.run_cell(3)
     notebook.outputs()  # waits until they are drawn
     lab.page.mouse.move(0, 0)

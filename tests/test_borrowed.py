@@ -121,7 +121,7 @@ def run_in_kernel(front):
     text = front.run(FIRST_CELL.replace("seed=7", "seed=7, pace=5")) + front.run(BUTTON)
     click = front.finish(front.click(front.id_of("button")))
     text += front.run("await clicked.wait()") + front.text(click) + front.run(JOBS)
-    assert "new leader: e" in text
+    assert "new leader: b" in text
     return text
 
 

@@ -33,7 +33,7 @@ gc.set_threshold(100_000)  # pages are many small objects that all stay
 project, release = "groupkit", __version__
 extensions = ["myst_nb", "sphinx.ext.autodoc", "sphinx.ext.githubpages", "sphinx.ext.napoleon"]
 root_doc = "README"
-include_patterns = ["*.md", "docs/*.md", "docs/site/**.rst", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"]
+include_patterns = ["*.md", "docs/**.md", "docs/site/**.rst", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"]
 exclude_patterns = [".*", "build", "dist", "node_modules", "tests", "groupkit", "widgets"]
 
 html_theme = "furo"

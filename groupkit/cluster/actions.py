@@ -1,7 +1,7 @@
 """Actions: calls of a cluster as data. ``do`` makes the call, and ``as_python.py`` writes it as a line of Python.
 
 Replays, storms and the dashboard use them. An action is a verb with its arguments, as in a recording
-(docs/recording.md):
+(docs/contributing/file-format.md):
 
 - ``("submit", peer, "execute", commands)``, ``("query", peer, query)`` and ``("request", peer, value)``;
 - ``("administer", peer, add, remove, target)``: other voters, or ``target`` as the new leader;

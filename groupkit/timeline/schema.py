@@ -1,8 +1,8 @@
 """The fields of every kind of recorded row, and the checks of rows, messages and ``meta`` in a timeline file.
 
 A row is a plain tuple, ``(time, kind, peer, *details)``. The time is in virtual seconds. The peer is None if the row
-is about the whole network. ``ROWS`` names the details of each kind, in their order. docs/recording.md says when each
-kind is written. Read a row with ``match``, or unpack it::
+is about the whole network. ``ROWS`` names the details of each kind, in their order. The page
+docs/contributing/file-format.md says when each kind is written. Read a row with ``match``, or unpack it::
 
     case (time, "state", peer, role, term, leader):
 

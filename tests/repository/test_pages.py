@@ -70,7 +70,8 @@ def test_the_examples_of_the_first_pages(page: str, monkeypatch: pytest.MonkeyPa
 
 def test_the_readme_lists_every_page() -> None:
     manual = (ROOT / "README.md").read_text(encoding="utf-8").split("\n## The manual\n")[1].split("\n## ")[0]
-    assert [page.name for page in ROOT.glob("docs/*.md") if f"(docs/{page.name})" not in manual] == []
+    pages = [page.relative_to(ROOT).as_posix() for page in [*ROOT.glob("docs/**/*.md"), *ROOT.glob("notebooks/*.md")]]
+    assert [page for page in pages if f"({page})" not in manual] == []
 
 
 def run_examples(page: str, start: int, end: int) -> None:

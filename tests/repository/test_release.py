@@ -1,4 +1,4 @@
-"""The version number rises with each release (docs/releasing.md). Otherwise `pip install -U` keeps the old code."""
+"""The version number rises with each release. Otherwise `pip install -U` keeps the old code."""
 
 import hashlib
 import re

@@ -60,7 +60,7 @@ class CallAction(NamedTuple):
 
 
 class Call(NamedTuple):
-    """A recorded call, made at ``time`` after so many ``events``. docs/recording.md lists the verbs."""
+    """A recorded call, made at ``time`` after so many ``events``. docs/contributing/file-format.md lists the verbs."""
 
     events: int
     time: float

@@ -53,23 +53,23 @@ def test_arguments_out_of_range_are_refused() -> None:
 
 
 def first_fall(rule: str) -> int:
-    """The first seed whose storm finds that the rule is off, from the table in docs/storms.md."""
-    page = (ROOT / "docs" / "storms.md").read_text(encoding="utf-8")
-    return int(re.search(rf"^\| `{rule}` \| (\d+) \|$", page, re.MULTILINE)[1]) - 1
+    """The first seed whose storm finds that the rule is off, from the table in benchmarks/README.md."""
+    page = (ROOT / "benchmarks" / "README.md").read_text(encoding="utf-8")
+    return int(re.search(rf"^\| `{rule}` \| (\d+) \|", page, re.MULTILINE)[1]) - 1
 
 
 @LONG
 @pytest.mark.parametrize("rule", sorted(schedules.ALL))
 def test_the_documentation_names_the_first_storm_that_finds_each_bug(rule: str) -> None:
     first = next(seed for seed in range(SEEDS) if not storm(seed, rules=Rules().without(rule), shrink=False))
-    assert first == first_fall(rule), f"write {first + 1} into docs/storms.md"
+    assert first == first_fall(rule), f"write {first + 1} into benchmarks/README.md"
 
 
 @pytest.mark.parametrize("rule", sorted(schedules.ALL))
 def test_every_planted_bug_is_found(rule: str) -> None:
     seed = first_fall(rule)
     again = storm(seed, rules=Rules().without(rule), shrink=False)
-    assert not again, "if a group sends other messages now, `dev.py test --long` finds the numbers for docs/storms.md"
+    assert not again, "if a group sends other messages now, `dev.py test --long` finds the numbers for benchmarks/"
     assert again.replay_line.endswith(f"rules=Rules().without('{rule}'))") and str(seed) in again.replay_line
 
 
