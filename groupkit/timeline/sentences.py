@@ -50,7 +50,7 @@ def reason_code(reason: Reason | str) -> str:
 REASONS: Final[dict[str, str]] = {
     # an election begins
     "leader_silent": "heard nothing from {} for an election timeout",
-    "no_leader": "knows no leader",
+    "no_leader": "its election timer ran out, and it knows no leader",
     "no_winner": "the election before it had no winner",
     "pre_vote_won": "a majority would vote for it",
     "timeout_now": "told to stand now",

@@ -27,7 +27,7 @@ CLICKS = {
     r"choose \*freeze\*|freeze it": "cause('freeze', leader())",
     r"\*align\*": "cause('align_timers')",
     r"\*random faults\*": "cause('random_faults', 1)",
-    r"press \*pause\*": "click('pause')",
+    r"press \*(pause|next change)\*": "click('pause')",
 }
 
 
@@ -90,6 +90,8 @@ def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
                     "await cluster.clock.advance(5)"
                 )  # the reader takes a moment, and the fault has effects
                 notebook.run(cell, "after the stop button")
+            if "waits-for-a-change" in cell.metadata.get("tags", ()):  # as its text says, until there is another one
+                notebook.reader("cause('kill', leader())")
             notebook.run(cell, "at its second run")
             above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # a task may begin with its picture
     if notebook.errors:

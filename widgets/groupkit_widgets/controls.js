@@ -97,8 +97,6 @@ export class ControlsPanel {
   }
 }
 
-export const highestCommitted = (cluster) => Math.max(0, ...[...cluster.peers.values()].map((peer) => peer.committed ?? 0));
-
 // What is needed less often: the user's actions as a cell, random faults, and timings.
 class Drawer {
   constructor(store) {

@@ -92,6 +92,7 @@ class LiveWidget(SavedClusterWidget):
             raise TypeError(f"{type(self).__name__} takes a Cluster (or a Network with one group), not {cluster!r}")
         self._network = cluster  # keeps the cluster alive while a page shows this widget
         self._heading = {"id": id(cluster), "name": _title_of(cluster)}  # for the heading of the side panel
+        next_change.cancel(cluster)  # a click in an earlier picture must not pause what this cell begins
         self._original_actions = Actions()
         self._writer = self._writer_for(cluster)
         self._fork_count = 0  # a page sees by this number that another fork is shown
