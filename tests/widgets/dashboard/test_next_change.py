@@ -86,15 +86,18 @@ def test_roles_of_other_protocols_are_changes_and_at_pace_inf_it_ends_without_on
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("action", ["pause", "resume", "step", "close"])
-def test_another_control_of_the_clock_or_the_end_of_the_page_cancels_it(action):
+@pytest.mark.parametrize("action", ["pause", "resume", "step", "close", Dashboard])
+def test_another_control_of_the_clock_the_end_of_the_page_or_a_new_picture_cancels_it(action):
     async def main():
         async with Cluster(3, pace=0.001) as cluster:
             wire = Wire(Dashboard(cluster))
             await click(wire, "next_change")
             await click(wire, "next_change")
             assert len(next_change.watching(cluster)) == 1
-            wire.ask(do=action)
+            if action is Dashboard:
+                Dashboard(cluster)
+            else:
+                wire.ask(do=action)
             await click(wire, "recipe")
             assert not next_change.watching(cluster)
 
