@@ -237,6 +237,26 @@ def test_random_numbers_come_from_the_seed_and_the_peer():
     assert (vars(random), vars(time)) == functions and random.getstate() == state
 
 
+@pytest.mark.parametrize("seed", range(3))
+@virtual
+async def test_each_peer_draws_other_numbers_whatever_the_other_peers_draw(seed):
+    async def drawn(peers):
+        cluster, numbers = Cluster(peers, app_time="virtual", seed=seed), set()
+
+        @cluster.on_each_peer
+        async def app(group):
+            for turn in range(3):
+                numbers.add((turn, random.random()))
+                await asyncio.sleep(0.1)
+
+        await cluster.clock.sleep(1)
+        await cluster.close()
+        return numbers
+
+    one, two, three = await drawn(1), await drawn(2), await drawn(3)
+    assert one < two < three and len({number for _, number in three}) == 9
+
+
 def test_logging_threads_and_perf_counter_keep_the_real_clock(caplog):
     async def body():
         await asyncio.sleep(900)

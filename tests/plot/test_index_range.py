@@ -1,0 +1,30 @@
+"""The lane of the committed index has room for the line of the group, and for each fall from its top to its tip."""
+
+from random import Random
+
+import pytest
+
+from groupkit.timeline.analysis.steps import Steps
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import Commits, Fall
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_the_lane_holds_the_group_and_each_fall(seed):
+    random, falls = Random(seed), []
+    peers = {name: Steps([0.0], [0]) for name in "abc"}
+    for time in range(1, 30):
+        for name, line in peers.items():
+            before = line.values[-1]
+            line.put(
+                time, random.randrange(before) if before and random.random() < 0.1 else before + random.randrange(50)
+            )
+            if line.values[-1] < before:
+                falls.append(Fall(time, name, before, line.values[-1]))
+    group = Steps(list(range(30)), [max(line.at(time) for line in peers.values()) for time in range(30)])
+    for _ in range(30):
+        start, end = sorted(random.sample(range(30), 2))
+        low, high = index_range(Commits(group, peers, [], falls), start, end)
+        shown = group.values[start : end + 1]
+        shown += [index for time, _, *indexes in falls if start <= time <= end for index in indexes]
+        assert low < min(shown) and max(shown) < high

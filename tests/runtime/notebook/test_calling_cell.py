@@ -1,0 +1,32 @@
+"""Code counts as the running cell exactly if that cell has started it. Tasks outlive their cell."""
+
+from contextvars import copy_context
+from random import Random
+
+import pytest
+from IPython.core.events import EventManager, available_events
+
+from groupkit.runtime.notebook import cells, interrupts
+
+
+class Shell:
+    def __init__(self):
+        self.events = EventManager(self, available_events)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_task_counts_as_the_running_cell_only_until_its_own_cell_ends(seed, monkeypatch):
+    monkeypatch.setattr(interrupts, "in_notebook", lambda: True)
+    monkeypatch.setattr(cells, "_running", None)
+    shell, random, kernel = Shell(), Random(seed), copy_context()
+    cells.follow_cells(shell)
+    tasks = [(kernel.copy(), None)]  # the context of each, and the number of the cell that it comes from
+    for number in range(5):
+        kernel.run(shell.events.trigger, "pre_run_cell", None)
+        tasks.append((kernel.copy(), number))
+        tasks += [(context.copy(), cell) for context, cell in random.choices(tasks, k=3)]
+        assert cells.running_cell() is not None
+        for context, cell in tasks:
+            assert context.run(cells.calling_cell) is (cells.running_cell() if cell == number else None)
+        kernel.run(shell.events.trigger, "post_run_cell", None)
+        assert not any(context.run(cells.calling_cell) for context, _ in tasks)
