@@ -54,10 +54,15 @@ def _changes(tree: ast.ClassDef) -> Iterator[tuple[ast.AST, ast.AST]]:
         elif isinstance(member, ast.FunctionDef) and member.name != "__init__":
             parameters = {one.arg for one in member.args.args}
             for node in ast.walk(member):
-                if isinstance(node, ast.If | ast.IfExp):
-                    yield node.test, ast.Constant(True)
-                for new in (*_compared(node), *_dropped(node), *_swapped(node, attributes, parameters)):
-                    yield node, new
+                yield from replacements(node)
+                yield from ((node, new) for new in _swapped(node, attributes, parameters))
+
+
+def replacements(node: ast.AST) -> Iterator[tuple[ast.AST, ast.AST]]:
+    """The changes that fit any Python code, each as the old node and the new one. ``tests/mutation`` uses them too."""
+    if isinstance(node, ast.If | ast.IfExp):
+        yield node.test, ast.Constant(True)
+    yield from ((node, new) for new in (*_compared(node), *_dropped(node)))
 
 
 def _compared(node: ast.AST) -> Iterator[ast.AST]:
