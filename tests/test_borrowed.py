@@ -15,6 +15,7 @@ import pytest
 
 from groupkit import CompatibilityWarning
 from groupkit.borrowed import Comfort
+from groupkit.runtime import asyncio_internals
 from tests.front_end import front_end
 from tests.repository import tree
 
@@ -91,6 +92,14 @@ def test_a_lost_comfort_warns_once_and_raises_nothing():
     (warning,) = shown
     assert warning.category is CompatibilityWarning
     assert f"pytest {pytest.__version__} (KeyError: 'kettle'): there is no tea. Upgrade" in str(warning.message)
+
+
+@pytest.mark.parametrize("name", ["_set_running_loop", "_leave_task", "_enter_task"])
+def test_a_run_in_a_browser_refuses_without(name, monkeypatch):
+    monkeypatch.delattr(f"asyncio.{name}")
+    monkeypatch.setattr(asyncio_internals.INNER_LOOP, "lost", "")
+    with pytest.warns(CompatibilityWarning), pytest.raises(RuntimeError, match=f"{name} is gone.*second event loop"):
+        asyncio_internals.no_running_loop().__enter__()
 
 
 FIRST_CELL = re.search(r"```python\n(.*?)```", (tree.ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)[1]
