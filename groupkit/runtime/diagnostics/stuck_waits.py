@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 
 CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``pump.LONGEST_SLEEP``
 CHECKS_BEFORE_HINT: Final = 8  # of any hint: about two seconds, longer than a menu of the dashboard holds the time
+MOST_ASKED: Final = 100  # of the oldest waits are asked for a reason: a gather may have thousands
 SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
 SETTLED_WITH_APPS: Final = 3600.0  # an app may still repair a fault, so a script waits much longer for that
 HINTS: Final = Comfort("Python", "a wait that cannot end may get no hint and no error")
@@ -125,7 +126,7 @@ class StuckWaits:
     def _count(self, pump: Pump, cause: object, state: str, reason_of: Callable[[Wait[Any]], str]) -> None:
         waits, context = waits_of_cell(pump)
         will_end = not pump.paused and any(wait.timed for wait in waits)
-        with_reasons = ((wait, reason) for wait in waits if (reason := reason_of(wait)))
+        with_reasons = ((wait, reason) for wait in waits[:MOST_ASKED] if (reason := reason_of(wait)))
         stuck = None if will_end else next(with_reasons, None)
         if stuck is None or cause != self._cause:
             self._cause = cause
