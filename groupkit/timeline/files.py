@@ -24,7 +24,8 @@ the number of events until then. The last two say how much the recorder had drop
 ``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
 list of a code and plain values, see ``REASONS`` in ``sentences.py``. The same run gives the same bytes.
 
-Version 5 differs only by its inputs: they have no timeouts, no calls to Raft peers that are down, and nothing of forks.
+Version 6 has no ``upcoming`` lines, no rows of the kind ``call``, no inputs of ``cluster.client()``, and no ``wake``.
+The inputs of version 5 also have no timeouts, no calls to Raft peers that are down, and nothing of forks.
 Version 4 also has fewer kinds of rows.
 
 Versions 1 to 3 are read too. Their rows of logs have the entries themselves. In versions 1 and 2 reasons are English

@@ -117,6 +117,35 @@ async def forked() -> Timeline:
         return last.timeline
 
 
+async def clients() -> Timeline:
+    """What format 7 adds: clients, calls to a dead peer, a wait between two calls, and calls that are still to come."""
+    async with Cluster(3, machine=Counter, seed=6) as c:
+        c.client(every=0.5)
+        with c.client(every=0.5, peer="a", command=Counter.Increment(10)):
+            await c.clock.sleep(4)
+            c.kill("a")
+            await c.clock.sleep(2)
+        c.restart("a")
+        await c.clock.sleep(0.001)
+        c.isolate("b")
+        await c.clock.sleep(2)
+        c.heal()
+        await c.clock.sleep(2)
+    async with groupkit.fork(c.timeline, 5.0) as other:
+        await other.clock.advance(2)
+        return other.timeline
+
+
+async def given() -> Timeline:
+    """A run that begins with given logs, and a request to a node."""
+    situation = groupkit.Situation(["1 2 4", "1 2", "1 3"], down=["c"])
+    async with Cluster(situation, seed=1) as c:
+        await c.clock.advance(2)
+        with suppress(Exception):
+            await c["a"].request("x", timeout=1)
+        return c.timeline
+
+
 async def values() -> list[Any]:
     """What a notebook may keep besides whole runs."""
     async with Cluster(3, machine=KeyValue, seed=2) as c:
@@ -142,6 +171,8 @@ def write(folder: Path) -> None:
         makers.append(own)
     if hasattr(groupkit, "fork"):
         makers.append(forked)
+    if hasattr(groupkit, "Situation"):
+        makers += [clients, given]
     for make in makers:
         name, timeline = make.__name__, run(make)
         timeline.save(folder / f"{name}.jsonl.gz")

@@ -15,7 +15,7 @@ from groupkit.experiments.storm import Plan
 from tests.data.write import facts_of
 
 DATA = Path(__file__).parents[1] / "data"
-RELEASES = ("2d80049", "30165a8", "0.2.0", "0.2.1", "0.3.0", "0.4.0", "0.5.0")
+RELEASES = ("2d80049", "30165a8", "0.2.0", "0.2.1", "0.3.0", "0.4.0", "0.5.0", "0.6.0")
 
 
 def facts(release: str) -> dict[str, Any]:
@@ -31,7 +31,7 @@ RUNS = [
     (release, name)
     for release in RELEASES
     for name in sorted(path.name for path in (DATA / release).glob("*.gz"))
-    if name.partition(".")[0] in ("faults", "bonded", "own", "forked", "loaded")
+    if name.partition(".")[0] in ("faults", "bonded", "own", "forked", "clients", "given", "loaded")
 ]
 
 
@@ -62,6 +62,22 @@ def test_a_stored_fork_has_its_origin_and_its_inputs_and_is_forked_again(name: s
             return list(other.timeline.commands()["outcome"])
 
     assert run(outcomes_without_the_kill) == ["committed", "unknown"]
+
+
+@pytest.mark.parametrize("name", ["clients.jsonl.gz", "clients.pickle.gz"])
+def test_a_stored_run_has_its_clients_and_the_calls_that_were_still_to_come(name: str) -> None:
+    timeline = opened("0.6.0", name)
+    assert {"client", "stop_client", "wake"} <= {call[2] for call in timeline.recorder.inputs}
+    assert "offline" in set(timeline.commands()["outcome"])
+
+    async def later() -> Timeline:
+        async with fork(timeline, timeline.end) as other:
+            await other.clock.advance(3)
+            return other.timeline
+
+    longer = run(later)
+    assert list(longer.faults()["verb"]) == [*timeline.faults()["verb"], "heal"]
+    assert len(longer.commands()) > len(timeline.commands())
 
 
 @pytest.mark.parametrize("release", RELEASES)
