@@ -1,5 +1,8 @@
-"""No cell of a lesson hangs or raises for a reader who runs it twice, stops it, or clicks as the text invites."""
+"""No cell of a lesson hangs or raises for a reader who runs it twice, stops it, or clicks as the text invites.
 
+A lecturer who exports it as slides gets one for each section."""
+
+import json
 import re
 from queue import Empty
 
@@ -9,8 +12,6 @@ from jupyter_client.manager import run_kernel
 
 from tests.notebooks.hurry import hurry
 from tests.notebooks.test_notebooks import LESSONS
-
-pytestmark = [pytest.mark.slow, pytest.mark.long]
 
 HANGS = 180  # seconds; the slowest cell needs a few
 # Words of a lesson, and what the reader does then in the dashboard of `cluster`. Nothing of it is undone.
@@ -68,6 +69,8 @@ def invited(cell):
     return [click for words, click in CLICKS.items() if re.search(words, " ".join(cell.source.lower().split()))]
 
 
+@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
 def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
@@ -101,3 +104,12 @@ def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
 def test_each_click_is_invited_somewhere():
     cells = [cell for path in LESSONS for cell in nbformat.read(path, as_version=4).cells]
     assert {click for cell in cells if cell.cell_type == "markdown" for click in invited(cell)} == {*CLICKS.values()}
+
+
+@pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
+def test_each_section_begins_a_slide(path):
+    cells = json.loads(path.read_bytes())["cells"]
+    texts = [cell["source"] for cell in cells if cell["cell_type"] == "markdown"]
+    sections = [line for text in texts for line in text if line.startswith("## ")]
+    slides = [cell["source"][0] for cell in cells if cell["metadata"].get("slideshow") == {"slide_type": "slide"}]
+    assert sections and slides == [texts[0][0], *sections]

@@ -134,10 +134,7 @@ class Drawer {
     area.value = text;
     this.element.querySelector(".gk-script")?.remove();
     this.element.firstChild.after(area);
-    area.addEventListener("blur", () => {
-      area.remove();
-      setText(this.copy, "Copy as cell");
-    });
+    area.addEventListener("blur", () => setText(this.copy, "Copy as cell"));
     area.focus();
     area.select();
     if (navigator.clipboard) navigator.clipboard.writeText(text).then(done, () => document.execCommand("copy") && done());
@@ -146,7 +143,8 @@ class Drawer {
 
   draw() {
     const { store, element } = this;
-    if (element.hidden) return;
+    // The copied text goes only with the drawer: if it went at a press, the button below the mouse would move away.
+    if (element.hidden) return element.querySelector(".gk-script")?.remove();
     const { randomFaults } = store;
     setAttribute(this.randomFaults, "aria-checked", randomFaults !== null);
     setAttribute(element, "data-ended", Boolean(store.ended));
