@@ -53,7 +53,7 @@ def window(
         return start, end
     if start is not None or end is not None:
         raise ValueError(f"give around={around:g}, or start and end, not both")
-    if not timeline.start <= around <= timeline.end:
+    if not timeline.start <= around <= timeline.end + 0.001:  # reports round the time of a violation, which ends a run
         run = f"{timeline.start:g} to {timeline.end:g} s"
         raise ValueError(f"around={around:g} is outside the run, which goes from {run}")
     _, highest_latency = Latencies.of_run(timeline.meta).extremes()

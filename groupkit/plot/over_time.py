@@ -361,7 +361,7 @@ def _draw(
         ax = plt.figure(figsize=figsize or (WIDTH * pixel_size(), height * pixel_size()), layout="constrained")
     axes = ax if isinstance(ax, Axes) else ax.add_subplot()
     Lanes(axes, content, middle, view, captions, None if fold is None else bool(fold), by_default)
-    describe(axes, in_words(content_of(timeline, view.start, view.end), view.start, view.end))
+    describe(axes, in_words(timeline, view.start, view.end))
     return axes
 
 

@@ -69,12 +69,21 @@ async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load
 
 
 def test_a_violation_is_marked_in_the_picture_and_in_its_words():
-    story = Story("abc").everybody(1, "a").at(4.0).row("violation", "b", "Election Safety", ()).at(9.0)
-    assert "Election Safety violated" in texts(story.timeline)
+    story = Story("abc").everybody(1, "a").at(4.0).row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
+    story.at(6.0).fault("restart", "c", "wipe").at(9.0)
+    assert {"Election Safety violated by a and b", "c restarts with an empty disk"} <= set(texts(story.timeline))
     figure = Figure()
     story.timeline.plot(ax=figure)
     words = alternative(figure)
-    assert "From 0 to 9 s: a leads term 1. At 4 s: Election Safety violated." in words
+    assert "From 0 to 9 s: a leads term 1. At 4 s: Election Safety violated by a and b." in words
     assert re.search("<desc>(.*)</desc>", still(story.timeline))[1] == words
     figure.axes[0].clear()
     assert alternative(figure) == ""
+
+
+def test_the_words_of_a_part_say_which_numbers_count_more():
+    story, figure = Story("abc", rules={"pre_vote": False}).at(5.0).everybody(1, "a").at(9.0), Figure()
+    story.timeline.plot(ax=figure, start=2, end=4)
+    assert "rules off: pre_vote." in alternative(figure)
+    assert "From 2 to 4 s: no leader for 5.0 s in all." in alternative(figure)
+    story.timeline.plot(ax=Figure(), around=9.0004)  # a rounded end

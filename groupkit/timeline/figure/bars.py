@@ -92,7 +92,7 @@ def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
 
 # Marks
 
-MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation"})
+MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation", "fault"})
 
 
 def mark_of(row: Row) -> Sign | None:
@@ -105,6 +105,11 @@ def mark_of(row: Row) -> Sign | None:
         case (_, "changed", _, voters, ()):
             names = short_names([short_name(name) for name in sorted(voters)])
             return Sign(MARK, None, (f"voters: {names}", counted(len(voters), "voter")))
+        case (_, "fault", peer, "restart", ("wipe",)):
+            return Sign(MARK, None, (f"{peer} restarts with an empty disk", f"{short_name(peer)} wiped"))
+        case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= LISTED:
+            named = f"{property} violated by {' and '.join(peers)}"
+            return Sign(VIOLATION, None, (named, f"{property} violated", "violation"))
         case (_, "violation", _, property, *_):
             return Sign(VIOLATION, None, (f"{property} violated", "violation"))
     return None

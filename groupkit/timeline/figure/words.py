@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
-from groupkit.timeline.figure.bars import DURATION, VIOLATION
-from groupkit.timeline.figure.content import Bar, Content
+from groupkit.timeline.figure.bars import DURATION, FAILED, GAP, MINORITY, VIOLATION, WAIT
+from groupkit.timeline.figure.content import LANES, Bar, content_of
 from groupkit.timeline.figure.shapes import duration_text
+from groupkit.timeline.recording import Recording, rules_note
 
 MOST_SENTENCES: Final = 30  # for bars and marks
 
 
-def in_words(content: Content, start: float, end: float) -> str:
+def in_words(run: Recording, start: float, end: float) -> str:
     """Returns what the figure shows from ``start`` to ``end`` (virtual seconds), as sentences."""
-    end = max(start, min(end, content.now))
-    sentences = [f"The run from {_time(start)} to {_time(end)} s", *content.notes[:1]]
+    content = content_of(run, start, end)
+    end = max(start, content.now)
+    sentences = [
+        f"The run from {_time(start)} to {_time(end)} s",
+        *filter(None, [rules_note(run.meta), *content.notes[:1]]),
+    ]
     timed = [(bar.start, _sentence(bar, start, end)) for bar in _most_important(content._replace(original=()).bars())]
     left_out = len(content.bars()) - len(content.original) - len(timed)
     if content.commits is not None:
@@ -26,20 +32,26 @@ def in_words(content: Content, start: float, end: float) -> str:
     if left_out:
         sentences.append(f"Shorter periods that are left out: {left_out}")
     if content.original:
-        bars = sorted(_most_important(list(content.original)), key=lambda bar: bar.start)
+        bars = sorted(_most_important(content.original), key=lambda bar: bar.start)
         sentences += ["In the original run", *(_sentence(bar, start, end) for bar in bars)]
     return ". ".join(sentences) + "."
 
 
-def _most_important(bars: list[Bar]) -> list[Bar]:
-    """Returns the first violation, and the longest bars."""
+def _most_important(bars: Sequence[Bar]) -> list[Bar]:
+    """Returns the first violation, and of each lane about equally many bars: the longest."""
     violation = next((bar for bar in bars if bar.look == VIOLATION), None)
-    return sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end))[:MOST_SENTENCES]
+    lanes: dict[str, list[Bar]] = {}
+    for bar in sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end)):
+        lanes.setdefault(LANES[bar.look], []).append(bar)
+    ranked = [(rank, bar) for lane in lanes.values() for rank, bar in enumerate(lane)]
+    return [bar for _, bar in sorted(ranked, key=lambda one: one[0])[:MOST_SENTENCES]]
 
 
 def _sentence(bar: Bar, start: float, end: float) -> str:
     first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
     label = bar.labels[0].replace(DURATION, duration_text(bar.end - bar.start))
+    if bar.look in (GAP, MINORITY, WAIT, FAILED) and (bar.start < start or bar.end > end):
+        label += " in all"  # its number counts more than is shown
     return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"
 
 

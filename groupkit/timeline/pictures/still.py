@@ -61,7 +61,7 @@ def still(timeline: Recording, *, ring: bool = False, plot: bool = True, since: 
     elements = ring_elements(timeline) if ring else []
     if plot:
         start = max(timeline.start, min(since, timeline.end))
-        story = in_words(content_of(timeline, start, timeline.end), start, timeline.end)
+        story = in_words(timeline, start, timeline.end)
         elements.insert(0, f"<desc>{escape(story)}</desc>")
         shapes = "".join(map(svg.element, _figure(timeline, RING if ring else 0, start)))
         elements.append(f'<g transform="translate(0 {TOP})">{shapes}</g>')
