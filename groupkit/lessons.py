@@ -20,7 +20,7 @@ from typing import Any
 from urllib.parse import quote, unquote
 
 PACKAGED = "course"  # the folder of the package in which a wheel has notebooks/ and docs/
-FOR_TEACHERS = "notebooks/README.md"  # it has the answers
+FOR_TEACHERS = ("notebooks/README.md", "notebooks/answers.md")
 RECORD = ".copied.json"  # a digest of each copy that is no notebook. A notebook has it in its metadata
 CODE_OR_LINK = re.compile(
     r"(`+)[\s\S]*?\1|(?P<picture>!?)\[(?P<text>[^\]]*)\]\((?!\w+:)(?P<path>[^)\s#]+)(?P<anchor>#[^)\s]*)?\)"
@@ -35,7 +35,7 @@ def main(arguments: list[str]) -> int:
         "A file that you have changed is never overwritten.",
     )
     parser.add_argument("folder", nargs="?", default="my-lessons", metavar="FOLDER", help="default: my-lessons")
-    parser.add_argument("--teacher", action="store_true", help="add README.md, with plans for a course and the answers")
+    parser.add_argument("--teacher", action="store_true", help="add README.md with plans for a course, and answers.md")
     options = parser.parse_args(arguments)
     folder, package = Path(os.path.expanduser(options.folder)), Path(__file__).resolve().parent
     root = package / PACKAGED if (package / PACKAGED).is_dir() else package.parent
@@ -64,7 +64,8 @@ def contents(root: Path, teacher: bool) -> dict[str, bytes]:
     The links are changed so that they work among the copies.
     """
     names = sorted(path.relative_to(root).as_posix() for path in root.glob("notebooks/**/*") if path.is_file())
-    names = [name for name in names if not re.search(r"/(\.|__pycache__)", name) and (teacher or name != FOR_TEACHERS)]
+    left_out = () if teacher else FOR_TEACHERS
+    names = [name for name in names if not re.search(r"/(\.|__pycache__)", name) and name not in left_out]
 
     def relink(name: str, link: re.Match[str]) -> str:
         if not link["path"]:

@@ -99,7 +99,7 @@ def menu(readme: str) -> str:
 
 def prepare(app, name, source):
     """Lessons get two hidden cells, pages their pictures for a dark theme, and the first page the table of contents."""
-    if name.startswith("notebooks/") and name != "notebooks/README":
+    if re.match(r"notebooks/\d", name):
         lesson = json.loads(source[0])
         for cell in lesson["cells"]:
             if cell["metadata"].get("jupyter", {}).get("source_hidden"):  # a solution

@@ -22,7 +22,8 @@ def test_all_lessons_are_copied_and_every_link_leads_to_a_copy(options, tmp_path
     folder = tmp_path / "course" / "José"
     assert main(["lessons", str(folder), *options]) == 0
     assert {path.name for path in folder.glob("*.ipynb")} == {path.name for path in tree.ROOT.glob("notebooks/*.ipynb")}
-    assert (folder / "README.md").exists() == bool(options), "it has the answers"
+    assert {path.name for path in folder.glob("*.md")} == ({"README.md", "answers.md"} if options else set())
+    assert any("**Marking:**" in text_of(path) for path in folder.rglob("*.md")) == bool(options), "the answers"
     targets = [
         (path.parent / unquote(link)).resolve()
         for path in [*folder.glob("*.ipynb"), *folder.rglob("*.md")]
