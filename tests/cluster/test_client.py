@@ -200,3 +200,15 @@ async def test_the_end_of_a_run_has_the_calls_that_were_under_way_as_the_whole_r
         }
         straddling += (part.submitted < 20 - seconds).sum()
     assert straddling > 1
+
+
+@pytest.mark.parametrize("down", ["", "b", "c", "bd"])
+@virtual
+async def test_a_client_whose_writes_fail_tries_the_peers_that_are_up_in_turn(down):
+    cluster = Cluster(5, machine=Counter)
+    for peer in "abcde":
+        (cluster.kill if peer in down else cluster.freeze)(peer)
+    cluster.client(every=0.1, timeout=0.1)
+    await cluster.clock.sleep(2)
+    up = [peer for peer in "abcde" if peer not in down]
+    assert cluster.timeline.commands().origin.tolist()[:9] == (up * 3)[:9]

@@ -1,0 +1,75 @@
+"""What any window of a figure has: round ticks, and the bars, absences and writes that the run had in that time."""
+
+from itertools import pairwise, permutations
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, Counter, replay
+from groupkit.timeline.analysis.periods import CUT, periods_of
+from groupkit.timeline.figure.bars import LEADS
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.shapes import Scale
+from groupkit.timeline.figure.story import start_of_newest
+from tests.helpers import INC, led, others, virtual
+
+
+def test_ticks_are_inside_not_negative_and_neither_crowded_nor_sparse():
+    random = Random(1)
+    for _ in range(100):
+        length = 10 ** random.uniform(-2, 4)
+        low = length * random.uniform(-0.3, 3)
+        scale = Scale(low, low + length, 0, 1000)
+        ticks = scale.ticks(80, 40)
+        assert len(ticks) > 2 and max(0, low) <= ticks[0] and ticks[-1] <= scale.high
+        assert all(40 <= scale.apart(*pair) <= 240 for pair in pairwise(ticks))
+
+
+@pytest.mark.parametrize("setting, value", [("loss", 0.25), ("latency", 0.125)])
+@virtual
+async def test_a_setting_of_the_links_has_a_bar_in_each_window_that_it_reaches(setting, value):
+    cluster = Cluster(3)
+    await cluster.clock.advance(1)
+    setattr(cluster.link("a", "b"), setting, value)
+    await cluster.clock.advance(2)
+    for start, end in [(0, 0.5), (0, 3), (0.5, 1.5), (2, 2.5)]:
+        rows = Layout(content_of(cluster.timeline, start, end), Scale(start, end, 0, 700), 300).fault_rows
+        assert [(bar.subject, bar.start) for row in rows for bar in row] == [(setting, 1)] * (end > 1)
+
+
+@virtual
+async def test_a_peer_is_absent_exactly_before_it_joins_and_after_it_leaves():
+    cluster, leader = await led(3)
+    gone, joined_at, new = others(cluster, leader)[0], cluster.clock.now, cluster.add_peer().id
+    await cluster.clock.advance(1)
+    left_at = cluster.clock.now
+    cluster[gone].group.leave()
+    await cluster.clock.advance(1)
+    absences = content_of(cluster.timeline, 0, cluster.clock.now).commits.absences
+    assert set(absences) == {(new, 0, joined_at), (gone, left_at, float("inf"))}
+
+
+@virtual
+async def test_a_healthy_group_has_a_leader_with_a_majority_and_no_bar_of_writes():
+    cluster = Cluster(3, machine=Counter)
+    await cluster.when().converged()
+    for peer in cluster:
+        await peer.group.execute(INC())
+        await peer.group.execute_many([INC(), INC()])
+    content = content_of(cluster.timeline, 0, cluster.clock.now)
+    assert not content.writes and content.leaders[-1].look == LEADS
+
+
+@pytest.mark.parametrize("seed", range(3))
+@virtual
+async def test_cut_links_and_the_newest_bars_do_not_depend_on_earlier_looks(seed):
+    cluster, random, cut = Cluster(3), Random(seed), []
+    for _ in range(12):
+        random.choice([cluster.cut, cluster.heal])(*random.sample("abc", 2))
+        cut.append(any(cluster.link(*ends).is_cut for ends in permutations("abc", 2)))
+        await cluster.clock.advance(1)
+        start_of_newest(cluster.timeline, 3)
+    bands = periods_of(cluster.recorder).bands(CUT, 12)
+    assert [any(band.start < second + 0.5 < band.end for band in bands) for second in range(12)] == cut
+    assert start_of_newest(cluster.timeline, 3) == start_of_newest(replay(cluster.timeline).timeline, 3)
