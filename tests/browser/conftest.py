@@ -24,6 +24,7 @@ NOT_THE_FIRST_VISIT = """() => {
   localStorage.clear();
   localStorage.setItem("groupkit.tour", '"over"');
   localStorage.setItem("groupkit.side", "false");
+  localStorage.setItem("groupkit.panels", "[]");
 }"""
 
 Opener = Callable[..., Notebook]

@@ -118,7 +118,7 @@ class View extends Picture {
     this.head = h("div", { class: "gk-head" }, this.caption.element);
     this.origin = new OriginLine(store);
     this.switches = new Map(); // name of a panel -> its button
-    this.open = new Set(show ?? remembered("panels") ?? []);
+    this.open = new Set(show ?? remembered("panels") ?? ["timeline"]);
     const parts = names.length > 1 ? this.layOutDashboard() : this.layOutPart(names[0]);
     this.head.append(this.legend.button);
     this.legend.button.addEventListener("click", () => (this.clicked = this.legend.element));

@@ -75,7 +75,7 @@ class Dashboard(LiveWidget):
         The panels that are open at first, besides the ring: ``Dashboard(cluster, show=("ring", "logs"))``. There are
         ``"logs"``, ``"timeline"`` (leaders, commits and faults; ``"commits"`` and ``"leadership"`` open it too),
         ``"messages"`` and ``"feed"``. A protocol of your own has the panels for which its class has attributes. By
-        default, the browser opens the panels that were open last time.
+        default, the browser opens the panels that were open last time, and the timeline at a first visit.
     """
 
     parts: ClassVar[tuple[str, ...]] = ("controls", "topology", "logs", "timeline", "spacetime", "feed")
