@@ -89,6 +89,8 @@ def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
     nb.click("Copy as cell")
     text = nb.locator(".gk-script").input_value()
     assert "other = fork(group.timeline.until(" in text
+    nb.click("Back to the original")  # the text loses the focus, and the button stays below the mouse
+    nb.wait_text(".gk-origin", "This is the original")
     nb.page.evaluate(f"text => {PANEL}.content.widgets[1].model.sharedModel.setSource(text)", text)
     nb.run_cell(1)
     nb.locator(".gk").last.scroll_into_view_if_needed()

@@ -231,11 +231,8 @@ def _too_few_running(processes: Sequence[Process], needed: int, noun: str, outco
 
 def settled(hosts: Sequence[RaftHost]) -> str:
     """Returns the reason why a healthy Raft group does not change: all follow its leader, and all is committed."""
-    running = [host for host in hosts if host.awake]
-    leader = next((host for host in running if host.node.role == LEADER), None)
-    if leader is None or leader.world.rules or not all(_keeps_following(host, leader) for host in running):
-        return ""
-    if leader.world.alarms:  # a task that sleeps may write later
+    leader = steady_leader(hosts)
+    if leader is None or not all(_is_idle(host, leader) for host in hosts if host.awake):
         return ""
     return (
         f"{leader.id} leads, all running peers follow it, and no command is under way: only a command or a fault "
@@ -243,12 +240,25 @@ def settled(hosts: Sequence[RaftHost]) -> str:
     )
 
 
-def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
-    """Whether ``host`` has the log of ``leader``, and will follow it until the next command or fault."""
-    requests, node, log = host.requests, host.node, leader.node.log
+def steady_leader(hosts: Sequence[RaftHost]) -> RaftHost | None:
+    """Returns the leader that all running peers will follow until the next fault, or None."""
+    running = [host for host in hosts if host.awake]
+    leader = next((host for host in running if host.node.role == LEADER), None)
+    if leader is None or leader.world.rules or leader.world.alarms:  # a task that sleeps may act later
+        return None
+    return leader if all(_keeps_following(host, leader) for host in running) else None
+
+
+def _is_idle(host: RaftHost, leader: RaftHost) -> bool:
+    """Whether ``host`` has applied the whole log of ``leader``, and has no request."""
+    requests, log = host.requests, leader.node.log
     has_requests = requests.pending or requests.waiting or requests.astray or requests.reads or requests.admin
-    if has_requests or host.replica.applied != log.last:
-        return False
+    return not has_requests and host.replica.applied == host.node.log.last == log.last
+
+
+def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
+    """Whether ``host`` follows ``leader``, and gets its heartbeats in time."""
+    node = host.node
     if not host.running:  # it waits for its disk
         return False
     if host is leader:
@@ -257,7 +267,7 @@ def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
     # The longest time from one heartbeat until the answer to the next one.
     slowest = max(leader.heartbeat_range) / leader.process.rate + sum(link.low + link.span for link in links)
     return (
-        (node.leader, node.term, node.log.last) == (leader.id, leader.node.term, log.last)
+        (node.leader, node.term) == (leader.id, leader.node.term)
         and not any(link.faulty for link in links)
         and slowest < host.spec.config.election_timeout / max(host.process.rate, leader.process.rate)
     )

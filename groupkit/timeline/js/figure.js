@@ -281,5 +281,5 @@ function describeCommit(store, time) {
   const committer = peers.find((peer) => peer.committed === index);
   const entry = committer?.entries ? entryAt(committer, index) : null;
   const what = entry ? `: ${entry[1]} of term ${entry[0]}` : "";
-  return `Index ${index}${what}, committed at ${formatTime(since)}${holders.length ? ` when ${listNames(holders)} had it` : ""}`;
+  return `Index ${index}${what}, committed at ${formatTime(since)}${holders.length ? `; by then it had reached ${listNames(holders)}` : ""}`;
 }

@@ -57,7 +57,7 @@ export class ClusterState {
     const all = leader ? [leader, ...others] : others;
     if (!all.length) return "no leader";
     const text = all.map(({ name, term }) => (hasValue(term) ? `${name} · term ${term}` : name)).join(" and ");
-    if (elected && !leader) return `♛ ${text}, not yet followed by a majority`;
+    if (elected && !leader) return `♛ ${text}, just elected`;
     return leader ? `♛ ${text}` : `♛ ${text}, without a majority`;
   }
 

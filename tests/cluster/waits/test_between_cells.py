@@ -210,3 +210,11 @@ def test_a_cell_that_waits_in_vain_gets_the_hint(notebook):
     notebook.front.wait_text(cell, "write change = group.when().committed().advanced() first")
     notebook.front.interrupt()
     assert "only a command or a fault" not in notebook.front.text(notebook.front.finish(cell))
+
+
+def test_a_wait_for_another_leader_gets_its_hint_while_a_client_writes(notebook):
+    notebook.run("group = cluster[peer].group; cluster.client(every=0.01); cluster.clock.pace = 1")
+    cell = notebook.front.start("await group.when().leader_changed()")
+    notebook.front.wait_text(cell, "all running peers follow it")
+    notebook.front.interrupt()
+    notebook.front.finish(cell)
