@@ -18,10 +18,10 @@ from tests.browser.notebook import Notebook
 DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster)",
+    "cluster = Cluster(5, machine=Counter, seed=7)\nclient = cluster.client(every=0.2)\nDashboard(cluster)",
     "cluster.kill(cluster.leader())",
     "await cluster.when().leader_changed()",
-    "cluster.timeline.plot(figsize=(6, 2.5));",
+    "client.stop()\ncluster.timeline.plot(figsize=(6, 2.5));",
 ]
 
 
@@ -34,7 +34,7 @@ def click(notebook: Notebook, button: str, times: int) -> None:
 
 def beside_the_cells(lab: Lab, path: Path) -> None:
     """For the README: kill, await and plot, with the dashboard in its panel. Only the cells act on the cluster."""
-    lab.page.set_viewport_size({"width": 1180, "height": 630})
+    lab.page.set_viewport_size({"width": 1180, "height": 650})
     notebook = lab.open(lab.write("election.ipynb", CELLS))
     lab.page.evaluate("() => localStorage.setItem('groupkit.tour', '\"over\"')")
     notebook.command("application:toggle-left-area")
@@ -63,7 +63,7 @@ def own_widgets(lab: Lab, path: Path) -> None:
     notebook.wait_text(".widget-label", "leader: [abc]")
     click(notebook, "Add 1", 5)
     lab.page.mouse.move(0, 0)
-    lab.page.wait_for_timeout(2000)  # the plot is drawn after a pause
+    lab.page.wait_for_timeout(8000)  # the plot is drawn after a pause, which is longer on a busy computer
     box = notebook.locator(".widget-vbox").bounding_box()
     assert box
     lab.page.screenshot(path=path, clip={**box, "width": 600})
