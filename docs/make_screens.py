@@ -34,7 +34,7 @@ def click(notebook: Notebook, button: str, times: int) -> None:
 
 def beside_the_cells(lab: Lab, path: Path) -> None:
     """For the README: kill, await and plot, with the dashboard in its panel. Only the cells act on the cluster."""
-    lab.page.set_viewport_size({"width": 1180, "height": 650})
+    lab.page.set_viewport_size({"width": 1180, "height": 700})
     notebook = lab.open(lab.write("election.ipynb", CELLS))
     lab.page.evaluate("() => localStorage.setItem('groupkit.tour', '\"over\"')")
     notebook.command("application:toggle-left-area")
@@ -63,7 +63,7 @@ def own_widgets(lab: Lab, path: Path) -> None:
     notebook.wait_text(".widget-label", "leader: [abc]")
     click(notebook, "Add 1", 5)
     lab.page.mouse.move(0, 0)
-    lab.page.wait_for_timeout(8000)  # the plot is drawn after a pause, which is longer on a busy computer
+    lab.page.wait_for_timeout(15_000)  # the plot is drawn after a pause, which is longer on a busy computer
     box = notebook.locator(".widget-vbox").bounding_box()
     assert box
     lab.page.screenshot(path=path, clip={**box, "width": 600})
