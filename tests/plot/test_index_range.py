@@ -5,8 +5,9 @@ from random import Random
 import pytest
 
 from groupkit.timeline.analysis.steps import Steps
-from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.commit_lane import CommitLane, index_range
 from groupkit.timeline.figure.content import Commits, Fall
+from groupkit.timeline.figure.shapes import Area, Scale
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -28,3 +29,12 @@ def test_the_lane_holds_the_group_and_each_fall(seed):
         shown = group.values[start : end + 1]
         shown += [index for time, _, *indexes in falls if start <= time <= end for index in indexes]
         assert low < min(shown) and max(shown) < high
+
+
+@pytest.mark.parametrize("before, after", [(100, 0), (80, 30), (50, 40), (50, 49)])
+def test_the_arrow_of_a_fall_ends_at_the_new_index_unless_it_would_be_too_short_to_see(before, after):
+    line = Steps([0.0, 5.0], [before, after])
+    commits = Commits(line, {"a": line}, [], [Fall(5.0, "a", before, after)])
+    lane = CommitLane(commits, Scale(0, 10, 0, 100), Scale(0, 100, 100, 0), 10, lambda text, size: len(text) * size)
+    (head,) = (shape for shape in lane.shapes([]) if isinstance(shape, Area) and shape.colour == "red")
+    assert head.points[-1] == pytest.approx((50, 100 - min(after, before - 7)), abs=1.01)

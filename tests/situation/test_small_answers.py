@@ -13,7 +13,8 @@ from groupkit.situation.questions import random_logs
 @pytest.mark.parametrize("names", ["abc", "abcd"])
 def test_random_logs_can_arise(names):
     for seed in range(8):
-        assert Situation(random_logs(Random(seed), names)).past(), seed
+        logs = random_logs(Random(seed), names)
+        assert Situation(logs, term=max(sum(logs.values(), ()))).past(), seed
 
 
 def test_a_story_says_that_it_needs_the_peers_that_are_down():

@@ -46,9 +46,9 @@ async def test_a_fork_doubts_its_calls_only_if_one_of_them_followed_an_answer_af
         await cluster.clock.advance(0.2)
     whole = cluster.timeline
     middle = whole.commands().submitted[2] + 0.1
-    for recording in (whole, replay(whole, until=middle).timeline):
+    for recording, late in [(whole, whole.end - 0.1), (replay(whole, until=middle).timeline, middle)]:
         assert fork(recording, middle - 0.4, seed=1).timeline.caveat
-        assert not fork(recording, recording.end, seed=1).timeline.caveat
+        assert not fork(recording, late, seed=1).timeline.caveat
 
 
 @virtual
