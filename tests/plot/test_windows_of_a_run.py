@@ -1,17 +1,18 @@
 """What any window of a figure has: round ticks, and the bars, absences and writes that the run had in that time."""
 
-from itertools import pairwise, permutations
+from itertools import pairwise, permutations, product
 from random import Random
 
 import pytest
 
 from groupkit import Cluster, Counter, replay
 from groupkit.timeline.analysis.periods import CUT, periods_of
-from groupkit.timeline.figure.bars import LEADS
-from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.bars import LEADS, MARK, VIOLATION
+from groupkit.timeline.figure.content import Bar, content_of
 from groupkit.timeline.figure.layout import Layout
 from groupkit.timeline.figure.shapes import Scale
 from groupkit.timeline.figure.story import start_of_newest
+from groupkit.timeline.figure.strips import _shared
 from tests.helpers import INC, led, others, virtual
 
 
@@ -73,3 +74,10 @@ async def test_cut_links_and_the_newest_bars_do_not_depend_on_earlier_looks(seed
     bands = periods_of(cluster.recorder).bands(CUT, 12)
     assert [any(band.start < second + 0.5 < band.end for band in bands) for second in range(12)] == cut
     assert start_of_newest(cluster.timeline, 3) == start_of_newest(replay(cluster.timeline).timeline, 3)
+
+
+def test_marks_that_share_a_label_look_like_a_violation_if_one_of_them_is():
+    for looks in product([MARK, VIOLATION], repeat=3):
+        bars = [Bar("a", 1.0, 1.0, look, None, [name]) for name, look in zip("xyz", looks)]
+        ((bar, _),) = _shared(bars, [(100, 100), (101, 101), (102, 102)])
+        assert (bar.look == VIOLATION, bar.labels[0]) == (VIOLATION in looks, "x, y, z")
