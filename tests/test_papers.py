@@ -31,6 +31,7 @@ def test_the_formula_refuses_what_it_does_not_hold_for():
         papers.split_probability(0.1, able=2)
 
 
+@pytest.mark.slow
 def test_split_votes_are_as_frequent_as_the_formula_says():
     runs = quiet(papers.split_vote, {"latency": [0.01, 0.2]}, 300)
     shares = runs.groupby("latency")["split"].mean()
@@ -39,6 +40,7 @@ def test_split_votes_are_as_frequent_as_the_formula_says():
     assert runs.loc[runs["latency"] == 0.01, "first"].mean() == pytest.approx(papers.first_timeout(), abs=0.03)
 
 
+@pytest.mark.slow
 def test_the_crash_of_figure_16_is_near_what_was_published():
     runs = quiet(papers.crash, papers.ranges()[4:7], 80)  # 150–300, 100–200, 50–100
     assert runs["error"].isna().all()
@@ -67,6 +69,7 @@ def test_survivors_are_left_in_step_with_logs_as_asked_for(shorter, drift):
     )
 
 
+@pytest.mark.slow
 def test_a_crash_is_heard_of_no_sooner_than_half_the_timeout():
     runs = quiet(papers.crash, {"low": [0.150], "high": [0.155], "shorter": [0, 2]}, 30)
     assert (runs["downtime"] > 0.075).all()
@@ -78,6 +81,7 @@ def test_fixed_latency_and_equal_timeouts_never_elect():
     assert run["downtime"].tolist() == [papers.LIMIT]
 
 
+@pytest.mark.slow
 def test_loss_asymmetry_drift_and_differing_terms():
     base = {"low": 0.150, "high": 0.300}
     runs = quiet(papers.crash, [base, base | {"loss": 0.5}, base | {"asymmetry": 0.9}, base | {"drift": 0.3}], 30)
@@ -96,6 +100,7 @@ def test_a_drift_that_no_leader_could_live_with_is_refused():
         quiet(papers.crash, {"low": [0.1], "high": [0.2], "drift": [0.4]}, 1)
 
 
+@pytest.mark.slow
 def test_members_lose_nothing_and_wait_bonded_lose_and_do_not_wait():
     runs = quiet(papers.divided, {"shape": list(papers.SHAPES), "quorum": ["members", "bonded"]}, 3)
     assert runs["error"].isna().all() and runs["rejoined"].notna().all()

@@ -179,6 +179,7 @@ def test_no_failure_is_hidden(tmp_path: Path) -> None:
     assert ".E." in pytest_in(tmp_path, "-k", "unread", "-W", "error")
 
 
+@pytest.mark.slow
 def test_a_project_may_have_its_own_mark_and_fixture_of_these_names(tmp_path: Path) -> None:
     for name, text in {
         "pytest.ini": "[pytest]\nmarkers = seeds: tables to fill\naddopts = -p other",
@@ -243,6 +244,7 @@ async def test_right_async():
 """
 
 
+@pytest.mark.slow
 def test_what_a_test_never_looked_at_is_reported(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OVERSIGHTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
@@ -275,6 +277,7 @@ class Case(unittest.TestCase):
 """
 
 
+@pytest.mark.slow
 def test_each_seed_has_its_own_output_and_instance(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OWN_SEED, encoding="utf-8")
     printed = pytest_in(tmp_path)
@@ -308,6 +311,7 @@ async def test_it(how):
 """
 
 
+@pytest.mark.slow
 def test_an_assert_in_a_gather_or_a_callback_fails_the_test(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(IN_THE_BACKGROUND, encoding="utf-8")
     assert "FFF." in pytest_in(tmp_path)

@@ -122,6 +122,7 @@ def ledgers(draw: st.DrawFn) -> list[Operation]:
     return history
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(ledgers())
 def test_user_model_agrees_with_all_orders(history: list[Operation]) -> None:
@@ -143,6 +144,7 @@ def test_derived_model_agrees_with_all_orders(history: list[Operation]) -> None:
     agree(history, PlainRegister())
 
 
+@pytest.mark.slow
 def test_every_three_calls_on_one_key_in_a_row():
     """A cas that failed sees what was appended, though it returns no text."""
     calls = [(("append", "k", text), None) for text in "xy"] + [(("put", "k", "x"), None), (("get", "k"), "xy")]

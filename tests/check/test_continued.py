@@ -41,6 +41,7 @@ class Calls:
         return self.before
 
 
+@pytest.mark.slow
 def test_each_verdict_is_that_of_a_whole_check():
     broken = 0
     for seed in range(60):

@@ -113,6 +113,7 @@ def test_the_order_of_a_dict_in_a_call_counts():
     assert not linearizable([Operation("a", time, time, *call) for time, call in enumerate(calls)], First())
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::groupkit.check.HistoryWarning")
 def test_the_model_of_a_register_agrees_with_the_machine_where_only_types_differ():
     values = [["ann"], ("ann",), 1, True, 1.0, 0, False, {"k": [1]}, {"k": (True,)}, "x"]

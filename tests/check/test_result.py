@@ -49,6 +49,7 @@ def test_words_of_a_success() -> None:
     assert repr(linearizable([], KeyValueModel)).startswith("<LinearizabilityResult: Linearizable")
 
 
+@pytest.mark.slow
 def test_long_failures_are_shortened() -> None:
     history = with_stale_read(busy("register", 1_200, 10), 0.9)
     result = linearizable(history, RegisterModel)
@@ -166,6 +167,7 @@ def test_plot_takes_any_text(figures: Any) -> None:
     linearizable(history, RegisterModel).plot().figure.canvas.draw()
 
 
+@pytest.mark.slow
 def test_plot_of_a_long_history_says_what_it_leaves_out(figures: Any) -> None:
     history = with_stale_read(busy("register", 500, 10), 0.9)
     result = linearizable(history, RegisterModel)

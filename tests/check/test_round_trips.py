@@ -102,6 +102,7 @@ def meaning(history: list[Operation]) -> str:
     return repr(sorted(rows))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("write", [as_json, as_edn, as_log, as_csv])
 def test_a_history_reads_back_the_same(write: Callable[[Calls, Random], str], tmp_path: Path) -> None:
     for seed in range(150):
@@ -113,6 +114,7 @@ def test_a_history_reads_back_the_same(write: Callable[[Calls, Random], str], tm
         assert meaning(read_history(path)) == meaning(expected), seed
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seeds", [range(200), pytest.param(range(200, 1000), marks=pytest.mark.long)])
 @pytest.mark.parametrize("write", [as_json, as_edn, as_log, as_csv])
 def test_damaged_text_gives_a_verdict_or_a_refusal(

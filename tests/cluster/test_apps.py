@@ -95,6 +95,7 @@ def test_only_a_frozen_leader_works_after_the_next_one(fault, repair, stale):
         run(main, seed=seed)
 
 
+@pytest.mark.slow
 def test_runs_repeat_and_are_saved_and_replayed_with_what_apps_print(tmp_path):
     async def main():
         cluster = Cluster(3, machine=Counter)
@@ -237,6 +238,7 @@ async def test_an_app_that_swallows_its_cancellation_does_not_hang():
         await cluster.clock.sleep(1)
 
 
+@pytest.mark.slow
 @virtual
 async def test_a_script_without_a_majority_ends_though_apps_run():
     cluster = Cluster(3)
@@ -292,6 +294,7 @@ async def test_asyncio_sleep_in_an_app_gets_one_warning():
     assert len(caught) == 1
 
 
+@pytest.mark.slow
 @virtual
 async def test_a_loop_around_a_condition_that_holds_does_not_hang():
     cluster = Cluster(1)

@@ -63,6 +63,7 @@ def test_each_verb_has_a_description_and_a_public_method():
         assert set(DESCRIPTIONS[name].ended_by) <= DESCRIPTIONS.keys()
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("verb, protocol", CASES)
 @virtual
 async def test_a_verb_from_its_cause_to_its_undo(verb, protocol, tmp_path):
@@ -138,6 +139,7 @@ async def test_the_button_recover_is_on_while_it_lasts_and_ends_it(verb, protoco
     assert settings(cluster) == built and not writer.delta(cluster)["broken"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("verb", LASTING)
 @virtual
 async def test_every_still_picture_shows_a_fault_that_lasts(verb):

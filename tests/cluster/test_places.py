@@ -179,6 +179,7 @@ def test_a_network_has_no_places_before_its_peers() -> None:
         Network(latency={("a", "b"): 1})  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_the_example_of_the_documentation_runs() -> None:
     section = PAGE.read_text(encoding="utf-8").split("\n## Datacentres\n")[1].split("\n## ")[0]
     (example,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)

@@ -120,6 +120,7 @@ print(cluster.violations)
 """
 
 
+@pytest.mark.slow
 def test_optimized_python_switches_no_check_off_in_silence() -> None:
     ran = subprocess.run([sys.executable, "-O", "-c", OPTIMIZED], capture_output=True)
     assert b"own returns None, and python -O" in ran.stderr and b"Linearizable violated" in ran.stdout
@@ -138,6 +139,7 @@ class GreetsOnce(Node):
         self.greeted = True
 
 
+@pytest.mark.slow
 def test_storms_find_a_mistake_in_the_first_milliseconds() -> None:
     given: Any = {"node": GreetsOnce, "peers": 2, "faults": ["partition"], "settled": lambda nodes: nodes["a"].greeted}
     found = next(found for seed in range(20) if not (found := storm(seed, **given)))

@@ -128,6 +128,7 @@ def test_a_wrong_time_is_refused(seconds):
     assert not cluster.recorder.inputs
 
 
+@pytest.mark.slow
 @virtual
 async def test_a_power_cut_loses_a_committed_command_and_the_violation_says_why(tmp_path):
     cluster, leader = await led()
@@ -210,6 +211,7 @@ async def test_an_invariant_that_needs_all_nodes_gets_them_during_a_write():
     assert not cluster.violations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 150), marks=pytest.mark.long)])
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_slow_disks_break_nothing_in_storms(seeds, quorum):
@@ -225,6 +227,7 @@ def test_storms_have_them_only_when_asked_and_keep_their_other_faults():
         assert not {"slow disk", "unsynced disk"} & set(storm(3, seconds=5, **protocol).plan.kinds)
 
 
+@pytest.mark.slow
 def test_a_storm_finds_what_unsynced_disks_lose():
     found = next(one for seed in range(20) if not (one := storm(seed, seconds=10, faults="unsynced disk")))
     assert "not synced" in found.harm and "c.unsynced_disk(" in found.cell

@@ -41,6 +41,7 @@ async def test_calls_from_outside_are_changes_while_the_clock_is_paused():
     assert isinstance(changed.exception(), GroupTerminated)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", range(3))
 def test_async_for_gives_every_status_that_polling_after_each_event_sees(seed, quorum):

@@ -37,12 +37,14 @@ def test_a_file_may_print_any_text(tmp_path):
     assert b"3 of 3 parts passed" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout
 
 
+@pytest.mark.slow
 def test_a_class_may_print_any_text_while_it_is_checked(tmp_path):
     script = DISK + PRINTS[PRINTS.index("    def send") :] + "print(exercises.disk.check(Mine))"
     (tmp_path / "mine.py").write_text(script, encoding="utf-8")
     assert b"3 of 3 parts passed" in without_utf8(tmp_path, "mine.py").stdout
 
 
+@pytest.mark.slow
 def test_a_grade_is_printed_into_a_pipe_that_lacks_a_character(tmp_path):
     (tmp_path / "mine.py").write_text("raise ValueError('Łukasz')", encoding="utf-8")
     assert rb"ValueError: \u0141ukasz" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout
@@ -97,6 +99,7 @@ def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monk
     assert "'grades.csv' is a folder: name a file" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_memory_is_limited_also_where_the_system_does_not_do_it(tmp_path, monkeypatch):
     monkeypatch.setattr(file_grading, "MEMORY", 2**27)  # the other process keeps the larger limit of the system
     (tmp_path / "mine.py").write_text(

@@ -36,6 +36,7 @@ def solution(tmp_path):
     return write
 
 
+@pytest.mark.slow
 def test_a_file_is_graded_and_the_grade_is_written_as_json(solution, tmp_path):
     file = tmp_path / "grade.json"
     done = subprocess.run(
@@ -72,6 +73,7 @@ FILES = [
 ]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("text, printed", FILES)
 def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, capsys, tmp_path):
     file = tmp_path / "grade.json"
@@ -108,6 +110,7 @@ def test_wrong_calls_are_refused(arguments, message, capsys):
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_an_unknown_class_is_wrong_use(solution, capsys):
     assert command.main(["vote", f"{solution(WRONG)}:Other"]) == 2
     assert "defines First, Last. Name what is to be graded: solution.py:Name" in capsys.readouterr().out

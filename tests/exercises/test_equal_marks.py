@@ -27,6 +27,7 @@ def solution(draw):
     return Mine
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("draw", "way_out"),
     [

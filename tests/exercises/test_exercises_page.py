@@ -15,6 +15,7 @@ from tests.exercises.mistakes import IgnoresTheLog
 PAGE = Path(__file__).parents[2] / "docs" / "exercises.md"
 
 
+@pytest.mark.slow
 def test_otter_gives_as_many_points_as_nbgrader(monkeypatch) -> None:
     """Otter collects what ``test_case`` decorates, and gives the points of those that raise nothing."""
     cases = []

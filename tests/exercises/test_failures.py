@@ -118,6 +118,7 @@ def graded(run, solution, **options):
     return Exercise("one", "", "", parts=parts, **options).check(solution)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, steps, storms])
 def test_a_mistake_costs_its_part(run):
     assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10

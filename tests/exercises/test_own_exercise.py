@@ -153,6 +153,7 @@ def test_each_kind_of_run_finds_the_mistake(name, lock, load):
     assert not part.passed and "one_inside does not hold" in part.text and part.cluster is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", [RIGHT, ASKS_ALL, RING], ids=["central", "asks all", "ring"])
 def test_right_locks_pass_and_are_right(code, lock, load):
     import my
@@ -167,6 +168,7 @@ def test_right_locks_pass_and_are_right(code, lock, load):
         assert storm(seed, node=right, seconds=1, faults=["reorder"], invariants=[my.one_inside], **options)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", MISTAKES)
 def test_wrong_locks_lose_points(name, lock, load):
     code, old, new = MISTAKES[name]

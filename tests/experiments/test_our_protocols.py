@@ -74,6 +74,7 @@ def test_the_acceptor_of_lesson_10_passes_four_parts_and_needs_both_attributes_o
         assert names["check"](type("Mine", (names["Paxos"],), {"durable": (kept,)}), crashes=1).verdict == "broken"
 
 
+@pytest.mark.slow
 def test_the_two_phase_commit_of_lesson_04():
     lesson = Lesson("04_two_phase_commit")
     for boss in (lesson.names["Coordinator"], lesson.solved("Coordinator", *lesson.solutions)):
@@ -83,6 +84,7 @@ def test_the_two_phase_commit_of_lesson_04():
         holds(**task, requests=[("boss", []), ("boss", ["a"])], timers=1, crashes=1, ordered=False)
 
 
+@pytest.mark.slow
 def test_the_two_phase_commit_of_the_page():
     def follow(nodes):
         return all(nodes[name].state in ("working", "prepared", nodes["boss"].decision) for name in "ab")
@@ -98,6 +100,7 @@ def test_the_two_phase_commit_of_the_page():
     holds(**task, **limits, settled=decided)
 
 
+@pytest.mark.slow
 def test_the_primary_answers_each_client_after_the_backup_has_its_value():
     class Copied:
         seen = frozenset()

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from concurrent.futures import ProcessPoolExecutor
 
+import pytest
+
 from groupkit import Cluster, Node, run, sweep
 
 RUN = '''
@@ -59,6 +61,7 @@ print(run(main), file=__import__("sys").stderr)
 '''
 
 
+@pytest.mark.slow
 def test_a_run_is_the_same_under_any_hash_seed() -> None:
     found = set()
     for seed in ("1", "2", "77"):

@@ -574,6 +574,7 @@ def test_a_message_takes_few_calls() -> None:
     assert 1 < run(main) < 60
 
 
+@pytest.mark.slow
 def test_a_long_log_does_not_slow_textbook_raft_down() -> None:
     async def main() -> float:
         cluster = Cluster(5, node=Raft, seed=1)

@@ -38,6 +38,7 @@ def puzzles(lesson):
             exec(source, names)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lesson", SOLUTIONS)
 def test_puzzles(lesson):
     for (text, play), (number, steps) in zip(puzzles(lesson), SOLUTIONS[lesson].items(), strict=True):

@@ -220,6 +220,7 @@ def from_a_file(cluster, folder):
     return Timeline.load(folder / "run.jsonl")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("trusted", [None, False])
 @pytest.mark.parametrize("machine", MACHINES)
 @virtual
@@ -243,6 +244,7 @@ async def test_a_machine_equals_a_plain_object(machine, trusted, tmp_path):
                     assert {peer.node.machine.read() for peer in again} == {total}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.parametrize("seeds", [[0], pytest.param(range(1, 6), marks=pytest.mark.long)], ids=str)
 def test_storms_blame_no_style(machine, seeds):

@@ -43,6 +43,7 @@ PLAIN = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(PLAIN)
 def test_plain_data_comes_back_the_same(value: Any) -> None:
     through = decode(json.loads(json.dumps(encode(value), allow_nan=False)))

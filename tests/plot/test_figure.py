@@ -55,6 +55,7 @@ def labels_of(draw, timeline, size):
     return [(text.get_text(), text.get_window_extent()) for text in texts if text.get_text()], ax, figure
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_label_overlaps_another_or_leaves_the_figure(seed):
     other = (plot.leadership, plot.roles)[seed % 2]
@@ -66,6 +67,7 @@ def test_no_label_overlaps_another_or_leaves_the_figure(seed):
         assert touching == []
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_every_number_in_a_label_equals_the_frames(seed):
     timeline = generated(seed)

@@ -57,6 +57,7 @@ HABITS = {
 }
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", [0, 2, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, *range(3, 20)))])
 def test_bars_and_marks_follow_the_axes(seed):
     timeline, _ = long_run(1)
@@ -84,6 +85,7 @@ def test_a_second_run_in_the_same_axes_in_a_twin_or_in_an_inset():
         assert second in ax.child_axes or ax.lines[0].get_color() != second.lines[-1].get_color()
 
 
+@pytest.mark.slow
 def test_the_index_is_folded_only_with_the_time_and_only_for_one_run():
     (one, _), (other, _) = long_run(1), long_run(5)
     overlaid, asked = other.plot(ax=one.plot()), other.plot(ax=one.plot(fold=True))

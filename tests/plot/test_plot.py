@@ -41,6 +41,7 @@ def texts(ax: Axes) -> list[str]:
     return [text.get_text() for text in ax.findobj(Text)]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("style, peers", [("default", "25"), ("dark_background", "3")])
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_each_plot_is_drawn(run: Make, name: str, style: str, peers: str) -> None:
@@ -63,6 +64,7 @@ def test_peers_of_one_place_have_lanes_side_by_side() -> None:
     play(main)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
     names = ["node_$1_$2", r"$\frac{$", "_$a$"]
@@ -74,6 +76,7 @@ def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
     assert drawn and not any(is_math_text(text.get_text()) for text in drawn)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_axes_in_axes_out(run: Make, name: str) -> None:
     _, axes = plt.subplots(2)
@@ -83,6 +86,7 @@ def test_axes_in_axes_out(run: Make, name: str) -> None:
     axes[0].figure.canvas.draw()
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", OF_A_RUN)
 @pytest.mark.parametrize("peers", [[], ["a"]])
 def test_a_run_in_which_nothing_happened(story: Make, name: str, peers: list[str]) -> None:
@@ -140,6 +144,7 @@ def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: 
     play(main, seed=1)
 
 
+@pytest.mark.slow
 def test_rules_that_were_off_are_in_every_picture(story: Make) -> None:
     s = story("abc", rules={"pre_vote": False, "log_matching": True}).at(2.0)
     for name in OF_A_RUN:
@@ -176,6 +181,7 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
     assert "vote" in texts(spacetime(timeline, start=0.0, end=3.0))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "logs", "spacetime"])
 def test_a_protocol_without_terms_has_none_in_its_plots(story: Make, name: str) -> None:
     s = story("abc", quorum=None)
@@ -197,6 +203,7 @@ def test_a_peer_leads_that_is_its_own_leader(story: Make) -> None:
     assert "no leader for 2.0 s of 8.0 s" in texts(plot.leadership(s.at(8.0).timeline))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_there_is_room_for_a_title_of_ones_own(run: Make, name: str) -> None:
     """Also on axes of one's own, and with a label of one's own."""
@@ -262,6 +269,7 @@ def test_slow_motion_shows_that_the_leader_commits_first(story: Make) -> None:
     assert "behind" not in "".join(texts(timeline.plot()))
 
 
+@pytest.mark.slow
 def test_leaders_at_once_are_both_named_and_one_has_no_majority(story: Make) -> None:
     s = story("abc").everybody(1, "a").at(2.0).fault("isolate", "a").at(3.0).everybody(2, "b", but="a").at(9.0)
     wanted = {"a leads term 1", "a leads term 1 without a majority for 7.0 s", "b leads term 2"}
@@ -306,6 +314,7 @@ def test_leadership_says_how_long_there_was_no_leader(story: Make) -> None:
     assert {"no leader for 2.0 s of 8.0 s", "no leader for 2.0 s"} <= set(texts(plot.leadership(s.timeline)))
 
 
+@pytest.mark.slow
 def test_elections_of_very_many_the_newest_are_drawn_and_equal_rounds_share_a_column(story: Make) -> None:
     s = story("ab")
     for i in range(100):
@@ -317,6 +326,7 @@ def test_elections_of_very_many_the_newest_are_drawn_and_equal_rounds_share_a_co
     assert "pre 1 ×99\n1 s\ntimed out" in texts(election_chart.elections(rounds.at(200.0).timeline))
 
 
+@pytest.mark.slow
 def test_logs_at_a_moment(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     early = log_chart.logs(timeline, at=1.1)

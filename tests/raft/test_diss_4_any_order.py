@@ -118,12 +118,14 @@ class Walk:
         self.committed += mine[both:]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("first", range(0, 400, 100))
 def test_nothing_committed_is_lost_while_the_voters_change(first: int) -> None:
     for seed in range(first, first + 100):
         Walk(seed, Rules()).run(400)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", ["one_change_at_a_time", "joint_consensus"])
 def test_without_a_rule_of_the_chapter_something_is_lost(rule: str) -> None:
     rules = Rules().without(rule)

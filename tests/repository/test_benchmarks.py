@@ -15,6 +15,7 @@ PAIRS = [
 ]
 
 
+@pytest.mark.sampled(34)
 @pytest.mark.parametrize("case, who", PAIRS)
 def test_it_runs(case, who):
     amount = 1 if case.per == "itself" else case.amount
@@ -63,6 +64,7 @@ def test_ratios_are_taken_round_by_round_and_above_one_is_better():
     assert more.ratio("us", "nobody") is None
 
 
+@pytest.mark.slow
 def test_a_trial_is_shown_in_runs_and_in_events():
     figures = {cases.RECORDED: Series([500.0]), cases.FLOOR: Series([40.0])}
     events = cases.trial_events(2)
@@ -185,6 +187,7 @@ def test_the_questions_about_given_logs_are_answered():
     assert ": met {" in situations.line("five peers", [situations.invented(0)], goal=1000)
 
 
+@pytest.mark.slow
 def test_explore_finds_what_is_compared_with_tlc():
     """TLC itself needs Java and runs only in the benchmark; these are its figures."""
     found = {case.name: search.search(case)[:3] for case in search.CASES[:4]}

@@ -90,6 +90,7 @@ for call in (timeline.events, lambda: sweep(main, {}, 1), lambda: __import__("gr
 """
 
 
+@pytest.mark.slow
 def test_without_pandas_and_matplotlib_the_rest_works_and_errors_say_what_to_install(tmp_path):
     command = [sys.executable, "-c", WITHOUT_FRAMES, str(tmp_path / "run.html")]
     answer = subprocess.run(command, capture_output=True, text=True, cwd=tree.ROOT, timeout=600)

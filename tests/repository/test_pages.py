@@ -37,6 +37,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mpl.use("agg")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("page", PAGES)
 def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
@@ -53,6 +54,7 @@ def test_the_sweeps_that_need_no_other_process() -> None:
     run_examples("sweeps.md", 0, TEXTS["sweeps.md"].index("## Use all cores"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("task", TASKS)
 def test_each_task_can_be_copied_alone(task: str) -> None:
     text = TEXTS["tasks.md"]

@@ -32,6 +32,16 @@ def test_options_and_names_choose_the_tests(monkeypatch, arguments, markers):
 
 
 @pytest.mark.slow
+def test_a_sample_of_cases_is_quick_and_the_others_are_slow(tmp_path):
+    source = "import pytest\n@pytest.mark.sampled(2)\n@pytest.mark.parametrize('n', range(6))\ndef test_it(n): pass\n"
+    (tmp_path / "test_six.py").write_text(source, encoding="utf-8")
+    command = [sys.executable, "-m", "pytest", "-cpyproject.toml", "-ptests.conftest", "--co", "-q", str(tmp_path)]
+    for markers, expected in (("not slow", "03"), ("slow", "1245")):
+        done = subprocess.run([*command, "-m", markers], cwd=tree.ROOT, capture_output=True, text=True)
+        assert "".join(line[-2] for line in done.stdout.splitlines() if "::" in line) == expected
+
+
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="Python needs the path there")
 def test_without_chromium_one_sentence_says_what_was_left_out():
     env = {**os.environ, "PATH": "", "CI": "", "CHROMIUM": ""}

@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.repository import tree
 
 SITE = tree.ROOT / "docs" / "site"
@@ -32,5 +34,6 @@ def check(program: str) -> None:
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.slow
 def test_lessons_show_replays_in_place_of_widgets() -> None:
     check(REPLAYS)

@@ -115,6 +115,7 @@ async def test_dropped_waits_do_not_pile_up() -> None:
     assert len(changes.states.waits) < 200 and len(changes.commits.targets) < 200
 
 
+@pytest.mark.slow
 @virtual
 async def test_ten_thousand_watchers_wait_and_are_all_woken() -> None:
     cluster, leader = await led()

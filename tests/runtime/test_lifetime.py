@@ -114,6 +114,7 @@ asyncio.run(main())
     assert _python(sys.executable, code) == "1 2 3\n"
 
 
+@pytest.mark.slow
 def test_the_turn_that_run_sync_is_first_called_in_finds_what_it_counted_on() -> None:
     code = """
 import asyncio

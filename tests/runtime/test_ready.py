@@ -27,6 +27,7 @@ def test_programs_at_a_finite_pace(pace):
     in_wall_time(main)
 
 
+@pytest.mark.slow
 def test_programs_on_a_loop_that_does_not_show_its_queue(monkeypatch):
     monkeypatch.setattr(asyncio_internals, "ready_queue", lambda loop: None)
     assert run(programs.late, range(15)) == []
@@ -103,6 +104,7 @@ async def test_a_task_that_a_planned_function_wakes_runs_at_that_moment():
     assert cluster.clock.now == 2
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("pace", [math.inf, 10_000])
 @pytest.mark.parametrize("in_app", [False, True])
 @pytest.mark.parametrize("how", ["sleep", "wait", "gather"])

@@ -11,6 +11,7 @@ SEEDS = range(60)
 BATCH = 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in SEEDS[BATCH::BATCH])])
 def test_the_books_agree_after_every_storm(first: int) -> None:
     acknowledged = 0

@@ -92,6 +92,7 @@ def test_it_loads_neither_pandas_nor_matplotlib_before_they_are_asked_for() -> N
     assert said.strip() == "[]"
 
 
+@pytest.mark.slow
 def test_the_digest_of_a_real_run_is_the_same_in_every_process() -> None:
     code = """
 import groupkit

@@ -82,6 +82,7 @@ def same(one, other):
     assert one.digest() == other.digest(), one.diff(other)
 
 
+@pytest.mark.slow
 @SEEDS
 @PROTOCOLS
 @virtual
@@ -93,6 +94,7 @@ async def test_an_unchanged_fork_is_its_recording(seeds, node):
             same(await finished(fork(recording, at), recording.end), recording)
 
 
+@pytest.mark.sampled(1)
 @SEEDS
 @pytest.mark.parametrize(
     "options", [{}, {"quorum": "bonded"}, {"node": textbook.Raft, "invariants": []}], ids=["Raft", "bonded", "nodes"]
@@ -150,6 +152,7 @@ async def test_other_settings_are_a_cluster_built_with_them(seeds, other):
         same(await finished(forked, recording.end), await played(script(seed), seed, **other))
 
 
+@pytest.mark.slow
 @SEEDS
 @PROTOCOLS
 @virtual

@@ -73,6 +73,7 @@ async def random_run(seed, kind, pace, watched):
     return cluster.timeline.digest()
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("seed", [*range(4), *[pytest.param(seed, marks=pytest.mark.long) for seed in range(4, 40)]])
 def test_streams_equal_polling_and_the_digest_stays(seed, kind, monkeypatch):

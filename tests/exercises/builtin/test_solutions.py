@@ -26,6 +26,7 @@ def correct() -> list:
     return found
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name, solution", correct())
 def test_a_correct_solution_passes(name, solution):
     grade = getattr(exercises, name).check(*solution)
@@ -33,6 +34,7 @@ def test_a_correct_solution_passes(name, solution):
     assert grade.score == 1 and not grade.taken
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["vote", "append", "commit", "disk", "raft"])
 def test_the_textbook_passes_too(name):
     assert getattr(exercises, name).check(Raft)
@@ -45,6 +47,7 @@ def only(name: str, part: str):
     return exercise
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "name, solution, part, words", mistakes.ALL, ids=[f"{one[0]}: {one[1][-1].__name__}" for one in mistakes.ALL]
 )
@@ -77,12 +80,14 @@ IDLE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", IDLE)
 def test_every_part_asks_for_progress(name):
     grade = ALL[name].check(*IDLE[name])
     assert all("\nThe run: " in part.text for part in grade.parts), str(grade)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("factor", [0.25, 0.5, 1, 2, 4])
 def test_a_commit_up_to_the_own_length_is_found_with_any_timers(factor):
     class Mine(raft.Stepwise):

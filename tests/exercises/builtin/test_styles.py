@@ -76,6 +76,7 @@ def test_a_style_gets_full_marks_and_comes_into_every_situation(protocol, style)
     assert grade and not any(part.missed for part in grade.parts), str(grade)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol, style", CASES)
 def test_every_mistake_is_found(protocol, style):
     exercise = protocol.__name__.lower()

@@ -63,6 +63,7 @@ def test_a_number_in_the_name_of_a_team_is_no_student(tmp_path):
     assert not for_canvas(graded(tmp_path, ["team_1_23_456_a.py", "owls_24_457_a.py"]), "Sheet 2").rows
 
 
+@pytest.mark.slow
 def test_the_command_asks_for_the_worksheet_of_groups(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("all.zip").write_bytes(packed({"Group A_17_assignsubmission_file/a.py": DISK}))

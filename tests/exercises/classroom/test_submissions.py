@@ -129,6 +129,7 @@ def test_canvas_gets_its_table_and_every_file_is_accounted_for(tmp_path, monkeyp
     ]
 
 
+@pytest.mark.slow
 def test_moodle_gets_its_table_and_an_empty_folder_gets_a_row(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     nested = packed({"work/disk.ipynb": notebook(DISK), "__MACOSX/work/._disk.ipynb": b"\0", "work/old.py": CODE})

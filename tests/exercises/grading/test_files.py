@@ -84,6 +84,7 @@ def test_what_cannot_be_graded_gets_no_points_but_a_reason(name, tmp_path):
     assert BAD[name][1] in result.grade["error"]
 
 
+@pytest.mark.slow
 def test_an_error_names_the_cell(tmp_path):
     path = tmp_path / "vote.ipynb"
     path.write_text(notebook("x = 1", "\nclass Mine(exercises.vote.Start):\n    pass"), encoding="utf-8")

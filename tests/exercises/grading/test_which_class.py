@@ -86,6 +86,7 @@ def test_what_is_inherited_from_another_exercise_earns_nothing(name):
     assert grade.score == 0 and "it is inherited from groupkit.textbook.Raft" in str(grade)
 
 
+@pytest.mark.slow
 def test_the_five_parts_are_no_whole_raft(load, monkeypatch):
     monkeypatch.setattr(exercises.raft, "_parts", exercises.raft._parts[:1])
     loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / "05_write_a_part_of_raft.ipynb", PARTS)))
@@ -142,6 +143,7 @@ def test_the_solution_is_found_among_other_cells(cells, name, load):
     assert choose(exercises.disk, load(notebook(*cells))).solution[0].name == name
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "cells, words",
     [

@@ -138,6 +138,7 @@ def in_stages(values, stages):
     return explore(start=result, timers=len(values) - 1 - stages[-1], invariants=[NeverTwice()])
 
 
+@pytest.mark.slow
 def test_invariants_remember_the_steps_of_start():
     for seed in range(30):
         draw = random.Random(seed)

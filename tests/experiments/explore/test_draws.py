@@ -85,6 +85,7 @@ def test_draws_at_the_start(where):
     assert failed.verdict == "broken" and "ZeroDivisionError" in failed.why and "draws 0" in failed.steps[0]
 
 
+@pytest.mark.slow
 def test_ben_or():
     result = explore(course.BenOr, invariants=[agreed], progress=False)
     assert result and result.states == 139_701  # as in TLC

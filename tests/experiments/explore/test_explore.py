@@ -180,6 +180,7 @@ def test_a_vote_that_is_not_durable():
     assert [peer.node.role for peer in result.cluster] == ["leader", "follower", "leader"]
 
 
+@pytest.mark.slow
 def test_textbook_raft_holds():
     result = explore(
         Raft, invariants=[one_leader, same_history], timers=2, requests={"a": "x"}, seconds=300, progress=False
@@ -470,6 +471,7 @@ def test_raft_with_two_votes_a_term_breaks_after_six_steps():
     assert [violation.property for violation in result.cluster.violations] == ["Election Safety"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rules", "limits"),
     [
@@ -617,6 +619,7 @@ class Wild(Raft):
         self.key = key
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(8))
 def test_a_live_cluster_of_nodes_does_the_same(seed):
     model = NodeModel(3, Wild, ())
@@ -657,6 +660,7 @@ async def test_a_node_that_failed_is_reported_to_the_next_cell():
         await result.cluster.clock.advance(1)
 
 
+@pytest.mark.slow
 def test_pictures():
     result = explore(Hasty, invariants=[agreement], requests=PROPOSALS, progress=False)
     assert "prepare" in {text.get_text() for text in result.plot().texts}

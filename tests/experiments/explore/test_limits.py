@@ -14,6 +14,7 @@ from tests.experiments.explore.test_explore import PROPOSALS, Hasty, Paxos, agre
 WEAK = Rules().without("pre_vote", "check_quorum")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("given", "steps"),
     [
@@ -27,6 +28,7 @@ def test_random_walks_find_what_a_search_does_not_reach(given, steps):
     assert (result.verdict, len(result.steps)) == ("broken", steps)
 
 
+@pytest.mark.slow
 def test_what_a_walk_finds_is_made_shorter():
     """A walk has up to 120 steps. The same budget gives the same steps."""
 
@@ -89,6 +91,7 @@ def test_a_handler_that_never_returns_ends_with_the_search(where):
     assert result.why == "the event 'a client asks a for 1' did not end within 0.1 seconds"
 
 
+@pytest.mark.slow
 def test_a_debugger_works_after_a_search():
     script = "import sys, groupkit; groupkit.explore(timers=1); sys.settrace(lambda *_: None); print((lambda: 7)())"
     assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60).stdout == "7\n"

@@ -34,6 +34,7 @@ def led(nodes):
     return any(node.role == "leader" for node in nodes)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("node", "goal", "limits", "waiting"),
     [
@@ -78,6 +79,7 @@ def test_the_result_shows_the_way_in_and_who_waits():
     assert [peer.alive for peer in result.cluster] == [False, True, True]
 
 
+@pytest.mark.slow
 def test_a_search_goes_on_from_a_violation_and_a_peer_stays_down():
     prepared = explore(course.TwoPhase, requests=A, invariants=[nobody_blocked])
     assert explore(start=prepared, settled=nobody_blocked, timers=0)
@@ -106,12 +108,14 @@ def far(nodes):
     return nodes[0].count > 1_500
 
 
+@pytest.mark.slow
 def test_a_goal_that_is_too_far_away_is_no_verdict():
     result = explore(Counts, 1, timers=0, settled=far, most_states=10)
     assert (result.verdict, result.why) == ("gave up", "far was not reached in the 1,000 states tried after the start")
     assert explore(start=result)
 
 
+@pytest.mark.slow
 def test_the_seconds_and_the_stop_button_end_it_and_it_can_go_on(monkeypatch):
     def press(*arguments, **named):
         raise KeyboardInterrupt

@@ -166,6 +166,7 @@ class Forgetful(Raft):
     durable = ("term", "log")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("make", [OneLeaderATerm, in_a_closure, lambda: OneLeaderATerm().__call__])
 def test_an_invariant_remembers_only_its_own_way(make):
     check = make()

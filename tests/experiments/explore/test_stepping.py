@@ -70,6 +70,7 @@ def test_hints_lead_to_a_violation_and_the_cell_repeats_it(given):
     exec(play.as_cell(), {})
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("given", BROKEN)
 def test_redo_follows_a_result(given):
     result = explore(**given)
@@ -142,6 +143,7 @@ def test_wrong_arguments():
         Stepping(Endless, requests={"a": 1}, seconds=0.01)
 
 
+@pytest.mark.slow
 def test_hints_agree_with_the_plain_search():
     found = 0
     for seed in range(40):

@@ -108,6 +108,7 @@ def equal_logs(nodes):
 ONE_LOSS = {"settled": equal_logs, "requests": {"a": "x"}, "timers": 1, "losses": 1, "progress": False}
 
 
+@pytest.mark.slow
 def test_a_timeout_that_each_heartbeat_puts_off_does_not_reach_the_goal():
     assert explore(textbook.Raft, **ONE_LOSS)
     result = explore(NeverAgain, **ONE_LOSS)
@@ -154,6 +155,7 @@ class Ticks(Watches):
         self.on_start()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("base", "changes", "verdict"),
     [
@@ -199,6 +201,7 @@ def test_holds_warns_if_timers_were_left_out():
         assert explore(by_a_timer(course.Ricart), timers=0, **checks)
 
 
+@pytest.mark.slow
 def test_steps_by_hand_know_of_a_timeout_that_is_put_off():
     assert "put off each time" in Stepping(Watches, 2, settled=course.a_leader, timers=1).violation
     assert not Stepping(type("Slow", (Watches,), {"period": 0.3}), 2, settled=course.a_leader, timers=1).violation

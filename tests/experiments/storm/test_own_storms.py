@@ -210,6 +210,7 @@ class Echo(Node):
             raise ZeroDivisionError("planted")
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_handler_is_a_finding(capsys: pytest.CaptureFixture[str]) -> None:
     found = storm(1, node=Echo, requests=lambda random: random.randrange(10), faults=["crash"])
     assert "raised ZeroDivisionError: planted" in found.harm and found.smallest is not None
@@ -223,11 +224,13 @@ def test_an_exception_in_a_handler_is_a_finding(capsys: pytest.CaptureFixture[st
         exec(found.script, {"__name__": "__main__"})
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_storm_over_a_protocol() -> None:
     one, other = raft_storm(4, Register), raft_storm(4, Register)
     assert one.cluster.timeline.digest() == other.cluster.timeline.digest() and str(one) == str(other)
 
 
+@pytest.mark.slow
 def test_faults_are_drawn_from_the_kinds_that_are_given() -> None:
     for options in ({"node": Raft, "invariants": []}, {}, {"machine": Bank, "commands": transfers}):
         assert set(storm(4, faults=("crash", "loss"), **options).plan.kinds) <= {"crash", "loss"}
@@ -263,6 +266,7 @@ def nothing_is_lost(nodes: Any) -> bool:
     return all(sum(node.machine.accounts.values()) == 200 for node in nodes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 30), marks=pytest.mark.long)])
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_a_bank_keeps_its_money(quorum: str, seeds: range) -> None:
@@ -271,6 +275,7 @@ def test_a_bank_keeps_its_money(quorum: str, seeds: range) -> None:
         assert found, str(found)
 
 
+@pytest.mark.slow
 def test_a_snapshot_that_forgets_something_is_found() -> None:
     class Charging(Bank):
         """Each third transfer costs 1. Its snapshot has only the accounts."""
@@ -307,6 +312,7 @@ class Unlucky(Bank):
         super().apply(command, ctx)
 
 
+@pytest.mark.slow
 def test_an_error_in_apply_is_a_finding_with_a_script_that_raises_it() -> None:
     storms = (storm(seed, machine=Unlucky, commands=transfers, shrink=False) for seed in range(20))
     found = next(found for found in storms if not found)
@@ -325,6 +331,7 @@ class Overdrawn:
         return all(min(node.machine.accounts.values()) >= 60 for node in nodes)
 
 
+@pytest.mark.slow
 def test_a_script_imports_what_it_needs_and_prints_the_violation(capsys: pytest.CaptureFixture[str]) -> None:
     found = storm(1, machine=Bank, commands=transfers, invariants=[Overdrawn()], faults=["crash"])
     *_, home = [line for line in found.script.splitlines() if line.startswith("from ")]

@@ -105,6 +105,7 @@ def reading(random):
     return Register.Read()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 24), marks=pytest.mark.long)], ids=str)
 @pytest.mark.parametrize(
     ("right", "wrong", "model", "commands", "queries"),
@@ -126,6 +127,7 @@ def numbering(random):
     return random.choice([("push", random.randrange(10**6)), ("pop",)])
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", [32, 54, 89, 106])
 def test_a_right_queue_needs_no_search_however_many_calls_overlap(seed):
     invariants = [check.Linearizable(QueueModel, budget=1)]
@@ -138,6 +140,7 @@ def test_a_storm_does_not_hold_if_the_budget_runs_out():
     assert not found and found.unknown and found.smallest is None and "budget=1000" in found.replay_line
 
 
+@pytest.mark.slow
 def test_no_likely_order_changes_a_verdict():
     verdicts = []
     for draw in map(Random, range(1_500)):
@@ -161,6 +164,7 @@ class Echo(StateMachine):
         return [command]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(6))
 @virtual
 async def test_the_history_has_what_each_client_got(seed):
@@ -205,6 +209,7 @@ async def test_results_are_dropped_with_their_rows():
     assert all(one.output == [one.input] for one in cluster.history())
 
 
+@pytest.mark.slow
 def test_queries_find_stale_reads_and_leave_the_rest_of_the_storm_as_it_is():
     given = {"machine": Register, "commands": swapping, "invariants": [check.Linearizable(check.RegisterModel)]}
     given |= {
@@ -226,6 +231,7 @@ class Peeking(Queue):
         return self.items[0]
 
 
+@pytest.mark.slow
 def test_a_query_that_raises_fails_the_storm_and_its_script():
     found = storm(0, machine=Peeking, commands=queueing, queries=looking, peers=3, faults=["crash"])
     assert "the machine raised IndexError" in found.harm and len(found.smallest.actions) == 1

@@ -51,6 +51,7 @@ def is_recent(nodes):
     return all(not node.machine.holders or time.time() < node.machine.until + 5 for node in nodes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("invariant", [one_holder, is_recent])
 def test_a_lease_expires_in_the_storm_and_in_its_script(invariant, monkeypatch, capsys):
     found = storm(1, machine=Lease, commands=take, invariants=[invariant], peers=1, seconds=10, faults=[])
@@ -66,6 +67,7 @@ class Takes(Node):
         self.answer(request, None)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("read", [lambda: time.time(), lambda: time.monotonic_ns() / 1e9], ids=["time", "monotonic"])
 def test_clients_see_the_time_at_which_they_send(seed, read):
@@ -82,6 +84,7 @@ def test_clients_see_the_time_at_which_they_send(seed, read):
     assert storm(seed, node=Takes, requests=stamp, invariants=[just_sent], peers=1, faults=[])
 
 
+@pytest.mark.slow
 def test_the_module_random_follows_the_seed(capsys):
     def drawn(seed):
         def note(*_):
@@ -232,6 +235,7 @@ def storm_that_calls(work, where):
 PLACES = ["commands", "query", "invariant", "requests", "app", "check", "to_thread"]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("how", "where"), [(how, PLACES[(n + k) % 7]) for n, how in enumerate(READS) for k in (0, 4)])
 def test_each_real_clock_is_named(how, where):
     with pytest.warns(StormWarning, match=r"uses (datetime\.now|time\.time)\(\), which is not simulated"):
@@ -239,6 +243,7 @@ def test_each_real_clock_is_named(how, where):
     assert utc_now.func == dt.datetime.now
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("where", PLACES)
 def test_a_clock_that_is_not_called_is_not_named(where):
     def work():

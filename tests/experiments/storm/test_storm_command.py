@@ -104,6 +104,7 @@ def forgets(nodes):
 """
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("line", "status", "text"),
     [
@@ -126,6 +127,7 @@ def test_storms_that_check_nothing_do_not_pass(
     assert ("held" in printed) == (ElementTree.parse(report).find(".//error") is None) == (status == 0)
 
 
+@pytest.mark.slow
 def test_the_file_may_be_on_another_drive(file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def relpath(*paths: str) -> str:
         raise ValueError("path is on mount 'D:', start on mount 'C:'")

@@ -59,6 +59,7 @@ def setup(cluster):
 PARTS = ["apply", "query", "handler", "invariant", "app", "task", "check"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(2 * len(PARTS)))
 def test_the_wrong_line_is_marked_with_its_values(seed, tmp_path):
     random, part = Random(seed), PARTS[seed % len(PARTS)]
@@ -90,6 +91,7 @@ async def idle(group):
     """Does nothing."""
 
 
+@pytest.mark.slow
 def test_the_one_entry_that_differs_is_named():
     sent = {f"order{number}": 1 for number in range(30)}
     booked = {**sent, "order17": 2}
@@ -149,6 +151,7 @@ class Doubles(Node):
         assert value < 8
 
 
+@pytest.mark.slow
 def test_a_shrunk_run_ends_at_the_error_and_has_the_logs(caplog):
     found = storm(1, machine=Third, commands=Random.random, peers=3, seconds=3)
     logged, shrunk = len(caplog.records), found.shrunk()
@@ -178,6 +181,7 @@ def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsy
     assert failing().smallest == quick.smallest and "shrinking storm 0" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_an_interrupt_keeps_the_best_so_far():
     first, failed = storm(0, rules=Rules().without("one_vote_a_term"), shrink=False), []
 

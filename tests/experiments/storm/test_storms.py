@@ -24,6 +24,7 @@ SEEDS = 200
 LONG = pytest.mark.long
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [0, *(pytest.param(start, marks=LONG) for start in range(20, 120, 20))])
 def test_a_members_group_holds_in_storms(start: int) -> None:
     for seed in range(start, start + 20):
@@ -31,6 +32,7 @@ def test_a_members_group_holds_in_storms(start: int) -> None:
         assert found, str(found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [0, *(pytest.param(start, marks=LONG) for start in range(20, 60, 20))])
 def test_the_peers_of_a_bonded_group_end_equal_after_storms(start: int) -> None:
     for seed in range(start, start + 20):
@@ -65,6 +67,7 @@ def test_the_documentation_names_the_first_storm_that_finds_each_bug(rule: str) 
     assert first == first_fall(rule), f"write {first + 1} into benchmarks/README.md"
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("rule", sorted(schedules.ALL))
 def test_every_planted_bug_is_found(rule: str) -> None:
     seed = first_fall(rule)
@@ -73,6 +76,7 @@ def test_every_planted_bug_is_found(rule: str) -> None:
     assert again.replay_line.endswith(f"rules=Rules().without('{rule}'))") and str(seed) in again.replay_line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "rule", ["one_vote_a_term", "log_matching", pytest.param("stale_ignored", marks=LONG), "pre_vote"]
 )
@@ -95,6 +99,7 @@ def test_a_storm_ends_with_the_first_violation() -> None:
     assert found.cluster.clock.now == found.cluster.violations[0].time
 
 
+@pytest.mark.slow
 def test_an_error_inside_an_event_is_a_finding(monkeypatch: pytest.MonkeyPatch) -> None:
     """It ends the storm, and the report says where it came from."""
 
@@ -178,6 +183,7 @@ def test_a_cell_shows_how_a_change_of_the_voters_went_wrong(rule: str) -> None:
     assert violations
 
 
+@pytest.mark.slow
 def test_a_cell_shows_a_violation_after_the_faults() -> None:
     """Nothing is left to do in this one: it fails when single peers are isolated."""
     found = storm(0, seconds=10, rules=Rules().without("log_matching"))

@@ -75,6 +75,7 @@ async def keeps(group):
     KEPT.append(1)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("setup", "text"),
     [
@@ -106,6 +107,7 @@ async def usual(group):
     await group.execute(KeyValue.Put("request", uuid.uuid4()))
 
 
+@pytest.mark.slow
 def test_usual_habits_cause_no_warning():
     assert storm(0, setup=each_second(usual), peers=3, seconds=3)
 
@@ -127,6 +129,7 @@ def divide(cluster):
         await group.execute(0)
 
 
+@pytest.mark.slow
 def test_a_machine_that_an_app_stops():
     found = storm(0, setup=divide, machine=Divides, peers=3, seconds=3)
     assert "ZeroDivisionError" in found.harm
@@ -156,6 +159,7 @@ def with_a_task(cluster):
     return asyncio.create_task(asyncio.sleep(5)).done
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("given", [{}, {"node": textbook.Raft}], ids=["machine", "node"])
 @pytest.mark.parametrize(
     ("setup", "text"),
@@ -193,6 +197,7 @@ def test_the_failure_has_the_text_of_the_user(setup):
     assert "job 7 ran twice" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", ["assert", "return", "and"])
 def test_the_smallest_storm_has_the_same_failure(style):
     def setup(cluster):
@@ -309,6 +314,7 @@ def test_sys_exit_does_not_end_the_command_in_silence(setup, status, tmp_path, c
     assert "SystemExit" in "".join(capsys.readouterr())
 
 
+@pytest.mark.slow
 def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
     def setup(cluster):
         @cluster.on_leader
@@ -327,6 +333,7 @@ def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
     assert all(("frozen" in line or "goes on" in line or "WARNING jobs: leads" in line) for line in found.events)
 
 
+@pytest.mark.slow
 def test_a_callback_of_the_garbage_collector_may_read_the_real_clock():
     gc.callbacks.append(lambda phase, details: time.perf_counter())  # as that of Hypothesis does
     try:

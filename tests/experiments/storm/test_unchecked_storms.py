@@ -85,6 +85,7 @@ def test_right_invariants_get_no_warning(checks: Any) -> None:
     assert storm(0, node=OneServer, requests=requests, invariants=checks)
 
 
+@pytest.mark.slow
 def test_the_command_needs_answers_to_reads(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["storm", f"{__file__}:NoReads", "--seeds", "1"]) == 2
     assert "error: no 'get' request was answered" in capsys.readouterr().err
@@ -135,6 +136,7 @@ class Cached(Tickets):
         return {"sold": self.sold}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("machine", "text"), [(RandomResult, "must not use random numbers"), (Forgets, "returns 2, but 1 after a restart")]
 )

@@ -112,6 +112,7 @@ def test_what_a_figure_cannot_show_is_said():
     assert len([tick for tick in narrow.get_xticks() if 1.0 <= tick <= 1.2]) >= 3
 
 
+@pytest.mark.slow
 def test_dollar_signs_in_a_sweep_are_no_formula():
     names = ["node_$1_$2", "_$a_$"]
     frame = pd.DataFrame({"$t_$": [1.0, 2.0, 3.0], "$by_$": [*names, names[0]], "seed": [1, 1, 2]})

@@ -120,6 +120,7 @@ print(len(asyncio.run(cell())))
 """
 
 
+@pytest.mark.slow
 def test_beside_a_loop_that_nest_asyncio_has_patched():
     """In a process of its own: what nest-asyncio patches stays patched."""
     command = [sys.executable, "-c", NESTED]

@@ -38,6 +38,7 @@ async def assert_reported(groups: list[Group], acknowledged: list[str]) -> list[
     return lost
 
 
+@pytest.mark.sampled(57)
 @pytest.mark.parametrize("seed", range(100))
 def test_given_a_split_three_to_two_with_writes_on_both_sides_when_healed_then_one_history_wins(seed: int) -> None:
     @virtual
@@ -236,6 +237,7 @@ async def test_given_entries_that_only_one_peer_holds_when_it_comes_back_then_th
         await cluster.close()
 
 
+@pytest.mark.slow
 def test_given_storms_of_faults_when_all_is_healed_then_all_peers_end_equal() -> None:
     for seed in range(12):
         for every in (None, 3):

@@ -72,6 +72,7 @@ groupkit.run(main)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_given_a_process_killed_in_the_middle_of_a_run_then_nothing_it_acknowledged_is_lost(
     quorum: str, tmp_path: Path

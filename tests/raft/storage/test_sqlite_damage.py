@@ -119,6 +119,7 @@ def test_given_a_sound_sqlite_file_with_wrong_content_then_it_is_refused_and_lef
     assert written.read_bytes() == harmed
 
 
+@pytest.mark.slow
 def test_given_any_flipped_bit_then_it_is_refused_or_what_is_read_is_what_was_written(written: Path) -> None:
     disk = SqliteLog(written)
     expected = content(disk)

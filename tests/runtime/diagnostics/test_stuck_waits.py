@@ -178,6 +178,7 @@ def test_where_somebody_may_act_it_is_one_hint_after_seconds_that_the_reader_fee
     in_wall_time(main)
 
 
+@pytest.mark.slow
 def test_a_notebook_at_pace_inf_gets_a_hint_and_no_error(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

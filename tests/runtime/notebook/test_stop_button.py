@@ -60,6 +60,7 @@ async def stopped(pace: float = math.inf) -> tuple[Cluster, asyncio.Future[Any],
     return cluster, index, cell
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pace", [math.inf, 5.0])
 def test_it_is_the_pause_of_the_clocks_user(pace: float, presses: list[int]) -> None:
     async def main(loop: WallLoop) -> None:
@@ -84,6 +85,7 @@ def test_it_is_the_pause_of_the_clocks_user(pace: float, presses: list[int]) -> 
     in_wall_time(main)
 
 
+@pytest.mark.slow
 def test_a_longer_wait_reports_that_the_clock_is_paused(caplog: pytest.LogCaptureFixture) -> None:
     async def main(loop: WallLoop) -> None:
         cluster, _, cell = await stopped()
@@ -176,6 +178,7 @@ def test_it_says_what_it_has_ended(caplog: pytest.LogCaptureFixture) -> None:
     in_wall_time(main)
 
 
+@pytest.mark.slow
 def test_what_was_before_that_event_can_be_played_again() -> None:
     async def main(loop: WallLoop) -> None:
         cluster, _, cell = await stopped()
@@ -190,6 +193,7 @@ def test_what_was_before_that_event_can_be_played_again() -> None:
     in_wall_time(main)
 
 
+@pytest.mark.slow
 def test_a_closed_cluster_with_a_button_is_gone_with_its_last_reference() -> None:
     async def main(loop: WallLoop) -> None:
         gc.collect()

@@ -13,6 +13,7 @@ def stretches(frame, start, *names):
     return sorted(map(str, later.assign(start=later["start"].clip(lower=start))[[*names, "start", "end"]].to_numpy()))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", [0, 1])
 @pytest.mark.parametrize("duration", [3.3, 12.1, 21.7])
 def test_its_frames_are_the_end_of_those_of_the_run(seed, duration, tmp_path):

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from html.parser import HTMLParser
 from typing import Any
 
+import pytest
+
 Make = Callable[..., Any]
 
 
@@ -49,6 +51,7 @@ def test_the_page_is_whole_small_and_safe(run: Make, story: Make) -> None:
     assert '"><b>' not in hurt
 
 
+@pytest.mark.slow
 def test_a_long_run_of_many_peers_stays_small(story: Make) -> None:
     names = [f"n{i:03}" for i in range(1, 61)]
     s = story(names)

@@ -112,6 +112,7 @@ async def test_a_plot_keeps_its_last_true_picture_when_the_cluster_is_closed(mon
     assert (plot.png, plot.error) == (b"6", "")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("plots", [1, 4])
 def test_all_plots_together_take_a_fifth_of_the_time_and_none_while_nothing_changes(plots, monkeypatch):
     monkeypatch.setattr(live_plot, "_render", lambda draw, size: draw(None) or b"")
@@ -133,6 +134,7 @@ def test_all_plots_together_take_a_fifth_of_the_time_and_none_while_nothing_chan
     in_wall_time(main)
 
 
+@pytest.mark.slow
 @virtual
 async def test_a_plot_takes_pyplot_and_figures_of_its_own_and_leaves_other_figures_alone():
     plt.switch_backend("agg")

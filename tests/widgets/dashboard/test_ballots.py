@@ -37,6 +37,7 @@ def reported(cluster, time, peers):
     return {peer: [row for row in answer["rows"] if row[2] == peer and row[0] <= time][-1][3] for peer in peers}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", [1, 2])
 def test_every_candidate_of_the_past_has_heard_what_it_had_heard_then(quorum, seed, monkeypatch):

@@ -76,6 +76,7 @@ def test_commands_go_on_later_faults_do_not_and_the_original_is_untouched():
     asyncio.run(main())
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 def test_the_copied_cell_gives_the_same_run(seed, monkeypatch):
     monkeypatch.delattr(sys.modules["__main__"], "other", raising=False)

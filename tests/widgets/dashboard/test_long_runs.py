@@ -4,6 +4,8 @@ import asyncio
 import gc
 from itertools import count
 
+import pytest
+
 import groupkit
 from groupkit import Cluster, Counter
 from groupkit.timeline.analysis.periods import periods_of
@@ -26,6 +28,7 @@ class CountedRows(list):
         return found
 
 
+@pytest.mark.slow
 def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
     async def main():
         async with Cluster(5, machine=Counter) as cluster:

@@ -10,6 +10,7 @@ from groupkit_widgets.dashboard import updates
 from tests.page import Page
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])
 def test_a_page_keeps_old_elections_and_indexes_at_a_bounded_cost(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 300)

@@ -79,6 +79,7 @@ def test_it_shows_who_leads_who_is_down_and_what_is_committed():
     run(main, seed=1)
 
 
+@pytest.mark.slow
 def test_a_long_run_stays_small():
     async def main():
         cluster = Cluster(3, machine=Counter)

@@ -63,6 +63,7 @@ def test_the_goal_is_shown_and_wrong_messages_change_nothing():
         Stepper(losses=-1)
 
 
+@pytest.mark.slow
 def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
     monkeypatch.setattr("groupkit.experiments.explore.manual.stepping.GLANCE", 60)
     stepper = Stepper(rules=SHORT.without("log_up_to_date"), timers=2, requests={"a": "x"})
