@@ -96,6 +96,7 @@ ALONE: dict[type, Callable[[], Any]] = {  # what needs no running group
 MADE = (
     groupkit.Cluster, groupkit.Network, groupkit.ConsensusConfig, groupkit.Rules, groupkit.GroupKey, groupkit.Index,
     groupkit.Term, groupkit.Cursor, groupkit.IndexRange, groupkit.SqliteLog, check.Operation, check.Linearizable,
+    groupkit.VirtualTime,
 )  # fmt: skip  # by their users; all others come out of calls
 NOT_MADE = "made by groupkit, not by its users"
 INSIDE = "called by the group, with what the group itself made"

@@ -126,6 +126,7 @@ async def test_a_query_that_raises_fails_for_its_caller_only() -> None:
     assert await cluster[leader].group.query(Counter.Value()) == 1
 
 
+@pytest.mark.filterwarnings("ignore:b is down:groupkit.MachineWarning")
 @virtual
 async def test_a_machine_that_cannot_restore_stops_its_own_peer() -> None:
     class Stiff(Counter):
@@ -152,6 +153,7 @@ async def test_a_machine_that_cannot_restore_stops_its_own_peer() -> None:
     assert await cluster[victim].group.query(Counter.Value(), "weak") == 11
 
 
+@pytest.mark.filterwarnings("ignore:b is down:groupkit.MachineWarning")
 @virtual
 async def test_a_machine_that_cannot_restore_when_its_peer_starts_says_so() -> None:
     class Stiff(Counter):

@@ -10,6 +10,8 @@ from groupkit.runtime.notebook import cells, interrupts
 
 
 class Shell:
+    run_cell_async = None  # groupkit checks that IPython has this name
+
     def __init__(self):
         self.events = EventManager(self, available_events)
 
