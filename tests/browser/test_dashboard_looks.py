@@ -106,3 +106,16 @@ def test_a_single_peer_stands_in_the_middle_of_the_ring(notebook):
     ring, peer = nb.locator(".gk-ring").first.bounding_box(), nb.locator("[data-peer='a']").first.bounding_box()
     for start, size in (("x", "width"), ("y", "height")):
         assert abs(ring[start] + ring[size] / 2 - peer[start] - peer[size] / 2) < 20
+
+
+def test_the_writes_of_a_client_do_not_crowd_the_election_out_of_the_feed(notebook):
+    build = (
+        "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
+        "cluster = Cluster(3, machine=Counter, seed=7)\n"
+        "cluster.client()\nawait cluster.clock.advance(30)\nDashboard(cluster, show='feed')"
+    )
+    nb = notebook([build, "cluster.clock.pace = 20\nawait cluster.clock.sleep(100)\ncluster.clock.pause()"])
+    for cell, seconds in enumerate([r"3\d", r"1\d\d"]):
+        nb.run_cell(cell)
+        nb.wait_text(".gk-sentences b", rf"^×\d+ until {seconds}\b")
+        assert nb.locator(".gk-sentences li").filter(has_text="leads term 1").count() == 1

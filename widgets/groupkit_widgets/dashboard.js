@@ -220,6 +220,7 @@ class View extends Picture {
     const { off } = store.meta;
     if (this.rules.hidden !== !off?.length) this.rules.hidden = !off?.length;
     setText(this.rules.firstChild, `rules off: ${off?.join(", ")}`);
+    setAttribute(this.rules.firstChild, "data-off", off?.join(" ") ?? "");
     setData(this.root, { state });
     setText(this.error, store.error?.text ?? "");
     if (store.error && performance.now() - store.error.time > 12000) store.error = null;

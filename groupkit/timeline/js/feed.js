@@ -75,7 +75,7 @@ export class FeedPanel {
     const kinds = FILTERS.find(([name]) => name === this.kind.value)?.[2];
     const wanted = sentences.filter(([, kind, peers]) =>
       (!this.peer.value || peers.includes(this.peer.value)) && (!kinds || kinds.includes(kind)));
-    this.show(mergeRepeated(wanted.slice(-SENTENCES * 2)).slice(-SENTENCES).reverse(), theme);
+    this.show(mergeRepeated(wanted.slice(-SENTENCES * 5)).slice(-SENTENCES).reverse(), theme);
   }
 
   // Items that stay are not touched: they do not flicker, a screen reader does not read them twice, and the focus stays.
@@ -87,7 +87,8 @@ export class FeedPanel {
       const fault = event.kind === "fault" || event.kind === "violation";
       const colour = fault ? theme.red : event.term ? termColour(theme, event.term) : theme.faint;
       setAttribute(item.querySelector(".gk-dot"), "style", `background:${colour}`);
-      setText(item.querySelector("b"), event.count > 1 ? `×${event.count}` : "");
+      const until = event.until > event.time ? ` until ${formatTime(event.until)}` : "";
+      setText(item.querySelector("b"), event.count > 1 ? `×${event.count}${until}` : "");
       return item;
     });
     const { children } = this.list;
@@ -115,7 +116,7 @@ function mergeRepeated(sentences) {
   for (const [time, kind, , text, term] of sentences) {
     const same = kind === "command" ? text.split(": ")[0] : text; // the same command has another index each time
     const last = found.slice(-2).find((one) => one.same === same);
-    if (last) last.count += 1;
+    if (last) Object.assign(last, { count: last.count + 1, until: time });
     else found.push({ time, kind, text, term, same, count: 1 });
   }
   return found;

@@ -37,7 +37,7 @@ export class Replay extends Picture {
     const { off } = data.meta;
     this.root.append(
       h("div", { class: "gk-facts" },
-        off.length ? h("strong", { class: "gk-off" }, `rules off: ${off.join(", ")}`) : null,
+        off.length ? h("strong", { class: "gk-off", "data-off": off.join(" ") }, `rules off: ${off.join(", ")}`) : null,
         h("span", {}, data.line),
         legend.button,
         data.origin ? h("em", {}, data.origin) : null,

@@ -209,7 +209,10 @@ export class Store {
       for (const { number } of this.messages.splice(0, MESSAGES_KEPT / 4)) this.fates.delete(number);
       this.older.messagesSince = Math.max(this.older.messagesSince, this.messages[0].sent);
     }
-    if (this.sentences.length > 600) this.sentences.splice(0, 200);
+    if (this.sentences.length > 600) {
+      const older = this.sentences.slice(0, -200).filter(([, kind]) => kind !== "command"); // writes would crowd out the elections
+      this.sentences = [...older.slice(-200), ...this.sentences.slice(-200)];
+    }
   }
 
   // -- to the kernel ---------------------------------------------------------------------------------------------

@@ -31,11 +31,18 @@ class FeedWriter:
         self._pending: dict[tuple[str, int], Any] = {}  # (peer, number) -> commands that have no outcome yet
 
     def sentences(self, rows: Iterable[Row], inputs: Iterable[Input], most: int | None = None) -> list[list[Any]]:
-        """Returns the lines of the feed for these rows and the requests in ``inputs``: all, or the ``most`` newest."""
+        """Returns the lines of the feed for these rows and the requests in ``inputs``.
+
+        Of more than ``most``, the newest stay. Their older half has no writes, which would crowd out the elections.
+        """
         # The requests come first in the merge, so that a request stands before its effects of the same moment.
         events = merge(requests_in(inputs), only_changes(rows, self._values), key=itemgetter(TIME))
         shown = [(row, self._track_commands(row)) for row in events if is_in_feed(row)]
-        return [_line_as_json(row, commands) for row, commands in (shown[-most:] if most else shown)]
+        if most and len(shown) > most:
+            half = most // 2
+            older = [(row, commands) for row, commands in shown[:-half] if row[KIND] != "command"]
+            shown = [*older[-half:], *shown[-half:]]
+        return [_line_as_json(row, commands) for row, commands in shown]
 
     def _track_commands(self, row: Row) -> Sequence[Any]:
         """Remembers submitted commands. Returns them for the row that has their outcome, and () for other rows."""
