@@ -44,7 +44,8 @@ def check_names() -> None:
         task = asyncio.Task(coroutine, loop=loop)
         CALLBACKS.needs(task, "_callbacks")
         AWAITED.needs(task, "_fut_waiter")
-        AWAITED.needs(asyncio.gather(task), "_children")
+        with AWAITED:  # from Python 3.14 on, gather takes only futures of the running loop
+            AWAITED.needs(asyncio.gather((running_loop() or loop).create_future()), "_children")
         FAILED_TASKS.needs(task, "_log_traceback", "_exception")
         QUIET_END.needs(task, "_log_destroy_pending")
         QUEUE.needs(loop, "_ready")

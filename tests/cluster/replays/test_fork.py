@@ -73,7 +73,7 @@ async def played(lines, seed, node=None, **options):
 
 
 async def finished(cluster, end):
-    await cluster.clock.advance(end - cluster.clock.now)
+    await cluster.clock.advance(max(0, end - cluster.clock.now))
     await cluster.close()
     return cluster.timeline
 

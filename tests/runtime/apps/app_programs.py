@@ -87,7 +87,7 @@ class Writer:
         if kind == "forget":
             return [f"asyncio.create_task({call()})"] if not self.careful() else self.tried([f"await {call()}"])
         if kind in ("gather", "collect"):
-            wait = f"got(*await asyncio.gather(*{group}, return_exceptions=True))"
+            wait = f"gathered({group}); got(*await asyncio.gather(*{group}, return_exceptions=True))"
             wait = f"await asyncio.gather(*{group})" if kind == "gather" else wait
             return [several(), *self.tried(["try:", f"    {wait}", "finally:", f"    gathered({group})"])]
         if kind == "later":  # the future of a gather or shield is looked at later, or never
