@@ -114,6 +114,7 @@ class Server:
         command = [sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root"]
         command += ["--ServerApp.ip=127.0.0.1", f"--ServerApp.port={self.port}", "--ServerApp.port_retries=0"]
         command += [f"--ServerApp.root_dir={self.root}", "--LabApp.news_url=None"]
+        command += ["--LanguageServerManager.autodetect=False"]  # or it starts the pyright of node_modules
         return [*command, "--LabApp.expose_app_in_browser=True"]
 
     def _read_log(self) -> None:
