@@ -34,7 +34,7 @@ LIVE = """async ([source, parts, full]) => {
   const traits = { _uid: "1", _parts: parts, _show: ["spacetime", "timeline", "logs", "feed"] };
   const model = { get: (name) => traits[name], send() {},
     on: (name, callback) => { if (name === "msg:custom") listeners.push(callback); } };
-  module.default.render({ model, el: document.body });
+  await module.default.render({ model, el: document.body });
   for (const receive of listeners) receive(full);
 }"""
 # The colours that a canvas refuses.

@@ -21,7 +21,7 @@ export class ControlsPanel {
     const action = (name) => () => store.sendAction({ do: name });
     this.pause = makeButton("pause", "Pause", () => togglePlaying(store), "Pause the clock, or let it run (space)");
     this.step = makeButton("step", "Step", action("step"), "Run one event, and pause (.)");
-    this.nextChange = makeButton("next-change", "Next change", action("next_change"), "Run until an election, a commit or a fault, and pause (N)");
+    this.nextChange = makeButton("next-change", "Next change", action("next_change"), "Run until the next important event, and pause (N)");
     this.now = makeButton("live", "Back to now", () => store.lookAt(null), "Leave the past (Escape)");
     this.fork = makeButton("fork", "Try another future", () => store.tryAnotherFuture(),
       "Continue from this moment in a fork: the commands go on, the later faults do not. The original is not changed");
