@@ -31,6 +31,19 @@ def cause(verb, *args):
     click("verb", verb=verb, args=args)
 
 
+def unseat_leader_in_next_cell():
+    """Freeze the leader for a while. It may be the peer at which the cell waits, so it must not stay away."""
+    events = vars(sys.modules["__main__"])["get_ipython"]().events
+
+    def freeze(_):
+        events.unregister("pre_run_cell", freeze)
+        name = leader()
+        cluster().freeze(name)
+        cluster().at(20, "thaw", name)
+
+    events.register("pre_run_cell", freeze)
+
+
 def stop_at_fault(on):
     """Press the stop button at the worst moment: when a cell that takes time has caused a fault."""
 

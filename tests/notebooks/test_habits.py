@@ -94,7 +94,8 @@ def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
                 )  # the reader takes a moment, and the fault has effects
                 notebook.run(cell, "after the stop button")
             if "waits-for-a-change" in cell.metadata.get("tags", ()):  # as its text says, until there is another one
-                notebook.reader("cause('kill', leader())")
+                notebook.execute("await cluster.when().leader_elected()")
+                notebook.reader("unseat_leader_in_next_cell()")
             notebook.run(cell, "at its second run")
             above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # a task may begin with its picture
     if notebook.errors:
