@@ -22,7 +22,7 @@ READABLE: Final = 42.0  # for the shortest election timeout; then the gap after 
 
 MARGINS: Final = (1 / 2, 1 / 4, 1 / 8)  # of an election; the first that leaves it readable is taken
 SHORTEST: Final = 1.5  # elections between two changes with a fold; so an ordinary election has none
-SHORT: Final = 4  # a stretch of fewer elections is folded only if need be, and if it shrinks so many times
+SHORT: Final = 4  # elections: a shorter stretch is folded only if room is scarce and it shrinks by this factor
 MOST_FOR_FOLDS: Final = 0.4  # of the width
 FEW: Final = 2  # a fold is at least as high as so many of its commits
 

@@ -12,7 +12,7 @@ from groupkit.timeline.figure.story import changes_of, election_time
 from groupkit.timeline.recording import Recording
 
 LABELLED: Final = 30.0  # pixels in which a bar has room for a duration
-GAIN: Final = 1.5  # folds are worth reading if they make a second so many times as wide
+GAIN: Final = 1.5  # folds are worth reading if they widen a second by at least this factor
 
 
 class View(NamedTuple):
