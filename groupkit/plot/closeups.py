@@ -22,7 +22,7 @@ BADGE: Final = 7.5  # the radius of the circle around a number
 
 MOST: Final = 3
 LEAST_SPAN: Final = 2.5  # election timeouts in a close-up
-MARGIN: Final = 1.4  # a close-up is so many times as long as the longest outage
+MARGIN: Final = 1.4  # the length of a close-up, divided by that of the longest outage
 
 
 class CloseUp(NamedTuple):

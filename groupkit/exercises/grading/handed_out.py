@@ -17,19 +17,25 @@ from groupkit.exercises.grading.file_formats import parses, read
 from groupkit.lessons import PACKAGED
 
 SCAFFOLDS: Final = ("Phase1", "Proposer")  # examples that a solution may inherit from
-# The classes in the lessons of earlier releases, which students have saved. Those of this release are read
-# from its notebooks.
+# The classes in the lessons of all releases, which students have saved. Newer ones are read from the notebooks.
 RELEASED: Final = {
-    ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Coordinator", "272d7ef06c"), ("Coordinator", "50ea5b0e9c"),
-    ("Detector", "a0095db95e"), ("Detector", "fea41c6343"), ("FencedStore", "10b5978c01"), ("FirstOnly", "dbe14c4e54"),
-    ("Forgetful", "c678c3fffb"), ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"),
-    ("MyCoordinator", "379854f77f"), ("MyCoordinator", "ec8548c9a1"), ("MyDetector", "a3521f90e6"),
-    ("MyDisk", "99e406a26d"), ("MyPaxos", "08828925f4"), ("MyRaft", "4f53cda18c"),
+    ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Answering", "55974e9755"), ("Anyone", "a3378db36e"),
+    ("Asking", "b53fc7b966"), ("Bills", "7c101f4745"), ("Careful", "85b9aef344"), ("Client", "58c3032135"),
+    ("Coordinator", "272d7ef06c"), ("Coordinator", "50ea5b0e9c"), ("Detector", "0ac2c14dd2"),
+    ("Detector", "a0095db95e"), ("Detector", "fea41c6343"), ("Durable", "cb7f7d08f1"), ("Elected", "76795ea802"),
+    ("FencedStore", "10b5978c01"), ("FirstOnly", "dbe14c4e54"), ("Forgetful", "c678c3fffb"), ("Keeper", "529ba7b3ca"),
+    ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"), ("MyCoordinator", "379854f77f"),
+    ("MyCoordinator", "ec8548c9a1"), ("MyDetector", "a3521f90e6"), ("MyDisk", "99e406a26d"), ("MyOffice", "d652205436"),
+    ("MyOnce", "75c980f4e9"), ("MyPair", "62f0de7d7e"), ("MyPaxos", "08828925f4"), ("MyRaft", "4f53cda18c"),
     ("MyRestartedCoordinator", "0965ffe8f1"), ("MyTimeout", "4abb986783"), ("MyVote", "f8f43f0499"),
-    ("NoDisk", "99e406a26d"), ("Orders", "a44698f0e0"), ("Paxos", "625b57cbb9"), ("Phase1", "08b8c26aad"),
-    ("Phase1", "95e8d88225"), ("Phase1", "bd5f7afd54"), ("Proposer", "64ba7c667b"), ("Proposer", "a0f1454d29"),
-    ("Proposer", "e3e56afab2"), ("Simple", "ae086a5726"), ("Store", "f0bc979f21"), ("Unfaithful", "72efe365a7"),
-    ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"),
+    ("NoDisk", "99e406a26d"), ("Number", "683256f5e8"), ("Number", "93c197ba7a"), ("Office", "c8bc9a693a"),
+    ("Once", "0013622465"), ("Once", "de7c71dc7e"), ("OneOffice", "84ad8c9fee"), ("OneServer", "42d9dacf15"),
+    ("Orders", "a44698f0e0"), ("Pair", "442cf0bf6f"), ("Patient", "be5f4b0d2c"), ("Paxos", "625b57cbb9"),
+    ("Phase1", "08b8c26aad"), ("Phase1", "95e8d88225"), ("Phase1", "bd5f7afd54"), ("Proposer", "64ba7c667b"),
+    ("Proposer", "a0f1454d29"), ("Proposer", "e3e56afab2"), ("Quick", "a65352017e"), ("Quorum", "fc526ca979"),
+    ("Server", "193120c62a"), ("Shared", "2df8f01f2a"), ("Simple", "ae086a5726"), ("Store", "f0bc979f21"),
+    ("Thrifty", "dfe050ede8"), ("Unfaithful", "72efe365a7"), ("Voter", "17375104bd"), ("Worker", "48cc37c50d"),
+    ("Worker", "85ccc94a6b"), ("WriteBack", "654900a452"),
 }  # fmt: skip
 
 
