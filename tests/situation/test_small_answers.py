@@ -84,3 +84,18 @@ async def test_a_replay_of_given_logs_has_the_class_that_it_is_given():
 
     for node in (Mine, Situation(["1 2", "1", "1"], node=Mine)):
         assert {peer.node.mark for peer in replay(cluster.timeline, node=node)} == {"mine"}
+
+
+def test_a_no_has_no_picture_and_says_why():
+    answer = Situation(["1 2", "2 1", "1"]).past()
+    with pytest.raises(ValueError, match=re.escape(f"this answer is 'no': {answer.why}")):
+        answer.plot()
+
+
+def test_a_story_needs_the_election_timer_of_the_class():
+    class Timeless(textbook.Raft):
+        def on_start(self):
+            pass
+
+    with pytest.raises(TypeError, match="has no election timer: Timeless has to set one"):
+        Situation(["1 2", "1", "1"], node=Timeless).elections()

@@ -177,3 +177,39 @@ async def test_a_wait_that_ends_late_has_no_reason_against_it_meanwhile(late_end
         await cluster.clock.advance(0.5)
     await waiting
     assert cluster.clock.now > start + stuck_waits.SETTLED
+
+
+@script
+async def test_a_wait_beside_a_client_lasts_until_a_fault_that_is_planned_after_more_than_an_hour():
+    cluster, leader, _ = await started()
+    cluster.client(every=5)
+    cluster.at(3 * stuck_waits.OVERDUE, "kill", leader)
+    waiting = cluster.when().holds(lambda nodes: leader not in [node.id for node in nodes])
+    await cluster.clock.sleep(1)
+    assert not waiting._overdue()
+    await waiting
+    assert not cluster[leader].alive
+
+
+@script
+async def test_a_slow_request_is_not_blamed_on_the_clients():
+    cluster, _, follower = await started()
+    cluster.client(every=1, reads=1)
+    await cluster.clock.sleep(1)
+    reading = cluster[follower].group.query(Counter.Value(), consistency="strong")
+    assert not reading.stuck()
+    await reading
+
+
+@script
+async def test_a_change_of_the_voters_that_is_under_way_may_end_a_wait_beside_a_client():
+    cluster, leader, follower = await started()
+    cluster.client(every=1)
+    await cluster.clock.sleep(1.5)
+    waiting = cluster[follower].group.when().voters_changed()
+    assert waiting.stuck()
+    cluster[leader].group.remove_voter(others(cluster, leader)[1])
+    while not waiting.done():
+        assert not waiting.stuck()
+        await cluster.clock.advance(0.001)
+    await waiting

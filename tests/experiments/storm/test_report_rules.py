@@ -202,3 +202,11 @@ def test_shrinking_ends_at_its_limit_and_says_so(monkeypatch):
     monkeypatch.setattr(shrink, "RUNS", 0)
     found = storm(0, node=Crowded, peers=5, seconds=2, faults=[], invariants=[])
     assert found.smallest.peers == 4 and "shrinking has reached its limit" in str(found)
+
+
+@pytest.mark.parametrize("shrunk", [False, True])
+def test_a_report_says_to_which_run_its_events_belong_and_has_no_empty_part(shrunk):
+    found = storm(0, node=Crowded, peers=3, seconds=2, faults=[], invariants=[], shrink=shrunk)
+    report = str(found).partition("as a script:")[0]
+    assert ("the faults of the shrunk run, and" in report) == shrunk != ("the faults, and" in report)
+    assert all(report.splitlines()) and "the state at the end" not in report  # these nodes have no attributes

@@ -26,6 +26,7 @@ from groupkit import (
     textbook,
 )
 from groupkit.__main__ import main
+from groupkit.experiments.storm.unchecked import only_writes
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.nodes.node import Nodes
 
@@ -252,3 +253,13 @@ def with_a_check(cluster: Cluster) -> Any:
 @pytest.mark.parametrize("check_by", [{"settled": lambda nodes: True}, {"setup": with_a_check}])
 def test_a_storm_without_invariants_gets_no_warning_if_it_has_another_check(check_by: dict[str, Any]) -> None:
     assert storm(0, node=OneServer, requests=requests, peers=1, seconds=1, faults=[], **check_by)
+
+
+def test_reads_among_dropped_rows_are_not_missed() -> None:
+    given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
+    with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
+        found = storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)
+    assert only_writes(found.plan, found.cluster, None)
+    found.cluster.recorder.keep_rows = len(found.cluster.recorder.rows) - 1
+    found.cluster.recorder.trim()
+    assert not only_writes(found.plan, found.cluster, None)

@@ -197,18 +197,20 @@ def test_without_this_gives_the_run_without_the_call_of_that_bar(left_out, monke
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("bar", ["down", "drift", "loss"])
+@pytest.mark.parametrize("bar", ["down", "drift", "loss", "latency"])
 def test_without_this_leaves_out_the_faults_that_a_bar_names_and_no_repair(bar):
     def change(cluster, peer, on):
         if bar == "down":
             (cluster.kill if on else cluster.restart)(peer)
         elif bar == "drift":
             cluster.drift(peer, 0.5 if on else 1.0)
-        else:
+        elif bar == "loss":
             cluster.link(peer, "c").loss = 0.5 if on else 0.0
+        else:
+            cluster.link(peer, "c").latency = 0.5 if on else 0.01
 
     async def main():
-        async with Cluster(5) as cluster:
+        async with Cluster(5, latency=0.01) as cluster:
             cluster.clock.pause()
             for peers, on in [("abd", True), ("e", True), ("ad", False)]:
                 for peer in peers:

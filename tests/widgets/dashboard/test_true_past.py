@@ -5,7 +5,7 @@ from bisect import bisect_right
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, StateMachine, run
+from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, Rules, StateMachine, run
 from groupkit.timeline.pictures.feed import whole_feed
 from groupkit_widgets.dashboard import past_machines
 from groupkit_widgets.dashboard.past_machines import machines_around
@@ -142,3 +142,36 @@ async def test_the_past_is_true_after_logs_have_diverged_and_as_far_as_it_claims
             for name, peer in view["peers"].items():
                 *_, (_, state) = (step for step in answer["steps"][name] if step[0] <= view["now"])
                 assert state == peer["machine"], (name, view["now"])
+
+
+@virtual
+async def test_5_2_after_two_leaders_in_one_term_the_past_shows_no_state_that_a_peer_never_had():
+    cluster = Cluster(3, machine=Counter, seed=1, rules=Rules().without("one_vote_a_term"))
+    cluster.cut("a", "b")
+    cluster.timeout_now("a"), cluster.timeout_now("b")
+    await cluster.clock.advance(0.1)
+    assert cluster.violations
+    views = []
+    for name, amount in (("a", 1), ("b", 100)):
+        cluster[name].group.feed(Counter.Increment(amount))
+        await cluster.clock.advance(0.1)
+        views.append(cluster.view())
+    assert views[-1]["peers"]["b"]["machine"] == (("", "100"),)  # a has +1 at the same index and term
+    for view in views:
+        for name, state in shown(cluster, view["now"]).items():
+            peer = view["peers"][name]
+            assert state in (peer["machine"], (("committed", str(peer["committed"])),))
+
+
+@virtual
+async def test_a_page_hears_once_that_a_client_has_stopped():
+    cluster = Cluster(3, machine=Counter, seed=1)
+    writer, client = FrameWriter(cluster, says=False, messages=False), cluster.client()
+    writer.full(cluster)
+    stops = []
+    for second in range(4):
+        await cluster.clock.advance(1)
+        if second == 1:
+            client.stop()
+        stops += writer.delta(cluster)["stops"]
+    assert [time for _, time in stops] == [2]
