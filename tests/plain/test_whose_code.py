@@ -139,7 +139,8 @@ def test_an_invariant_that_calls_a_method_with_an_assert_gets_no_note():
     def forgets_return(nodes):
         any(node.is_rich() for node in nodes)
 
-    notes = " ".join(explore(Account, 2, invariants=[verified, forgets_return], progress=False).notes)
+    with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
+        notes = " ".join(explore(Account, 2, invariants=[verified, forgets_return], progress=False).notes)
     assert "forgets_return cannot fail" in notes and "verified" not in notes
 
 

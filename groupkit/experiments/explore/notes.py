@@ -82,6 +82,8 @@ def doubts(search: Search, used_random: bool) -> Iterator[str]:
         yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
     if search.goal is not None and search.goal.excused:
         yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
+    for name in search.invariants.without_effect():
+        yield f"{name} cannot fail. Let it return True or False, or use assert"
     handlers = filter(isfunction, search.model.shared.values())
     if search.goal is not None and search.goal.asserts and not can_fail(limits.settled, *handlers):
         yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Let it return True or False"

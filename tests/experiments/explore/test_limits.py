@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import pytest
 
-from groupkit import Node, Rules, explore
+from groupkit import ExploreWarning, Node, Rules, explore
 from groupkit.textbook import Raft
 from tests.experiments.explore.test_explore import PROPOSALS, Hasty, Paxos, agreement, same_history
 
@@ -151,9 +151,37 @@ def forgets_return(nodes):
         ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "the field 'number' of 'ping' has"),
     ],
 )
-@pytest.mark.filterwarnings("ignore:explore says 'holds', but Clock", "ignore:explore says 'holds', but no timer")
+@pytest.mark.filterwarnings(*[f"ignore:explore says 'holds', but {text}" for text in ("Clock", "no timer", "forgets")])
 def test_a_result_says_why_it_may_mean_little(given, note):
     assert [one for one in explore(**given, progress=False).notes if note in one]
+
+
+COLLECTED = []
+
+
+def test_an_invariant_that_cannot_fail_warns_unless_it_can_collect_something(tmp_path):
+    seen, count = set(), 0
+
+    def in_closure(nodes):
+        seen.add(nodes["a"].term)
+
+    def in_global(nodes):
+        COLLECTED.append(nodes["a"].term)
+
+    def counts(nodes):
+        nonlocal count
+        count += 1
+
+    with (tmp_path / "terms").open("w", encoding="utf-8") as file:
+
+        def writes(nodes):
+            file.write(str(nodes["a"].term))
+
+        assert explore(Raft, 2, timers=1, invariants=[in_closure, in_global, counts, writes], progress=False)
+    assert seen == set(COLLECTED) == {0, 1} and count >= 2
+    with pytest.warns(ExploreWarning, match="'holds', but forgets_return cannot fail") as caught:
+        assert explore(Raft, 2, timers=1, invariants=[in_closure, forgets_return], progress=False)
+    assert len(caught) == 1
 
 
 def test_a_search_from_a_violation_says_where_it_began():

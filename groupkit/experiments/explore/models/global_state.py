@@ -62,6 +62,11 @@ class Outside:
         _content(place, seen)
         return name in self._set or len(seen) > 1  # one is the list that ``read`` makes
 
+    @property
+    def is_constant(self) -> bool:
+        """Whether the functions reach nothing that can change."""
+        return not self._places
+
     def changed(self) -> str:
         """Returns the name of a variable or an attribute that has changed, or ""."""
         seen: dict[Any, Any] = {}
