@@ -89,7 +89,7 @@ def mark_of(row: Row) -> Sign | None:
             return Sign(MARK, None, (f"{peer} leaves", f"{short_name(peer)} leaves"))
         case (_, "changed", _, voters, ()):
             names = short_names([short_name(name) for name in sorted(voters)])
-            return Sign(MARK, None, (f"voters: {names}", counted(len(voters), "voter")))
+            return Sign(MARK, None, (f"voters: {names}", counted(len(voters), "voter"), "voters"))
         case (_, "fault", peer, "restart", ("wipe",)):
             return Sign(MARK, None, (f"{peer} restarts with an empty disk", f"{short_name(peer)} wiped"))
         case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= LISTED:
