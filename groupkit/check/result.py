@@ -196,7 +196,7 @@ def _reasons(result: LinearizabilityResult) -> list[str]:
         order = "; ".join(operation.summary() for operation in result.order[-LINES_SHOWN:])
         before = "... " if len(result.order) > LINES_SHOWN else ""
         example = f", for example in this order: {before}{order}" if order else ""
-        lines.append(f"Without this return everything fits{example}.")
+        lines.append(f"Without the answer to this call everything fits{example}.")
     else:
         lines.append("A shorter prefix may fail, too; the search for it took too long.")
     if failure.states:

@@ -187,8 +187,8 @@ class Timeline(Recording):
     def committed(self, corners: bool = True, *, every: float | None = None) -> pd.DataFrame:
         """Returns a frame of the committed index of each peer over time. It is ready for ``.plot()``.
 
-        A peer keeps its value while it is down (see ``roles()``). It has 0 before it joins, and just after a restart.
-        To leave out such peers, compute a lag from ``frame.where(frame > 0)``.
+        A peer keeps its value while it is down (see ``roles()``). It has 0 just after a restart, and before it joins.
+        So compute the lag of a peer only from its first ``start`` in ``roles()``.
 
         Parameters
         ----------

@@ -26,7 +26,7 @@ def test_words_of_a_failure() -> None:
     assert str(linearizable(STALE, RegisterModel)) == (
         "Not linearizable: 5 operations, RegisterModel.\n"
         "b: read -> None (called 2.0, returned 3.5) fits no order of the calls made until it returned.\n"
-        "Without this return everything fits, for example in this order: write 1.\n"
+        "Without the answer to this call everything fits, for example in this order: write 1.\n"
         "By then every order of the others leads to one of these states: 1; 5; 2.\n"
         "The shortest failing prefix:\n"
         "    a: write 1 (called 0.0, returned 1.0)\n"

@@ -16,7 +16,7 @@ import matplotlib as mpl
 import matplotlib.pyplot as plt
 import pytest
 
-from groupkit import run
+from groupkit import Cluster, Counter, run
 from tests.repository.cells import check_text, run_cell
 
 ROOT = Path(__file__).parents[2]
@@ -115,3 +115,24 @@ def check_console(text: str) -> None:
         settings = {**os.environ, "PYTHONPATH": paths, **plugins}
         done = subprocess.run(given, env=settings, capture_output=True, text=True, encoding="utf-8", timeout=120)
         check_text(done.stdout + done.stderr, printed)
+
+
+def test_the_lag_of_the_manual_is_that_of_the_live_peers() -> None:
+    """One peer is cut off before the first commit, and another joins late."""
+    (cell,) = re.findall(r"```python\n(committed = [^`]*\nlag = .*)\n```", TEXTS["recording.md"])
+
+    async def main() -> None:
+        cluster, seen = Cluster(3, machine=Counter, seed=7), {}
+        cluster.isolate("c")
+        cluster.client(rate=20)
+        for second in range(12):
+            if second == 8:
+                cluster.add_peer("d")
+            await cluster.clock.advance(1.0001)
+            indexes = {str(peer.id): peer.group.committed() for peer in cluster}
+            seen[cluster.clock.now] = {peer: max(indexes.values()) - index for peer, index in indexes.items()}
+        exec(cell, names := {"timeline": cluster.timeline})
+        assert {time: names["lag"].loc[:time].iloc[-1].dropna().to_dict() for time in seen} == seen
+        assert names["lag"]["c"].max() > 100
+
+    run(main)
