@@ -1,6 +1,5 @@
 """Editors know the types: mypy and pyright accept a user's script outside the project."""
 
-import os
 import shutil
 import subprocess
 import sys
@@ -21,8 +20,8 @@ CHECKERS = {
 @pytest.mark.long
 @pytest.mark.parametrize("checker", CHECKERS)
 def test_the_types_of_a_users_script(checker, tmp_path):
-    if checker == "pyright" and not PYRIGHT.exists() and not os.environ.get("CI"):
-        pytest.skip("`dev.py check` installs pyright")
+    if checker == "pyright":  # ``dev.node`` installs it
+        subprocess.run([sys.executable, "-c", "import dev; raise SystemExit(dev.node('-v'))"], cwd=ROOT, check=True)
     script = shutil.copy(Path(__file__).with_name("typed_script.py"), tmp_path)
     done = subprocess.run([*CHECKERS[checker], script], cwd=tmp_path, capture_output=True, encoding="utf-8")
     assert done.returncode == 0, done.stdout + done.stderr
