@@ -34,19 +34,21 @@ class Finger:
     def _count(self, frame, event, _):
         if event in ("call", "c_return") and frame.f_globals.get("__name__") not in (__name__, "contextlib"):
             self.left[0] -= 1
-            # Python drops an exception that is raised in a finalizer.
-            if self.left[0] <= 0 and not _in_finalizer(frame):
+            if self.left[0] <= 0 and not _python_cannot_take_it(frame):
                 sys.setprofile(None)
                 del self.left[0]
                 self.pressed += 1
                 signal.getsignal(signal.SIGINT)(signal.SIGINT, frame)  # as Python calls it at this place
 
 
-def _in_finalizer(frame):
+def _python_cannot_take_it(frame):
+    """Python drops an exception in a finalizer. One in the start or the end of a loop leaves that loop "running"."""
     module, name = frame.f_globals.get("__name__"), frame.f_code.co_name
-    if name == "__del__" or (module in ("weakref", "_weakrefset") and "remove" in name):
+    if name in ("__del__", "_run_forever_setup", "_run_forever_cleanup"):
         return True
-    return frame.f_back is not None and _in_finalizer(frame.f_back)
+    if module in ("weakref", "_weakrefset") and "remove" in name:
+        return True
+    return frame.f_back is not None and _python_cannot_take_it(frame.f_back)
 
 
 # Each of these calls the functions of ``steps``, and waits for what they return. It repeats a step that was
