@@ -98,6 +98,7 @@ def _special_methods(kind: type, user_code: UserCode) -> Iterator[FunctionType]:
     """Yields the user's methods of ``kind`` that run without being named, such as ``__call__``."""
     for owner in kind.__mro__:
         for name, method in vars(owner).items() if owner.__module__ in user_code else ():
-            # a frozen dataclass gets methods that raise; they have no source
-            if name.startswith("__") and isinstance(method, FunctionType) and method.__code__.co_filename != "<string>":
+            # Python writes methods that raise: for the annotations of a class, and without a source for a dataclass.
+            is_special = name.startswith("__") and name != "__annotate_func__"
+            if is_special and isinstance(method, FunctionType) and method.__code__.co_filename != "<string>":
                 yield method

@@ -1,10 +1,12 @@
 """A state of the search has all that a node keeps and all that invariants remember. What is outside must not change."""
 
+from copy import copy
+from dataclasses import dataclass
 from functools import partial
 
 import pytest
 
-from groupkit import Node, explore
+from groupkit import ExploreWarning, Node, explore
 from groupkit.textbook import Raft
 
 
@@ -417,3 +419,23 @@ def test_two_requests_to_one_peer():
 
     result = explore(Adds, 1, invariants=[not_seven], requests=[("a", 1), ("a", 3)], progress=False)
     assert result.steps == ["a client asks a for 3", "a client asks a for 1"]
+
+
+def test_the_annotations_of_a_class_are_neither_state_nor_a_check():
+    """From Python 3.14 on they are a function, which can raise, and which holds the dict of the class."""
+
+    @dataclass
+    class Entry:
+        value: int
+
+    class Keeper(Node):
+        last: Entry | None = None
+
+        def on_client_request(self, request, value: int):
+            self.last = copy(Entry(value))  # the first copy adds an attribute to the class
+
+    def forgets_return(nodes):
+        all(node.last != Entry(2) for node in nodes)
+
+    with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
+        assert explore(Keeper, 1, requests={"a": 1}, invariants=[forgets_return], progress=False)

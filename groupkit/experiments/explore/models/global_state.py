@@ -108,7 +108,8 @@ class Outside:
                 for name, value in list(vars(owner).items()):
                     if not name.startswith("__") and not name.startswith("_abc_") and not hasattr(value, "__get__"):
                         self._add(f"{owner.__name__}.{name}", name, value, partial(_item, owner, name))
-                    self._visit(value)
+                    if name != "__annotate_func__":  # of Python 3.14: it holds the class's dict, in which Python caches
+                        self._visit(value)
 
     def _visit_function(self, function: FunctionType) -> None:
         self.shared[id(function)] = function
