@@ -101,4 +101,4 @@ def _special_methods(kind: type, user_code: UserCode) -> Iterator[FunctionType]:
             # Python writes methods that raise: for the annotations of a class, and without a source for a dataclass.
             is_special = name.startswith("__") and name != "__annotate_func__"
             if is_special and isinstance(method, FunctionType) and method.__code__.co_filename != "<string>":
-                yield method
+                yield from _called([method], user_code)

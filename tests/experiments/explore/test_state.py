@@ -428,6 +428,9 @@ def test_the_annotations_of_a_class_are_neither_state_nor_a_check():
     class Entry:
         value: int
 
+    class Plain:
+        value: int
+
     class Keeper(Node):
         last: Entry | None = None
 
@@ -435,7 +438,7 @@ def test_the_annotations_of_a_class_are_neither_state_nor_a_check():
             self.last = copy(Entry(value))  # the first copy adds an attribute to the class
 
     def forgets_return(nodes):
-        all(node.last != Entry(2) for node in nodes)
+        all(node.last != Entry(2) and not isinstance(node, Plain) for node in nodes)
 
     with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
         assert explore(Keeper, 1, requests={"a": 1}, invariants=[forgets_return], progress=False)
