@@ -168,6 +168,9 @@ def test_an_invariant_that_cannot_fail_warns_unless_it_can_collect_something(tmp
     def in_global(nodes):
         COLLECTED.append(nodes["a"].term)
 
+    def prints(nodes):
+        print(nodes["a"].term)
+
     def counts(nodes):
         nonlocal count
         count += 1
@@ -177,7 +180,7 @@ def test_an_invariant_that_cannot_fail_warns_unless_it_can_collect_something(tmp
         def writes(nodes):
             file.write(str(nodes["a"].term))
 
-        assert explore(Raft, 2, timers=1, invariants=[in_closure, in_global, counts, writes], progress=False)
+        assert explore(Raft, 2, timers=1, invariants=[in_closure, in_global, prints, counts, writes], progress=False)
     assert seen == set(COLLECTED) == {0, 1} and count >= 2
     with pytest.warns(ExploreWarning, match="'holds', but forgets_return cannot fail") as caught:
         assert explore(Raft, 2, timers=1, invariants=[in_closure, forgets_return], progress=False)
