@@ -119,6 +119,8 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
             raise ModuleNotFoundError("plot() needs matplotlib: pip install matplotlib", name="matplotlib") from None
 
         _, ax = pyplot.subplots(figsize=(10, 1.6 + 0.5 * len(drawn.rows)), layout="constrained")
+    elif not hasattr(ax, "barh"):
+        raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {short_repr(ax)}")
     least = (drawn.end - drawn.start) * 0.004  # so that calls without duration are visible
     for bar in drawn.bars:
         [patch] = ax.barh(

@@ -155,7 +155,12 @@ def assert_is_the_end(part, whole):
     found = outages_of(part)
     assert [one[:3] for one in found] == [(max(one.start, part.start), one.end, one.open) for one in expected]
     for one, original in zip(found, expected):
-        assert one.reason == ("earlier" if one.start == part.start else original.reason)
+        if one.start == part.start:
+            assert one.reason == "earlier"
+        elif original.reason in ("transfer", "timeout_now") and not (part.elections().start <= one.start).any():
+            assert one.reason == "later_term"  # the row that says why the election began lies before the part
+        else:
+            assert one.reason == original.reason
 
 
 def test_after_rows_were_dropped_the_later_ones_stay(monkeypatch):

@@ -60,7 +60,8 @@ def test_it_equals_the_running_peers(kind, seed):
     timeline, looks = generated(kind, seed)
     frame = timeline.status(STEP)
     found, best = of_running_peers(frame), {}
-    for time, said in looks.items():
+    for now, said in looks.items():
+        time = round(now, 9)  # an event of that moment can move the clock on by a rounding error
         lags = {name: row.pop("lag") for name, row in found[time].items()}
         assert found[time] == said, time
         if kind != "bonded":  # there an index can go back

@@ -32,7 +32,8 @@ from tests.helpers import INC, led, others, virtual
 
 PEERS = "abcde"
 END = 30.0
-SEEDS = pytest.mark.parametrize("seeds", [range(3), pytest.param(range(3, 30), marks=pytest.mark.long)], ids=str)
+MORE = [pytest.param(range(first, first + 9), marks=pytest.mark.long) for first in (3, 12, 21)]
+SEEDS = pytest.mark.parametrize("seeds", [range(3), *MORE], ids=str)
 PROTOCOLS = pytest.mark.parametrize("node", [None, textbook.Raft], ids=["Raft", "nodes"])
 
 
