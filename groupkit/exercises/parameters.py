@@ -1,7 +1,8 @@
 """Lets students name the parameters of their methods as they like.
 
-``textbook.Raft`` and ``Node.receive`` call a method with the names of the template, so a method that has these names
-may have them in any order. A method with other names gets an adapter, which passes the values in the template's order.
+``textbook.Raft`` calls a method with the names of the template, so a method that has these names may have them in any
+order. A method with other names gets an adapter, which passes the values in the template's order. A handler of messages
+gets none: its names are the fields of the message, and with others it would fail in every cluster.
 """
 
 from __future__ import annotations
@@ -21,13 +22,18 @@ class Call(NamedTuple):
     named: tuple[str, ...]  # the parameters that are given by name
     leading: tuple[str, ...] = ("self",)  # those before them
 
+    @property
+    def is_handler(self) -> bool:
+        """Whether the parameters are the fields of a message."""
+        return self.caller == "receive"
+
     def fits_by_name(self, signature: inspect.Signature) -> bool:
         """Whether a method takes this call as it is."""
         return _binds(signature, *self.leading, **dict.fromkeys(self.named))
 
     def fits_by_position(self, signature: inspect.Signature) -> bool:
-        """Whether a method takes as many values as this call has."""
-        return _binds(signature, *self.leading, *self.named)
+        """Whether a method takes as many values as this call has, and may name them as it likes."""
+        return not self.is_handler and _binds(signature, *self.leading, *self.named)
 
 
 CALLS: Final = {
@@ -96,8 +102,9 @@ def wrong_parameters(solution: type, methods: Iterable[str]) -> str:
         if caller is not None and caller.__module__.startswith("groupkit."):  # or else the student makes the call
             given = ", ".join(signature.parameters)
             right = ", ".join([*call.leading, *call.named])
+            names = "A message has these fields, by name" if call.is_handler else "You may choose other names"
             return (
                 f"{solution.__name__}.{name}({given}) does not take the values that it is called with. "
-                f"Write def {name}({right}). You may choose other names."
+                f"Write def {name}({right}). {names}."
             )
     return ""

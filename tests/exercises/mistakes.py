@@ -161,6 +161,13 @@ class AddsAll(append.FirstDifference):
         self.log += entries
 
 
+@fails("append", "entries arrive", "left entries=[]", "Change a copy")
+class UsesUpTheEntries(append.FirstDifference):
+    def take(self, prev_index, entries):
+        super().take(prev_index, list(entries))
+        entries.clear()
+
+
 @fails("append", "entries differ", "State Machine Safety")
 class KeepsWhatDiffers(append.FirstDifference):
     def take(self, prev_index, entries):
@@ -466,14 +473,14 @@ class ForgetsWhoseVotesAreMissing(Coordinator):
 # -- acceptor
 
 
-@fails("acceptor", "without crashes", "comes accept(ballot=2, value='x'): you did not accept")
+@fails("acceptor", "without crashes", "then accept(ballot=2, value='x'): you did not accept")
 class AcceptsOnce(acceptor.Usual):
     def on_accept(self, sender, ballot, value):
         if self.accepted is None:
             super().on_accept(sender, ballot, value)
 
 
-@fails("acceptor", "without crashes", "comes accept(ballot=2, value='y'): you did not accept")
+@fails("acceptor", "without crashes", "then accept(ballot=2, value='y'): you did not accept")
 class AcceptsNoOtherValue(acceptor.Usual):
     def on_accept(self, sender, ballot, value):
         if self.accepted is None or self.accepted[1] == value:
@@ -486,6 +493,14 @@ class KeepsItsFirstValue(acceptor.Usual):
         super().on_accept(sender, ballot, self.accepted[1] if self.accepted else value)
 
 
+@fails("acceptor", "without crashes", "(ballot, value) is (1, 'x')", "at on_prepare")
+class ReportsTheNewBallot(acceptor.Usual):
+    def on_prepare(self, sender, ballot):
+        if ballot > self.promised:
+            self.promised = ballot
+            self.send(sender, "promise", ballot=ballot, accepted=self.accepted and (ballot, self.accepted[1]))
+
+
 @fails("acceptor", "without crashes", "The mistake is in on_accept: accept(ballot=1", "the higher ballot 2")
 class AcceptsWithoutAPromise(acceptor.Usual):
     def on_accept(self, sender, ballot, value):
@@ -494,13 +509,13 @@ class AcceptsWithoutAPromise(acceptor.Usual):
         self.promised = promised
 
 
-@fails("acceptor", "with crashes", "a crash comes prepare(ballot=3)", "accepted=(2, 'x')", "look at durable")
+@fails("acceptor", "with crashes", "a crash; then prepare(ballot=3)", "accepted=(2, 'x')", "look at durable")
 class RestoresTheBallot(acceptor.Usual):
     def on_start(self):
         self.accepted = self.accepted and (self.promised, self.accepted[1])
 
 
-@fails("acceptor", "with crashes", "After prepare(ballot=2), a crash comes accept(ballot=1", "promised ballot 2")
+@fails("acceptor", "with crashes", "prepare(ballot=2), a crash; then accept(ballot=1", "promised ballot 2")
 class SavesNoPromise(acceptor.Usual):
     durable = ("accepted",)
 

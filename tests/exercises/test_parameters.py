@@ -31,10 +31,16 @@ def renamed(names):
 
 
 @pytest.mark.sampled(2)
-@pytest.mark.parametrize("name", ["acceptor", "commit", "vote", "append"])
+@pytest.mark.parametrize("name", ["commit", "vote", "append"])
 def test_other_names_get_full_marks(name):
     grade = getattr(exercises, name).check(with_parameters(name, renamed))
     assert grade.points() == 1 and grade.classes == ("Mine",) and not grade.warnings
+
+
+def test_a_handler_needs_the_names_of_its_message():
+    grade = exercises.acceptor.check(with_parameters("acceptor", renamed))
+    assert grade.score == 0 and "Write def on_prepare(self, sender, ballot)." in grade.parts[0].text
+    assert "other names" not in grade.parts[0].text
 
 
 NAMES = CALLS["grants_vote"].named

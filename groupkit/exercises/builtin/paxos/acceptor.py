@@ -109,7 +109,7 @@ def _cause(past: Past, event: Event) -> str:
             f"The mistake is in on_accept: {event} has replaced the higher ballot {past.accepted}. "
             "To accept a ballot is also a promise to refuse lower ones"
         )
-    return f"Look at on_accept first: {event} must store both the ballot and the value, for on_prepare to report"
+    return "Look at on_accept, which must store that pair, and at on_prepare, which must report it unchanged"
 
 
 def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[str, Any]]:
@@ -145,8 +145,8 @@ def _shortest_mistake(solution: type[Node], possible: tuple[Event, ...]) -> str:
             except Exception as error:
                 mistake = f"your class {raised(error)}"
             if mistake:
-                earlier = f"After {', '.join(map(str, before))}" if before else "At the start"
-                return f"{earlier} comes {event}: {mistake}."
+                earlier = f"First {', '.join(map(str, before))}; then" if before else "At the start comes"
+                return f"{earlier} {event}: {mistake}."
             later = past.after(event, answers)
             if len(events) < LONGEST and (state, later) not in seen:
                 seen.add((state, later))

@@ -228,9 +228,10 @@ def appends(solution: type[Node]) -> Iterator[tuple[str, str]]:
             bench = _follower(solution, log, committed)
             if _log_of(bench) != log:
                 continue  # a smaller case shows this mistake
-            fields = {"prev_index": prev_index, "prev_term": prev_term, "entries": list(entries)}
-            accepted = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)["appended"]["ok"]
-            found = _log_of(bench)
+            given = list(entries)
+            fields = {"prev_index": prev_index, "prev_term": prev_term, "entries": given}
+            answer = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)["appended"]
+            accepted, found = answer["ok"], _log_of(bench)
         except Exception as error:
             yield topic, f"{state}. {asked}{f' or {taken}' if fits else ''} {raised(error)}."
             continue
@@ -240,6 +241,8 @@ def appends(solution: type[Node]) -> Iterator[tuple[str, str]]:
             yield topic, f"{state}. {asked} accepted the entries. {why}."
         elif fits and found != right:
             yield topic, f"{state}. {taken} left {list(found)}, and must leave {list(right)}. {why}."
+        elif fits and len(given) != len(entries) and answer.get("index") != end:
+            yield topic, f"{state}. {taken} left entries={given}. Change a copy: the answer to the leader counts them."
         elif not fits and (len(found) < shared or found != log[: len(found)]):  # it may remove what cannot be right
             yield topic, f"{state}. {asked} changed it to {list(found)}. The leader may have what you removed."
 
