@@ -21,7 +21,7 @@ from groupkit.internal.printing import silenced
 DELAY = 2.0  # seconds of wall time
 INTERVAL: Final = 0.2  # seconds between two updates of a bar
 BATCH: Final = 2000  # items between two reports
-FORMAT: Final = "{desc} {percentage:3.0f}%|{bar}| {elapsed}"
+FORMAT: Final = "{desc} {percentage:3.0f}%|{bar}|"
 
 Listener = Callable[[str, float], None]  # gets the present stage of the work, and which share of that stage is done
 Item = TypeVar("Item")

@@ -245,6 +245,7 @@ def story(*steps, clients=(), end=20, **options):
         ((5, lambda c: c.kill("a")), "kill", "the leader a was killed"),
         ((5, lambda c: c.kill("b"), 6, lambda c: c.freeze("c")), "freeze", "c was frozen while b was down"),
         ((5, lambda c: c.kill("a"), 6, lambda c: c.kill("b")), "kill", "a was killed, then b was killed"),
+        ((5, lambda c: (c.fail_disk("a"), c.client(peer="a"))), "kill", "the leader a crashed"),
         ((5, lambda c: c.partition({"a"})), "partition", "a | b c"),
         ((5, lambda c: (c.kill("b"), c.cut("c", "a", one_way=True))), "kill", "c→a"),
         ((5, lambda c: quietly(c["a"].group.transfer_leadership("b"))), "transfer", "over to b"),

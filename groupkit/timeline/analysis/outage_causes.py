@@ -51,6 +51,7 @@ FIRST_ELECTION: Final = Cause("no leader had been elected yet", "start")
 # The words after the names of one peer and of several, for what has happened and for what lasts.
 HAPPENED: Final = {
     "kill": ("was killed", "were killed"),
+    "crash": ("crashed", "crashed"),  # a kill that nobody called, such as one by a failed disk
     "freeze": ("was frozen", "were frozen"),
     "isolate": ("was isolated", "were isolated"),
     "leave": ("left", "left"),
@@ -198,7 +199,10 @@ def _faults_text(faults: Sequence[Fault], words: dict[str, tuple[str, str]], lea
     """Returns faults in words. Those of one kind share a part of the sentence."""
     by_verb: dict[str, list[Fault]] = {}
     for fault in faults:
-        by_verb.setdefault(fault.args[1] if fault.verb == "link" else fault.verb, []).append(fault)
+        verb = fault.args[1] if fault.verb == "link" else fault.verb
+        if verb == "kill" and fault.args and words is HAPPENED:
+            verb = "crash"
+        by_verb.setdefault(verb, []).append(fault)
     parts = list(dict.fromkeys(_part(verb, alike, words, leader) for verb, alike in by_verb.items()))
     if len(parts) > MOST_PARTS:
         parts[MOST_PARTS - 1 :] = ["other faults lasted"]

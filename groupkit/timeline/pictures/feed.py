@@ -17,6 +17,7 @@ from heapq import merge
 from operator import itemgetter
 from typing import Any, Final
 
+from groupkit.internal import progress
 from groupkit.sim.recorder import Input, Row
 from groupkit.timeline.schema import KIND, PEER, TIME
 from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary
@@ -128,7 +129,8 @@ def whole_feed(rows: Sequence[Row], inputs: Iterable[Input], most: int) -> list[
     """Returns the feed of a recording. Before version 0.6, requests to a user's node were only among its ``inputs``."""
     writer = FeedWriter(most)
     requests = () if any(row[KIND] == "call" for row in rows) else _requests_in(inputs)
-    for row in merge(requests, rows, key=itemgetter(TIME)):  # a request stands before its effects of the same moment
+    counted = progress.counted(rows, "writing sentences")
+    for row in merge(requests, counted, key=itemgetter(TIME)):  # a request stands before its effects of the same moment
         writer.take(row)
     return writer.as_json()
 

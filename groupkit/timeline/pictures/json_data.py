@@ -330,7 +330,7 @@ def messages_as_json(sent: Sequence[Sent], recorder: Recorder, brief: bool) -> F
     """Returns the keys ``msgs``, ``late`` and ``fates`` of a frame, for these messages."""
     numbers = dict.fromkeys(record[0] for record in sent)  # in order
     return {
-        "msgs": [message_as_json(record, recorder, brief) for record in sent],
+        "msgs": [message_as_json(record, recorder, brief) for record in progress.counted(sent, "writing messages")],
         "late": [[number, *times] for number, *times in late_as_json(recorder.rows) if number in numbers],
         "fates": [fate_as_json(number, *recorder.fates[number]) for number in numbers if number in recorder.fates],
     }
