@@ -122,7 +122,7 @@ class TooLong(exercises.timeout.Start):
         return 10, 20
 
 
-@fails("timeout", "1 to 2 ms", "lower bound above its upper one")
+@fails("timeout", "1 to 2 ms", "election_timeout must return", "lower bound above its upper one")
 class Swapped(exercises.timeout.Start):
     def election_timeout(self):
         return 2.0, 1.0
@@ -967,6 +967,12 @@ class OneNumber(exercises.timeout.Start):
 class MultipliesThePair(exercises.timeout.Start):
     def election_timeout(self):
         return 10 * self.latency, 20 * self.latency
+
+
+@fails("timeout", "1 to 2 ms", "election_timeout must return two numbers", "self.latency[1]")
+class RepeatsThePair(exercises.timeout.Start):
+    def election_timeout(self):
+        return 10 * self.latency
 
 
 @fails("paxos", "competing proposals", "Agreement", "one proposal must not have two values")

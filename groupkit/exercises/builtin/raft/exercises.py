@@ -11,6 +11,7 @@ from groupkit.exercises.builtin.raft.steps import Servers
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.parameters import adapters
 from groupkit.exercises.small_cases import SmallCases
+from groupkit.plain import short_repr
 from groupkit.textbook import Raft
 
 
@@ -39,14 +40,17 @@ class TimeoutStart(Start):
         raise NotImplementedError("write election_timeout(self)")
 
     def wait_for_leader(self) -> None:
-        """As in ``Raft``, but it names a frequent mistake: ``10 * self.latency`` repeats the pair."""
-        times: object = self.election_timeout()
-        if isinstance(times, tuple) and any(isinstance(time, tuple) for time in times):
-            raise TypeError(
-                "election_timeout must return two numbers, but it returned a tuple in place of one. "
-                "self.latency is a pair: self.latency[1] is the longest time that a message takes"
-            )
-        self.after(times, self.start_election)  # type: ignore[arg-type]
+        """As in ``Raft``, but the error for wrong times names the student's method."""
+        times = self.election_timeout()
+        try:
+            self.after(times, self.start_election)
+        except (TypeError, ValueError) as error:
+            text = f"election_timeout must return two numbers, (low, high), but it returned {short_repr(times)}"
+            if isinstance(times, tuple) and (len(times) > 2 or any(isinstance(time, tuple) for time in times)):
+                # 10 * self.latency repeats the pair.
+                hint = "self.latency is a pair: self.latency[1] is the longest time that a message takes"
+                raise TypeError(f"{text}. {hint}") from None
+            raise type(error)(f"{text}: {error}") from None
 
 
 class AppendStart(Start):
