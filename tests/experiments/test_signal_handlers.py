@@ -17,6 +17,7 @@ import pytest
 
 from groupkit import Cluster, Counter, SweepWarning, exercises, explore, rerun, storm, sweep, textbook
 from groupkit.__main__ import main
+from groupkit.runtime.event_loop.background_thread import BackgroundThread
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="Windows has few signals")
 
@@ -160,8 +161,11 @@ def test_so_does_the_programs_own_handler_of_ctrl_c(place):
 
 @pytest.mark.parametrize("place", [in_scenario, in_app, in_storm_in_a_sweep, in_exercise])
 def test_it_ends_a_call_whose_runs_have_a_thread(place):
+    signals = [signal.SIGTERM]
+
     def act():
-        signal.raise_signal(signal.SIGTERM)
+        if signals:  # after a second one the call would not wait for its thread, whose third would end the tests
+            signal.raise_signal(signals.pop())
 
     async def cell():
         with pytest.raises(SystemExit):
@@ -169,6 +173,25 @@ def test_it_ends_a_call_whose_runs_have_a_thread(place):
 
     with handler(signal.SIGTERM, ENDS[SystemExit]):
         asyncio.run(cell())
+
+
+@pytest.mark.parametrize("place", [in_scenario, in_app])
+def test_a_thread_does_not_go_on_after_a_signal_at_its_start(place, monkeypatch):
+    threads, start = [], BackgroundThread.start
+
+    def interrupted(thread):
+        threads.append(thread)
+        start(thread)
+        signal.raise_signal(signal.SIGTERM)
+
+    async def cell():
+        with pytest.raises(SystemExit):
+            place(int)
+
+    monkeypatch.setattr(BackgroundThread, "start", interrupted)
+    with handler(signal.SIGTERM, ENDS[SystemExit]):
+        asyncio.run(cell())
+    assert [thread.stopped for thread in threads] == [True]
 
 
 @pytest.mark.parametrize("error", ENDS)

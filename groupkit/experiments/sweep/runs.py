@@ -91,7 +91,11 @@ def _run_in_thread(work: Callable[..., bool], report: Callable[[RunOutcome], Non
     done: deque[RunOutcome] = deque()
     finished: list[bool] = []
     thread = BackgroundThread(lambda thread: finished.append(work(done.append, thread)), "sweep")
-    thread.start()
+    try:
+        thread.start()
+    except KeyboardInterrupt:  # the thread may already run
+        thread.pass_on_interrupt()
+        return False
     while True:
         try:
             over = thread.over(CHECK_EVERY)
