@@ -1,6 +1,7 @@
 """Real interrupts at a chosen place, and the ways in which a script can wait."""
 
 import asyncio
+import gc
 import signal
 import sys
 from contextlib import contextmanager, suppress
@@ -23,13 +24,18 @@ class Finger:
     @contextmanager
     def over_the_button(self):
         """Only the places inside the block count, and there is at most one press in it."""
-        former = sys.getprofile()
+        former, collects = sys.getprofile(), gc.isenabled()
         try:
+            # A collection can begin as Python calls the profile function. After a press inside that collection,
+            # the outer call raises in the midst of an event, or Python 3.11 crashes.
+            gc.disable()
             if self.left:
                 sys.setprofile(self._count)
             yield
         finally:
             sys.setprofile(former)
+            if collects:
+                gc.enable()
 
     def _count(self, frame, event, _):
         if event in ("call", "c_return") and frame.f_globals.get("__name__") not in (__name__, "contextlib"):
