@@ -39,7 +39,7 @@ def test_a_sign_has_the_peer_and_the_wait_of_the_open_calls(seed, options):
         for time in times:
             begun = calls[calls.submitted <= time]
             waiting = begun[(begun.submitted + begun.waited > time) | (begun.outcome == "pending")]
-            waits = (time - waiting.groupby("origin").submitted.min()).to_dict()
+            waits = (time - waiting.groupby("origin", observed=True).submitted.min()).to_dict()
             expected.append(waits or {begun.origin.iloc[-1]: 0})
         assert any(max(waits.values()) > 0 for waits in expected)
         await cluster.clock.advance(0.001)
