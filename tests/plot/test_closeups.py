@@ -21,12 +21,6 @@ SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(4, 12)]
 TIMEOUT = {"config": {"election_timeout": 2.0, "election_timeout_jitter": 0.5}}
 
 
-@pytest.fixture(autouse=True)
-def close():
-    yield
-    plt.close("all")
-
-
 def with_gaps(gaps, end=1000.0):
     """A run in which "a" leads, except for these seconds from these times on."""
     story = Story("abc", **TIMEOUT).at(2.0).everybody(1, "a")

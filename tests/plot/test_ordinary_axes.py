@@ -16,12 +16,6 @@ from tests.plot.long_runs import long_run
 NO_TICKS = {"xtick.bottom": False, "ytick.left": False, "font.size": 12}  # as in seaborn's theme
 
 
-@pytest.fixture(autouse=True)
-def close():
-    yield
-    plt.close("all")
-
-
 def leaders_in(lanes):
     """The leaders that the labels of one run name, each with its term and the data coordinates of the label."""
     for text in lanes.findobj(Text):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib.util
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -27,13 +27,6 @@ Make = Callable[..., Any]
 LETTERS = [chr(ord("a") + i) for i in range(25)]
 OF_A_RUN = [name for name in plot.__all__ if name not in ("cdf", "heatmap")]  # those two draw sweeps
 SIZES = {"3": LETTERS[:3], "25": LETTERS}
-
-
-@pytest.fixture(autouse=True)
-def close() -> Iterator[None]:
-    """No figure outlives its test."""
-    yield
-    plt.close("all")
 
 
 def texts(ax: Axes) -> list[str]:

@@ -3,19 +3,12 @@
 from itertools import combinations
 from random import Random
 
-import matplotlib.pyplot as plt
 import pytest
 from matplotlib.colors import to_hex
 
 from groupkit import Cluster, Node, plot
 from groupkit.timeline.pictures.colours import LIGHT
 from tests.helpers import virtual
-
-
-@pytest.fixture(autouse=True)
-def close():
-    yield
-    plt.close("all")
 
 
 class Pair(Node):
