@@ -102,7 +102,7 @@ def wrong_parameters(solution: type, methods: Iterable[str]) -> str:
         if caller is not None and caller.__module__.startswith("groupkit."):  # or else the student makes the call
             given = ", ".join(signature.parameters)
             right = ", ".join([*call.leading, *call.named])
-            names = "A message has these fields, by name" if call.is_handler else "You may choose other names"
+            names = "Keep the names of the message's fields" if call.is_handler else "You may choose other names"
             return (
                 f"{solution.__name__}.{name}({given}) does not take the values that it is called with. "
                 f"Write def {name}({right}). {names}."

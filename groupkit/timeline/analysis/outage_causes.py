@@ -51,7 +51,7 @@ FIRST_ELECTION: Final = Cause("no leader had been elected yet", "start")
 # The words after the names of one peer and of several, for what has happened and for what lasts.
 HAPPENED: Final = {
     "kill": ("was killed", "were killed"),
-    "crash": ("crashed", "crashed"),  # a kill that nobody called, such as one by a failed disk
+    "crash": ("crashed", "crashed"),  # the peer stopped by itself, for example because its disk failed
     "freeze": ("was frozen", "were frozen"),
     "isolate": ("was isolated", "were isolated"),
     "leave": ("left", "left"),
