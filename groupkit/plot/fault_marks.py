@@ -9,8 +9,9 @@ from matplotlib.patches import Patch
 from groupkit.plot.axes import literal
 from groupkit.plot.scene import LegendEntry, Look, Scene, draw_bars
 from groupkit.timeline.analysis.faults import Fault, faults
+from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.figure.bars import short_names
-from groupkit.timeline.verbs import CUTTING
+from groupkit.timeline.verbs import CUTTING, DISABLING, word_of
 
 BAR = 0.018  # the height of a bar along the time axis, as a share of the axes' height
 LABEL_Y = BAR * 1.4  # of the text above such a bar
@@ -45,19 +46,21 @@ def _at_same_moment(scene: Scene, cuts: Sequence[Fault]) -> list[list[Fault]]:
 
 def _cuts_text(cuts: Sequence[Fault]) -> str:
     """Returns one label for several cuts: ``isolated: a b``, or the label of each in turn."""
-    if all(cut.verb == "isolate" for cut in cuts):
-        return f"isolated: {short_names(sorted(str(cut.peer) for cut in cuts))}"
+    verb = cuts[0].verb
+    if verb in DISABLING and all(cut.verb == verb for cut in cuts):
+        return f"{word_of(verb)}: {short_names(sorted(str(cut.peer) for cut in cuts))}"
     return "; ".join(dict.fromkeys(map(_cut_text, cuts)))
 
 
 def _cut_text(cut: Fault) -> str:
-    """Returns a label such as ``split: a b | c d e``, ``isolated: e`` or ``cut: a – b``."""
+    """Returns a label such as ``split: a b | c d e``, ``isolated: e`` or ``cut: a–b``."""
     if cut.verb == "partition":
-        return f"split: {' | '.join(short_names(sorted(side)) for side in cut.args)}"
-    if cut.verb == "isolate":
-        return f"isolated: {cut.peer}"
-    other_peer, *one_way = cut.args
-    return f"cut: {cut.peer} {'→' if one_way else '–'} {other_peer}"
+        members = " | ".join(short_names(sorted(side)) for side in cut.args)
+    elif cut.verb in DISABLING:
+        members = str(cut.peer)
+    else:
+        members = ", ".join(link_names(cut.all_pairs))
+    return f"{word_of(cut.verb)}: {members}"
 
 
 def _write_fitting(scene: Scene, start: float, end: float, choices: Sequence[str]) -> None:

@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Sequence
+from itertools import combinations
 from typing import Any, Final, NamedTuple
+
+Pair = tuple[str, str]  # one direction of a link: source, destination
+# Returns the directions that a fault cuts. It gets the peer and the arguments of its row, and the names of all peers.
+Cutter = Callable[[Any, Sequence[Any], Sequence[str]], list[Pair]]
 
 
 class Description(NamedTuple):
@@ -18,18 +24,57 @@ class Description(NamedTuple):
     acts_on: str = "peer"  # or "links", "message", "network", "writes"
     ended_by: tuple[str, ...] = ()  # it lasts until one of these verbs; the first one is its undo
     normal: tuple[Any, ...] = ()  # it sets a value, and these arguments undo it
-    cuts: bool = False  # it lasts until the links that it cut are healed
+    cuts: Cutter | None = None  # it lasts until all these directions are healed
+    halts: bool = False  # its peer does nothing while it lasts
     stops: bool = False  # its peer may stop, and needs a restart after the undo
     widget: bool = True  # whether a widget may call it
     menu: tuple[Any, ...] = ()  # its item in the menu of a peer: the text, and the arguments after the peer
     undo_menu: str = ""  # the text in place of that item, while it lasts
     label: str = ""  # at its peer in pictures while it lasts, with places for the arguments
+    word: str = ""  # names its bar in pictures, such as "isolated"; without it the verb does
+    lasted: tuple[str, ...] = ()  # in the cause of an outage: the words after the name of one peer, and of several
+
+
+def both_ways(peer: str, others: Iterable[str]) -> list[Pair]:
+    """Returns the directions from ``peer`` to each of the ``others``, and back."""
+    pairs: list[Pair] = []
+    for other in others:
+        pairs += [(peer, other), (other, peer)]
+    return pairs
+
+
+def _links_of_peer(peer: str, args: Sequence[Any], peers: Sequence[str]) -> list[Pair]:
+    return both_ways(peer, [other for other in peers if other != peer])
+
+
+def _one_link(peer: str, args: Sequence[Any], peers: Sequence[str]) -> list[Pair]:
+    destination, *one_way = args
+    return [(peer, destination)] if one_way else both_ways(peer, [destination])
+
+
+def _links_between_sides(peer: None, sides: Sequence[Any], peers: Sequence[str]) -> list[Pair]:
+    pairs: list[Pair] = []
+    for side, other_side in combinations(sides, 2):
+        for name in side:
+            pairs += both_ways(name, other_side)
+    return pairs
 
 
 WORLD_VERBS: Final[dict[str, Description]] = {
-    "kill": Description("reason?", ended_by=("restart",), menu=("Kill",)),
+    "kill": Description(
+        "reason?", ended_by=("restart",), halts=True, menu=("Kill",), word="down", lasted=("was down", "were down")
+    ),
     "restart": Description("wipe?"),
-    "freeze": Description("", ended_by=("thaw", "kill"), menu=("Freeze",), undo_menu="Thaw", label="frozen"),
+    "freeze": Description(
+        "",
+        ended_by=("thaw", "kill"),
+        halts=True,
+        menu=("Freeze",),
+        undo_menu="Thaw",
+        label="frozen",
+        word="frozen",
+        lasted=("was frozen", "were frozen"),
+    ),
     "thaw": Description(""),
     "drift": Description(
         "rate",
@@ -37,6 +82,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         menu=("Slow its clock to half the speed", 0.5),
         undo_menu="Let its clock run at normal speed",
         label="clock × {:g}",
+        lasted=("had a drifting clock", "had drifting clocks"),
     ),
     "slow_disk": Description(
         "seconds",
@@ -44,6 +90,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         menu=("Slow its disk to 1 s a write", 1.0),
         undo_menu="Mend its disk",
         label="slow disk {:g} s",
+        lasted=("had a slow disk", "had slow disks"),
     ),
     "unsynced_disk": Description(
         "seconds",
@@ -51,15 +98,18 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         menu=("Let its disk sync 30 s late", 30.0),
         undo_menu="Mend its disk",
         label="unsynced {:g} s",
+        lasted=("had a disk that synced late", "had disks that synced late"),
     ),
     "mend_disk": Description(""),
-    "isolate": Description("", cuts=True, menu=("Isolate",)),
-    "cut": Description("name one_way?", acts_on="links", cuts=True),
-    "partition": Description(world_row="side*", acts_on="links", cuts=True),
+    "isolate": Description(
+        "", cuts=_links_of_peer, menu=("Isolate",), word="isolated", lasted=("was isolated", "were isolated")
+    ),
+    "cut": Description("name one_way?", acts_on="links", cuts=_one_link),
+    "partition": Description(world_row="side*", acts_on="links", cuts=_links_between_sides, word="split"),
     "heal": Description("name", world_row="", acts_on="links"),
     "link": Description("link_setting!", acts_on="links", widget=False),
     "set_latency": Description(world_row="latency!", acts_on="links"),
-    "drop": Description(world_row="text whole", acts_on="network", ended_by=("undrop",), widget=False),
+    "drop": Description(world_row="text whole", acts_on="network", ended_by=("undrop",), widget=False, word="drops"),
     "drop_message": Description("name text whole", acts_on="message"),
     "delay_message": Description("name text whole seconds seconds seconds", acts_on="message"),
     "duplicate_message": Description("name text whole whole seconds", acts_on="message"),

@@ -1,11 +1,11 @@
-"""The descriptions of all fault verbs, Raft's included, and what follows from them: repairs and labels."""
+"""The descriptions of all fault verbs, Raft's included, and what follows from them: cut links, repairs and words."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from groupkit.sim.verbs import WORLD_VERBS, Description
+from groupkit.sim.verbs import WORLD_VERBS, Description, Pair
 
 Call = tuple[Any, ...]  # a verb and its arguments
 PeerFaults = Mapping[str, tuple[Any, ...]]  # the lasting faults of one peer: verb -> recorded arguments
@@ -14,13 +14,33 @@ RAFT_VERBS: Final[dict[str, Description]] = {
     "timeout_now": Description("", menu=("Let its election timer run out",)),
     "align_timers": Description(world_row="due+", acts_on="network"),
     "spread_timers": Description(world_row="due+", acts_on="network"),
-    "fail_disk": Description("whole", ended_by=("mend_disk",), stops=True, widget=False, label="failing disk"),
+    "fail_disk": Description(
+        "whole",
+        ended_by=("mend_disk",),
+        stops=True,
+        widget=False,
+        label="failing disk",
+        lasted=("had a failing disk", "had failing disks"),
+    ),
 }
 DESCRIPTIONS: Final = {**WORLD_VERBS, **RAFT_VERBS}
 LINK_SETTINGS: Final = ("latency", "loss", "duplicate", "reorder")  # what the verb "link" can set
 CUTTING: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if described.cuts)
 LINK_VERBS: Final = CUTTING | {verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "links"}
 PEER_VERBS: Final = tuple(verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "peer")
+# The verbs that take one peer away from the others, such as "kill" and "isolate".
+DISABLING: Final = frozenset(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].halts or verb in CUTTING)
+
+
+def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
+    """Returns the directions that a recorded fault cuts. For most verbs there are none."""
+    cuts = DESCRIPTIONS[verb].cuts
+    return set(cuts(peer, args, peers)) if cuts else set()
+
+
+def word_of(verb: str) -> str:
+    """Returns the name of a fault in pictures, such as "isolated" or "slow disk". It is the subject of its bar."""
+    return DESCRIPTIONS[verb].word or verb.replace("_", " ")
 
 
 def undo(verb: str, peer: Any) -> list[Call]:

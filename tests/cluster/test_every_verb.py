@@ -16,7 +16,7 @@ from groupkit.timeline.analysis.state import RunState, summarise
 from groupkit.timeline.pictures.json_data import beginning, whole_run
 from groupkit.timeline.pictures.still import still
 from groupkit.timeline.sentences import sentence
-from groupkit.timeline.verbs import DESCRIPTIONS, label_of, undo, undo_all
+from groupkit.timeline.verbs import DESCRIPTIONS, label_of, undo, undo_all, word_of
 from groupkit_widgets.dashboard.actions import Actions
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.cluster.test_recover import settings
@@ -61,6 +61,8 @@ def test_each_verb_has_a_description_and_a_public_method():
         assert getattr(Cluster, name).__doc__
         assert (name in WORLD_VERBS) == (verb.host is object)
         assert set(DESCRIPTIONS[name].ended_by) <= DESCRIPTIONS.keys()
+        if DESCRIPTIONS[name].acts_on == "peer" and undo(name, "a"):
+            assert len(DESCRIPTIONS[name].lasted) == 2, "it needs words for the cause of an outage"
 
 
 @pytest.mark.sampled(6)
@@ -84,7 +86,7 @@ async def test_a_verb_from_its_cause_to_its_undo(verb, protocol, tmp_path):
     lasts = row[2] == "a" and (described.ended_by or described.normal)
     for page in pages(cluster, live, writer):
         assert page.peers["a"]["faults"] == ({verb: label_of(verb, row[4])} if lasts else {})
-        assert any(link["cut"] for link in page.links) == described.cuts
+        assert any(link["cut"] for link in page.links) == bool(described.cuts)
 
     await cluster.clock.advance(3)
     if verb == "drop":
@@ -156,7 +158,7 @@ async def test_every_still_picture_shows_a_fault_that_lasts(verb):
         cluster.recover()
         await cluster.clock.advance(0.5)
         assert sign not in still(cluster.timeline, ring=True, plot=False)
-        written = label or {"partition": "split", "isolate": "isolated", "cut": "cut"}.get(verb, "down")
+        written = label or word_of(verb)
         pattern = f">[^<>{{]*{re.escape(written)}[^<>]*</text>"
         assert re.search(pattern, still(cluster.timeline))
         later = re.findall(pattern, still(cluster.timeline, since=cluster.clock.now - 0.4))

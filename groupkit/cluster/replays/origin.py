@@ -20,6 +20,7 @@ from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.state import leads
 from groupkit.timeline.recording import OLD_TIMES
 from groupkit.timeline.schema import TIME
+from groupkit.timeline.verbs import DISABLING
 
 if TYPE_CHECKING:
     from groupkit.runtime.reactions import Reactions
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
 HEADING: Final = "A fork at "
 SETTINGS: Final = re.compile(r", with (?!seed |the code of ).* from the start")  # the last part of a heading
 AFTER_WAITS: Final = "Later calls keep their old times, although they had followed a wait for the group."
-AIMED: Final = frozenset({"kill", "freeze", "isolate"})  # the faults that users aim at the leader
 MOST_NAMED: Final = 5  # the most calls that an origin names
 _log = logging.getLogger("groupkit")
 
@@ -109,7 +109,7 @@ class ForkNotes:
 
     def fault(self, verb: str, arguments: Any) -> None:
         """Note a fault that comes now. Say so if it hit the leader in the recording, and does not here."""
-        if verb in AIMED and self._recorder.meta.get("changed"):
+        if verb in DISABLING and self._recorder.meta.get("changed"):
             peer, now = arguments[0], self._recorder.now()
             if _hit_leader(self._recording, verb, peer, now) and not _leads(self._recorder, peer, None):
                 text = f"The {verb} of {peer} at {now:.4g} s hit the leader in the recording, but no longer does."

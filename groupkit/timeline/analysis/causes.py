@@ -15,6 +15,7 @@ from typing import Final
 
 from groupkit.sim.recorder import BrokenProperty, Row
 from groupkit.timeline.schema import KIND, PEER, rows_of_kind
+from groupkit.timeline.verbs import CUTTING
 
 MOST, LEAST = 12, 5  # rows that are chosen
 MAIN, CAUSE, OTHER, UNRELATED = 3, 2, 1, 0
@@ -53,7 +54,7 @@ def _weights(rows: Sequence[Row], broken: BrokenProperty) -> Iterator[int]:
                 yield MAIN
             case (_, "fault", peer, verb, args):
                 named = {peer, *(name for name in args if isinstance(name, str))}
-                yield CAUSE if verb == "partition" or named & involved else UNRELATED
+                yield CAUSE if (peer is None and verb in CUTTING) or named & involved else UNRELATED
             case (_, "vote", voter, candidate, term, pre_vote, granted, _) if (
                 candidate in broken.peers and voter not in broken.peers
             ):

@@ -7,9 +7,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
-from groupkit.timeline.analysis.links import UNKNOWN, Links, Pair, pairs_cut
+from groupkit.sim.verbs import Pair
+from groupkit.timeline.analysis.links import UNKNOWN, Links
 from groupkit.timeline.schema import KIND
-from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, LINK_VERBS
+from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, LINK_VERBS, pairs_cut
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -35,6 +36,7 @@ class Fault:
     end: float
     open: bool
     pairs: set[Pair] = field(default_factory=set)  # the directions that it cut, and that are still cut
+    all_pairs: frozenset[Pair] = frozenset()  # the same, with those that were healed since
 
     @property
     def subject(self) -> str | None:
@@ -82,6 +84,7 @@ class Faults:
         if fault.open:
             if verb in CUTTING:
                 fault.pairs = pairs_cut(verb, peer, args, self._peers)
+                fault.all_pairs = frozenset(fault.pairs)
             self.lasting.append(fault)
         return fault
 

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, combinations, permutations, product
+from itertools import permutations
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.places import Latencies
+from groupkit.sim.verbs import Pair, both_ways
 from groupkit.timeline.schema import KIND
-from groupkit.timeline.verbs import LINK_SETTINGS, LINK_VERBS
+from groupkit.timeline.verbs import LINK_SETTINGS, LINK_VERBS, pairs_cut
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-Pair = tuple[str, str]  # one direction of a link: source, destination
 UNKNOWN = Latencies((0.0, 0.0))  # for readers that need only the changes, and not the latencies as they were built
 
 
@@ -61,11 +61,11 @@ class Links:
             self._partition(args)
         elif verb == "add_peer":  # its links are whole, except those to ``args``, the other side of a partition
             self.cut = {pair: why for pair, why in self.cut.items() if peer not in pair}
-            self.cut |= {pair: "partition" for other in args for pair in _both_ways(peer, other)}
+            self.cut |= dict.fromkeys(both_ways(peer, args), "partition")
         elif verb == "heal" and peer is None:
             self.cut.clear()
         elif verb == "heal":
-            for pair in _both_ways(peer, args[0]):
+            for pair in both_ways(peer, args):
                 self.cut.pop(pair, None)
         else:
             for pair in pairs_cut(verb, peer, args, self._peers):
@@ -114,18 +114,7 @@ class Links:
         return links
 
 
-def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
-    """Returns the directions that "partition", "isolate" or "cut" cuts."""
-    if verb == "partition":
-        apart = (product(side, other_side) for side, other_side in combinations(args, 2))
-        return {pair for a, b in chain.from_iterable(apart) for pair in _both_ways(a, b)}
-    if peer is None:
-        return set()
-    if verb == "isolate":
-        return {pair for other in peers if other != peer for pair in _both_ways(peer, other)}
-    destination, *options = args
-    return {(peer, destination)} if "one way" in options else set(_both_ways(peer, destination))
-
-
-def _both_ways(a: str, b: str) -> tuple[Pair, Pair]:
-    return (a, b), (b, a)
+def link_names(directions: Iterable[Pair]) -> list[str]:
+    """Returns the names of links: ``a–b`` for both directions, ``a→b`` for one."""
+    pairs = set(directions)
+    return [f"{a}{'–' if (b, a) in pairs else '→'}{b}" for a, b in sorted(pairs) if a < b or (b, a) not in pairs]

@@ -12,14 +12,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.timeline.analysis.faults import Fault
+from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.sentences import counted, reason_code
+from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, DISABLING, pairs_cut
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 LISTED: Final = 4  # names in a sentence, at most; more are counted
 MOST_PARTS: Final = 3  # kinds of faults in a sentence
+
+Words = Mapping[str, tuple[str, ...]]
 
 
 class Cause(NamedTuple):
@@ -48,22 +52,16 @@ class Cause(NamedTuple):
 
 FIRST_ELECTION: Final = Cause("no leader had been elected yet", "start")
 
-# The words after the names of one peer and of several, for what has happened and for what lasts.
+# The words after the names of one peer and of several, for what lasts and for what has happened.
+LASTED: Final = {
+    **{verb: described.lasted for verb, described in DESCRIPTIONS.items() if described.lasted},
+    "leave": ("was not in the group", "were not in the group"),
+}
 HAPPENED: Final = {
+    **{verb: LASTED[verb] for verb in DISABLING},
     "kill": ("was killed", "were killed"),
     "crash": ("crashed", "crashed"),  # the peer stopped by itself, for example because its disk failed
-    "freeze": ("was frozen", "were frozen"),
-    "isolate": ("was isolated", "were isolated"),
     "leave": ("left", "left"),
-}
-LASTED: Final = {
-    **HAPPENED,
-    "kill": ("was down", "were down"),
-    "leave": ("was not in the group", "were not in the group"),
-    "slow_disk": ("had a slow disk", "had slow disks"),
-    "unsynced_disk": ("had a disk that synced late", "had disks that synced late"),
-    "fail_disk": ("had a failing disk", "had failing disks"),
-    "drift": ("had a drifting clock", "had drifting clocks"),
 }
 OF_NETWORK: Final = {  # by verb, or by the setting of a link
     "drop": "a rule dropped messages",
@@ -144,13 +142,14 @@ def of_earlier(lasting: Sequence[Fault]) -> Cause:
     return Cause("no leader had a majority", "earlier", lasting)
 
 
-def blows_in(moment: Iterable[Row]) -> list[Fault]:
+def blows_in(moment: Iterable[Row], peers: Sequence[str]) -> list[Fault]:
     """Returns the blows among these rows."""
     faults = []
     for row in moment:
         match row:
             case (time, "fault", peer, verb, args):
-                faults.append(Fault(verb, peer, args, time, time, open=False))
+                pairs = frozenset(pairs_cut(verb, peer, args, peers))
+                faults.append(Fault(verb, peer, args, time, time, open=False, all_pairs=pairs))
             case (time, "leave", peer):
                 faults.append(Fault("leave", peer, (), time, time, open=False))
     return [fault for fault in faults if _is_blow(fault)]
@@ -160,7 +159,7 @@ def _is_blow(fault: Fault) -> bool:
     if fault.verb == "link":
         _, setting, value = fault.args
         return bool(setting == "loss" and value >= 1)
-    return fault.verb in HAPPENED or fault.verb in ("cut", "partition")
+    return fault.verb in HAPPENED or fault.verb in CUTTING
 
 
 # Clients
@@ -180,8 +179,8 @@ def of_own_peer(state: RunState, name: str, leaders: Sequence[str], lasting: Seq
     if leaders and not any(links.carries((name, leader)) and links.carries((leader, name)) for leader in leaders):
         pairs = {pair for leader in leaders for pair in ((name, leader), (leader, name))}
         cuts = [fault for fault in lasting if fault.pairs & pairs]
-        if isolation := [cut for cut in cuts if (cut.verb, cut.peer) == ("isolate", name)]:
-            return Cause(f"{name} was isolated", "peer_cut_off", blows=isolation)
+        if own := [cut for cut in cuts if cut.verb in DISABLING and cut.peer == name]:
+            return Cause(_faults_text(own, HAPPENED), "peer_cut_off", blows=own)
         return Cause(f"{name} could not reach the leader", "peer_cut_off", cuts)
     return None
 
@@ -195,7 +194,7 @@ def of_attempts(failure: str, lasting: Sequence[Fault]) -> Cause:
 # Faults in words
 
 
-def _faults_text(faults: Sequence[Fault], words: dict[str, tuple[str, str]], leader: str | None = None) -> str:
+def _faults_text(faults: Sequence[Fault], words: Words, leader: str | None = None) -> str:
     """Returns faults in words. Those of one kind share a part of the sentence."""
     by_verb: dict[str, list[Fault]] = {}
     for fault in faults:
@@ -209,11 +208,11 @@ def _faults_text(faults: Sequence[Fault], words: dict[str, tuple[str, str]], lea
     return _listed(parts)
 
 
-def _part(verb: str, faults: Sequence[Fault], words: dict[str, tuple[str, str]], leader: str | None) -> str:
+def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) -> str:
     if verb == "partition":
         return f"the network was split into {' | '.join(map(_side, faults[-1].args))}"
-    if verb == "cut":
-        links = list(dict.fromkeys(map(_link, faults)))
+    if verb in CUTTING and verb not in DISABLING:
+        links = list(dict.fromkeys(link for fault in faults for link in link_names(fault.all_pairs)))
         if len(links) == 1:
             return f"the link {links[0]} was cut"
         return f"the links {_listed(links)} were cut" if len(links) <= LISTED else f"{len(links)} links were cut"
@@ -230,11 +229,6 @@ def _side(names: Sequence[str]) -> str:
     """Returns one side of a partition: its names, or of many the first ones and their number."""
     names = sorted(names)
     return " ".join(names) if len(names) <= 2 * LISTED else f"{' '.join(names[:LISTED])} … ({len(names)})"
-
-
-def _link(cut: Fault) -> str:
-    other, *one_way = cut.args
-    return f"{cut.peer}→{other}" if one_way else "–".join(sorted([str(cut.peer), other]))
 
 
 def _listed(parts: Sequence[str]) -> str:

@@ -20,7 +20,7 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis import outage_causes as causes
 from groupkit.timeline.analysis.attempts import ATTEMPT_KINDS, Attempts, Stretch
-from groupkit.timeline.analysis.faults import FaultHistory, FaultMark
+from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
 from groupkit.timeline.analysis.outage_causes import Cause, Leader
@@ -29,6 +29,7 @@ from groupkit.timeline.analysis.timers import election_time, election_timeouts
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND, PEER, TIME
+from groupkit.timeline.verbs import DISABLING
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
@@ -139,16 +140,19 @@ class Outages:
     def _add_to_moment(self, row: Row) -> None:
         if row[TIME] > self._time + SAME:
             self._time, self._moment, self._had_majority = row[TIME], [], False
-        if self._open_gap() and causes.blows_in([row]) and not causes.blows_in(self._moment):
+        if self._open_gap() and self._blows([row]) and not self._blows(self._moment):
             self._had_majority = self._has_majority()
         self._moment.append(row)
+
+    def _blows(self, rows: list[Row]) -> list[Fault]:
+        return causes.blows_in(rows, list(self._state.peers))
 
     def _is_routine(self, row: Row) -> bool:
         """Whether a row can neither begin nor end a gap. To judge the state after each row would be slow."""
         match row:
             case (_, "fault", _, "heal" | "restart" | "thaw", _):
                 return self._open_gap() is None
-            case (_, "fault", _, "kill" | "freeze" | "isolate" | "cut", _):
+            case (_, "fault", _, verb, _) if verb in DISABLING or verb == "cut":
                 return self._open_gap() is not None
             case (_, "state", name, "follower" | "candidate", term, _) if peer := self._state.peers.get(name):
                 return peer.role in ("follower", "candidate") and peer.term == term
@@ -202,7 +206,7 @@ class Outages:
             gap.first_faults = self._faults.mark()
             gap.cause = self._first_cause(gap.leader, time)
         elif self._had_majority and not self._has_majority():
-            gap.cause = gap.cause._replace(later=causes.blows_in(self._moment))
+            gap.cause = gap.cause._replace(later=self._blows(self._moment))
 
     def _first_cause(self, leader: Leader | None, time: float) -> Cause:
         lasting = self._faults.lasting
@@ -211,7 +215,7 @@ class Outages:
         if leader is None:
             return causes.of_first_election(lasting, self._has_majority())
         lasting += causes.absent_voters(leader, self._state, self._left)
-        if blows := causes.blows_in(self._moment):
+        if blows := self._blows(self._moment):
             return causes.of_blows(leader, blows, lasting, self._has_majority())
         return causes.of_protocol(leader, self._moment, self._election, lasting)
 

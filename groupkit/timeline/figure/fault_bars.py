@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from groupkit.sim.verbs import Pair
 from groupkit.timeline.analysis.faults import Fault
-from groupkit.timeline.analysis.links import Pair, pairs_cut
+from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.figure.bars import DOWN, DURATION, EARLIER, FAULT, LISTED, Board, Sign, short_name, short_names
 from groupkit.timeline.sentences import counted
-from groupkit.timeline.verbs import LINK_SETTINGS, labels_of
+from groupkit.timeline.verbs import CUTTING, DISABLING, LINK_SETTINGS, labels_of, word_of
+
+OF_LINKS: Final = frozenset(map(word_of, CUTTING - DISABLING))  # the subjects of cuts that are not about one peer
 
 
 class Trouble(NamedTuple):
@@ -94,26 +97,30 @@ class FaultBars:
 def _of_peers(state: RunState) -> Iterator[tuple[Trouble, str]]:
     for name, peer in state.peers.items():
         for verb, label in labels_of(peer.faults).items():
-            yield Trouble("frozen" if verb == "freeze" else verb.replace("_", " "), label), name
+            yield Trouble(word_of(verb), label), name
 
 
 def _of_network(state: RunState) -> Iterator[tuple[Trouble, str]]:
-    lasting = state.lasting_faults
-    for fault in lasting:
+    cut: dict[str, set[Pair]] = {}  # by the word of the faults that are shown as their links
+    for fault in state.lasting_faults:
+        word = word_of(fault.verb)
         if fault.verb == "partition":
             sides = " | ".join(short_names([short_name(name) for name in sorted(side)]) for side in fault.args)
-            yield Trouble("split", f"split {sides}" if _is_whole(fault, state) else "partly split"), ""
-        elif fault.verb == "isolate":
-            yield Trouble("isolated", "isolated" if _is_whole(fault, state) else "partly isolated"), str(fault.peer)
+            yield Trouble(word, f"{word} {sides}" if _is_whole(fault, state) else f"partly {word}"), ""
+        elif fault.verb in CUTTING & DISABLING:
+            yield Trouble(word, word if _is_whole(fault, state) else f"partly {word}"), str(fault.peer)
+        elif fault.verb in CUTTING:
+            cut.setdefault(word, set()).update(fault.pairs)
         elif fault.verb == "drop":
-            yield Trouble("drops", "a rule drops messages"), ""
-    for link in _link_names(pair for fault in lasting if fault.verb == "cut" for pair in fault.pairs):
-        yield Trouble("cut", "cut"), link
+            yield Trouble(word, "a rule drops messages"), ""
+    for word, pairs in cut.items():
+        for link in link_names(pairs):
+            yield Trouble(word, word), link
 
 
 def _is_whole(fault: Fault, state: RunState) -> bool:
     """Whether all links that the fault has cut are still cut."""
-    return pairs_cut(fault.verb, fault.peer, fault.args, list(state.peers)) <= state.links.cut.keys()
+    return fault.all_pairs <= state.links.cut.keys()
 
 
 def _of_links(state: RunState) -> Iterator[tuple[Trouble, str]]:
@@ -124,19 +131,13 @@ def _of_links(state: RunState) -> Iterator[tuple[Trouble, str]]:
         for setting in LINK_SETTINGS:
             if tuned[setting] != built[setting]:
                 changed.setdefault(Trouble(setting, _setting_text(setting, tuned[setting])), []).append(pair)
-    return ((trouble, link) for trouble, pairs in changed.items() for link in _link_names(pairs))
+    return ((trouble, link) for trouble, pairs in changed.items() for link in link_names(pairs))
 
 
 def _setting_text(setting: str, value: Any) -> str:
     if setting == "latency":
         return f"latency {'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in value))} ms"
     return f"{setting} {100 * value:.3g} %"
-
-
-def _link_names(directions: Iterable[Pair]) -> list[str]:
-    """Returns the names of links: ``a–b`` for both directions, ``a→b`` for one."""
-    pairs = set(directions)
-    return [f"{a}{'–' if (b, a) in pairs else '→'}{b}" for a, b in sorted(pairs) if a < b or (b, a) not in pairs]
 
 
 # Labels
@@ -157,7 +158,7 @@ def _labels(trouble: Trouble, members: Sequence[str]) -> list[str]:
     if members == [""]:
         phrases = [text, subject] if subject != "drops" else [text, "drops messages"]
     else:
-        of_links = subject in ("cut", *LINK_SETTINGS)
+        of_links = subject in (*OF_LINKS, *LINK_SETTINGS)
         names = [", ".join(members)] if len(members) <= LISTED else []
         names += [] if of_links else [short_names([short_name(name) for name in members])]
         names += [counted(len(members), "link" if of_links else "peer")] if len(members) > 1 else []

@@ -18,12 +18,13 @@ from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.outages import Outage, outages_of
 from groupkit.timeline.analysis.periods import Finding, periods_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import DOWN, DURATION, EARLIER, LEADS, OUTAGE, STUCK, Bar, Stretch, leader_of
+from groupkit.timeline.figure.bars import DURATION, EARLIER, LEADS, OUTAGE, STUCK, Bar, Stretch, leader_of
+from groupkit.timeline.figure.fault_bars import OF_LINKS
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.verbs import DISABLING, word_of
 
-OF_PEERS: Final = (DOWN, "frozen", "isolated")  # the subjects of the faults that take peers away
-OF_LINKS: Final = ("split", "cut")
+OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faults that take peers away
 
 
 def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:

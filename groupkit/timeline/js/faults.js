@@ -3,8 +3,6 @@
 /** @typedef {{name: string, faults?: Record<string, string>}} Peer `faults`: verb -> label */
 /** @typedef {[text: string, verb: string, ...args: unknown[]]} Call */
 
-const USUAL = new Set(["kill", "freeze", "isolate"]);
-
 /** @param {Peer} peer */
 export const isFrozen = ({ faults = {} }) => "freeze" in faults;
 
@@ -16,12 +14,12 @@ export const faultLabels = ({ faults = {} }) => Object.values({ ...faults, freez
 
 /**
  * Items for the menu of a peer: each fault, or its undo while it lasts. Faults with the same undo share one item.
- * @param {{meta: {menu: {verb: string, cause: Call, undo?: Call}[]}, call: (verb: string, ...args: unknown[]) => void}} store
+ * @param {{meta: {menu: {verb: string, usual: boolean, cause: Call, undo?: Call}[]}, call: (verb: string, ...args: unknown[]) => void}} store
  * @param {Peer} peer
  * @param {boolean} [main] true: only the usual faults and each undo; false: only the others
  */
 export function faultItems(store, { name, faults = {} }, main = undefined) {
-  const items = store.meta.menu.filter(({ verb, undo }) => main !== !(USUAL.has(verb) || (undo && verb in faults)));
+  const items = store.meta.menu.filter(({ verb, usual, undo }) => main !== !(usual || (undo && verb in faults)));
   const calls = items.map(({ verb, cause, undo }) => (undo && verb in faults ? undo : cause));
   return [...new Map(calls.map(([text, verb, ...args]) => [text, () => store.call(verb, name, ...args)]))];
 }

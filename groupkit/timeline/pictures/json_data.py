@@ -47,7 +47,7 @@ from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.schema import CALLED_AT, KIND, SENT_AT, TIME
 from groupkit.timeline.short_texts import command_text, value_text
-from groupkit.timeline.verbs import LINK_VERBS, PeerFaults, label_of, undo
+from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of, undo
 
 Frame = dict[str, Any]
 
@@ -149,7 +149,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
 def _menu_item(verb: str, described: Description) -> Frame:
     """Returns the item for a fault in the menu of a peer. ``cause`` and ``undo`` are [text, verb, *arguments]."""
     text, *arguments = described.menu
-    item: Frame = {"verb": verb, "cause": [text, verb, *arguments]}
+    item: Frame = {"verb": verb, "usual": verb in DISABLING, "cause": [text, verb, *arguments]}
     if described.undo_menu:
         repair, _, *normal = undo(verb, None)[0]
         item["undo"] = [described.undo_menu, repair, *normal]

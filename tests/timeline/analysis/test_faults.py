@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.timeline.analysis.faults import faults
-from groupkit.timeline.analysis.links import pairs_cut
+from groupkit.timeline.verbs import pairs_cut
 
 Make = Callable[..., Any]
 

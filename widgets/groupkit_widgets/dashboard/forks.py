@@ -21,12 +21,11 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.figure.content import original_of
-from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS
+from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS, word_of
 from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, MACHINES, Actions, name_of
 
 MICROSECOND = 1e-6
-# The subject of a bar in the figure -> the verb of its faults, where the two differ.
-BAR_VERBS = {"down": "kill", "frozen": "freeze", "split": "partition", "isolated": "isolate", "drops": "drop"}
+BAR_VERBS = {word_of(verb): verb for verb in DESCRIPTIONS}  # by the subject of a bar in the figure
 
 
 class ForkActions(Actions):
@@ -165,7 +164,7 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
     They are of the bar's kind, and begin and end with it. If none begins then, as after the repair of one direction of
     a cut link, they are those that hold then.
     """
-    verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject.replace(" ", "_"))]
+    verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject)]
     candidates = [one for one in faults(recording.recorder.rows, recording.peers, math.inf) if one.verb in verbs]
     holds: dict[Any, int | None] = {}  # what a fault acts on -> its place, or None after a return to the usual value
     for place, one in enumerate(candidates):

@@ -1,0 +1,71 @@
+"""What users see of two new verbs. ``test_new_verbs.py`` adds them to a copy of groupkit, and runs this file."""
+
+from matplotlib.figure import Figure
+from matplotlib.text import Text
+
+from groupkit import Cluster, Counter, fork, plot
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.pictures.still import still
+from groupkit_widgets.dashboard.forks import _faults_of_bar
+from tests.helpers import virtual
+from tests.page import Page
+
+
+async def led_by_a(peers):
+    cluster = Cluster(peers, machine=Counter, seed=1)
+    cluster.timeout_now("a")
+    await cluster.clock.advance(2)
+    return cluster
+
+
+def texts_of(draw, run):
+    ax = draw(run, ax=Figure((12, 5)).add_subplot(), start=1.5, end=3)
+    ax.figure.draw_without_rendering()
+    return " / ".join(text.get_text() for text in ax.findobj(Text))
+
+
+@virtual
+async def test_deafen_the_leader():
+    cluster = await led_by_a(3)
+    cluster.deafen("a")
+    await cluster.clock.advance(6)
+    run = cluster.timeline
+    assert run.outages()[["why", "reason", "faults"]].values.tolist() == [["the leader a was deafened", "deafen", [1]]]
+    assert run.faults()[["verb", "peer", "open"]].values.tolist()[1] == ["deafen", "a", True]
+    assert "a no longer receives messages" in set(run.events()["text"])
+    page = Page(whole_run(run))
+    assert {(link["src"], link["dst"]) for link in page.links if link["cut"]} == {("b", "a"), ("c", "a")}
+    assert page.health["level"] == "hurt" and page.health["rest"].endswith("no spare")
+    (bar,) = content_of(run, 0, run.end).faults
+    assert bar.stops == tuple(map(tuple, run.outages()[["start", "end"]].values))
+    assert ">a deafened 6" in still(run, ring=True) and "the leader a was deafened" in still(run)
+    assert "deafened: a" in texts_of(plot.spacetime, run) and "a deafened" in texts_of(plot.committed, run)
+    assert _faults_of_bar(run, bar.subject, bar.start, None) == ("verb in ['deafen']", [0])
+    assert fork(run, without=run.faults().iloc[1]).timeline.outages().empty
+    cluster.heal("a", "b")
+    await cluster.clock.advance(3)
+    assert ">a partly deafened" in still(run) and run.last(1).faults()["open"].any()
+
+
+@virtual
+async def test_deafen_the_peer_of_a_client():
+    cluster = await led_by_a(3)
+    cluster.deafen("b")
+    cluster.client(peer="b")
+    await cluster.clock.advance(1)
+    assert cluster.timeline.outages().empty
+    (stuck,) = cluster.timeline.outages(clients=True).itertuples()
+    assert (stuck.why, stuck.reason) == ("b was deafened", "peer_cut_off")
+
+
+@virtual
+async def test_line_up_all_peers():
+    cluster = await led_by_a(4)
+    cluster.line_up()
+    await cluster.clock.advance(6)
+    run = cluster.timeline
+    assert run.outages()[["why", "reason"]].values.tolist() == [["the links a–c, a–d and b–d were cut", "line_up"]]
+    (bar,) = content_of(run, 0, run.end).faults
+    assert bar.stops and ">a–c, a–d, b–d severed 6" in still(run)
+    assert "severed: a–c, a–d, b–d" in texts_of(plot.spacetime, run)

@@ -1,0 +1,76 @@
+"""Adds two faults of links to a copy of groupkit, by the steps of CONTRIBUTING.md and no others."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parents[2]
+# For each step: its file, and the code that goes after some of its lines.
+STEPS = {
+    "sim/faults.py": {
+        "# -- links ---": """
+def deafen(world, peer): _cut_as_described(world, "deafen", peer, ())
+def line_up(world): _cut_as_described(world, "line_up", None, ())
+""",
+        "VERBS: Final": '"deafen": Verb(deafen, check_peer), "line_up": Verb(line_up, check_nothing),',
+    },
+    "sim/verbs.py": {
+        "WORLD_VERBS: Final": """
+    "deafen": Description(
+        "", cuts=lambda peer, args, peers: [(other, peer) for other in peers if other != peer],
+        menu=("Deafen",), word="deafened", lasted=("was deafened", "were deafened"),
+    ),
+    "line_up": Description(
+        world_row="", acts_on="links", word="severed",
+        cuts=lambda peer, args, peers: [(a, b) for a in peers for b in peers if abs(ord(a) - ord(b)) > 1],
+    ),
+""",
+    },
+    "cluster/network.py": {
+        '        self._run.do("partition"': '''
+    def deafen(self, peer):
+        """Cut all links into one peer."""
+        self._run.do("deafen", peer)
+
+    def line_up(self):
+        """Cut all links except those between neighbours in the alphabet."""
+        self._run.do("line_up")
+''',
+    },
+    "timeline/sentences.py": {
+        '            return "all links were healed"': """
+        case "deafen", _:
+            return f"{peer} no longer receives messages"
+        case "line_up", _:
+            return "the peers stand in a line"
+""",
+    },
+}
+
+
+def test_these_are_the_documented_steps():
+    section = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8").partition("## How to add a fault")[2]
+    assert re.findall(r"^\| \d\..*? \| `(\S+)` \|", section, re.MULTILINE) == list(STEPS)
+
+
+@pytest.mark.slow
+def test_every_frame_sentence_and_picture_shows_a_new_fault_of_links(tmp_path):
+    shutil.copytree(ROOT / "groupkit", tmp_path / "groupkit")
+    for name, additions in STEPS.items():
+        path = tmp_path / "groupkit" / name
+        lines = path.read_text(encoding="utf-8").splitlines()
+        for beginning, code in additions.items():
+            (number,) = [number for number, line in enumerate(lines) if line.startswith(beginning)]
+            lines.insert(number + 1, code)
+        path.write_text("\n".join(lines), encoding="utf-8")
+    files = [str(ROOT / "tests" / "cluster" / name) for name in ("new_verbs.py", "test_every_verb.py")]
+    options = ["-q", "-n0", "-m", "", "-p", "no:cacheprovider", "-k", "(deafen or line_up or each_verb) and not nodes"]
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    command = [sys.executable, "-m", "pytest", *files, *options, "-o", f"pythonpath={tmp_path.as_posix()!r}"]
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, encoding="utf-8", check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
