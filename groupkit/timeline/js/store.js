@@ -15,6 +15,7 @@ import { ClusterState } from "./state.js";
 
 const MAX_AHEAD = 0.25; // seconds of wall time that the clock runs on without a message from the kernel
 export const BUSY = 900; // milliseconds without a message while time runs: the kernel is busy
+const CONFIRMED = 4; // frames for each confirmation: half of MOST_AHEAD in live_widget.py, so a fast page never waits
 const ROWS_KEPT = 20000;
 const MESSAGES_KEPT = 4000;
 const KEYFRAME = 250; // rows between two stored states
@@ -157,7 +158,7 @@ export class Store {
     this.heardAt = performance.now();
     this.menuPause?.update(message);
     this.trim();
-    if (message.n - this.acknowledged >= 40 || message.k === "full") {
+    if (message.n - this.acknowledged >= CONFIRMED || message.k === "full") {
       this.acknowledged = message.n;
       this.send({ do: "ack", n: message.n });
     }
@@ -228,10 +229,10 @@ export class Store {
     }
   }
 
-  // The kernel was restarted or shut down, and the cluster with it: the picture stays as it was.
+  // The kernel cannot be reached, though it may still run: the picture stays as it was.
   disconnect() {
     this.model = null;
-    this.ended ||= "its kernel is gone, run the cell again";
+    this.ended ||= "the connection is lost";
     this.version += 1;
   }
 

@@ -28,6 +28,7 @@ The kernel sends ``{"k": kind, ...}``, always to all pages:
 
 - A *frame* carries the run: ``full`` has everything, and ``delta`` what is new. Frames have consecutive numbers, ``n``.
   A page that misses one sends ``open`` again, and gets a full frame. Deltas are sent only while a page is visible.
+  Each page confirms frames with ``ack``. While all visible pages are behind, there are fewer frames, with more in each.
 - An *answer* repeats the ``id`` and the ``page`` of its request. If a request fails, the answer is ``error``.
 - ``forking`` has the ``percent`` of its past that a fork has played so far.
 - ``still`` has the picture for the saved notebook, for a page that has sent ``save``.

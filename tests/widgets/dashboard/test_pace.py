@@ -1,0 +1,101 @@
+"""The pages set the pace of the frames. The tests make each tick themselves, and move the widget's wall clock."""
+
+import random
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard import live_widget
+from tests.page import Page
+
+TICK = 0.125  # seconds: sums of it are exact, and each tick may send a frame
+
+
+class Kernel:
+    """A dashboard with these visible pages. ``frames`` has what it has sent."""
+
+    def __init__(self, monkeypatch, *pages):
+        self.wall, self.frames = 0.0, []
+        monkeypatch.setattr(live_widget, "time", SimpleNamespace(monotonic=lambda: self.wall))
+        self.cluster = Cluster(3, machine=Counter)
+        self.cluster.client(every=0.05)
+        self.widget = Dashboard(self.cluster)
+        self.widget.send = self.frames.append
+        self.widget._tick_later = lambda after=0.0: None
+        self.widget._receive({"do": "open", "page": pages[0]})
+        for page in pages:
+            self.widget._receive({"do": "show", "page": page})
+            self.confirm(page, 1)
+
+    def confirm(self, page, number):
+        self.widget._receive({"do": "ack", "page": page, "n": number})
+
+    async def tick(self, wall=TICK):
+        """Returns whether a frame was sent."""
+        before = len(self.frames)
+        await self.cluster.clock.advance(TICK)
+        self.wall += wall
+        self.widget._tick()
+        return len(self.frames) > before
+
+
+def test_a_page_that_confirms_nothing_gets_eight_frames_and_then_two_a_second(monkeypatch):
+    async def main():
+        kernel = Kernel(monkeypatch, "slow")
+        sent = [await kernel.tick() for _ in range(16)]
+        assert sent == [True] * 8 + [False, False, False, True] * 2
+        kernel.confirm("slow", len(kernel.frames) - 8)
+        assert not await kernel.tick()
+        kernel.confirm("slow", len(kernel.frames) - 7)
+        assert [await kernel.tick(), await kernel.tick()] == [True, False]
+
+    run(main, seed=1)
+
+
+@pytest.mark.parametrize("other, sent", [("show", 12), ("hide", 9)])
+def test_the_fastest_visible_page_sets_the_pace(monkeypatch, other, sent):
+    async def main():
+        kernel = Kernel(monkeypatch, "slow", "fast")
+        kernel.widget._receive({"do": other, "page": "fast"})
+        for _ in range(12):
+            await kernel.tick()
+            kernel.confirm("fast", len(kernel.frames))
+        assert len(kernel.frames) - 1 == sent
+
+    run(main, seed=1)
+
+
+def test_a_slow_page_gets_the_end_of_the_cluster(monkeypatch):
+    async def main():
+        kernel = Kernel(monkeypatch, "slow")
+        while await kernel.tick():
+            pass
+        await kernel.cluster.close()
+        kernel.widget._tick()
+        assert kernel.frames[-1]["ended"]
+
+    run(main, seed=1)
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_a_slow_page_misses_nothing(monkeypatch, seed):
+    async def main():
+        kernel, dice = Kernel(monkeypatch, "slow"), random.Random(seed)
+        kernel.cluster.random_faults(seed=seed)
+        page, read = Page(kernel.frames[0]), 1
+        for _ in range(80):
+            await kernel.tick()
+            if dice.random() < 0.2 and read < len(kernel.frames):
+                read += 1
+                kernel.confirm("slow", read)
+        await kernel.tick(wall=1.0)
+        assert [frame["k"] for frame in kernel.frames[1:]].count("delta") == len(kernel.frames) - 1 < 40
+        for frame in kernel.frames[1:]:
+            page.take(frame)
+        page.agrees_with(kernel.cluster)
+        new = Page(Dashboard(kernel.cluster)._writer.full(kernel.cluster))
+        assert page.led and (page.led, page.down, page.bands) == (new.led, new.down, new.bands)
+
+    run(main, seed=seed)
