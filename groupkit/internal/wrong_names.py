@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final
+from typing import Any, Final
 
 SIMILAR: Final = 0.75  # of difflib's ratio. Its default, 0.6, would answer "reset" with "restart" and "seed"
 
@@ -37,32 +37,3 @@ def public_names(namespace: Mapping[str, Any]) -> list[str]:
     """Returns what ``dir`` of a package should list: its ``__all__``, without its imports and its private modules."""
     special = [name for name in namespace if name.startswith("__")]
     return sorted({*namespace["__all__"], *special})
-
-
-class Helpful:
-    """A base class whose ``AttributeError`` names the right call.
-
-    With a ``__getattr__``, Python finds all attributes of an object more slowly: not for objects that events use.
-    """
-
-    __slots__ = ()
-    _main: ClassVar[Sequence[str]] = ()  # what the error lists if no name is close; by default all names
-
-    def _where(self, name: str) -> str:
-        """Returns the call that does what ``name`` suggests, such as "cluster.clock.now"; "" if none is known."""
-        return ""
-
-    def _missing(self, name: str) -> AttributeError:
-        text = f"{type(self).__name__!r} object has no attribute {name!r}"
-        if name.startswith("_"):  # pickle, IPython and others ask for such names all the time
-            return AttributeError(text, name=name, obj=self)
-        if place := self._where(name):
-            return AttributeError(f"{text}: it is {place}", name=name)
-        return AttributeError(f"{text}. {advice(name, dir(self), self._main)}", name=name)
-
-    if not TYPE_CHECKING:  # a type checker would accept every attribute
-
-        def __getattr__(self, name: str) -> Any:
-            if hasattr(type(self), name):  # a property has raised the error, which says more
-                return object.__getattribute__(self, name)
-            raise self._missing(name)

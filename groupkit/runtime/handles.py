@@ -5,9 +5,10 @@ They raise helpful errors for a copy, for a name that does not exist, and for a 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NoReturn, Self, SupportsIndex
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Self, SupportsIndex
 
-from groupkit.internal.wrong_names import Helpful
+from groupkit.internal.wrong_names import advice
 
 
 class Handle:
@@ -22,15 +23,37 @@ class Handle:
         )
 
 
-class HelpfulHandle(Handle, Helpful):
-    """A handle whose ``AttributeError`` names the right call, also for an assignment."""
+class HelpfulHandle(Handle):
+    """A handle whose ``AttributeError`` names the right call, also for an assignment.
+
+    Its ``__getattr__`` has a price: Python finds all attributes more slowly, and IPython without Jedi does not complete
+    the result of a method. So it is only for objects that users mistake for each other, such as cluster and group.
+    """
 
     __slots__ = ()
+    _main: ClassVar[Sequence[str]] = ()  # what the error lists if no name is close; by default all names
+
+    def _where(self, name: str) -> str:
+        """Returns the call that does what ``name`` suggests, such as "cluster.clock.now"; "" if none is known."""
+        return ""
+
+    def _missing(self, name: str) -> AttributeError:
+        text = f"{type(self).__name__!r} object has no attribute {name!r}"
+        if name.startswith("_"):  # pickle, IPython and others ask for such names all the time
+            return AttributeError(text, name=name, obj=self)
+        if place := self._where(name):
+            return AttributeError(f"{text}: it is {place}", name=name)
+        return AttributeError(f"{text}. {advice(name, dir(self), self._main)}", name=name)
 
     def __dir__(self) -> list[str]:
         return [name for name in super().__dir__() if not isinstance(getattr(type(self), name, None), Misplaced)]
 
     if not TYPE_CHECKING:  # a type checker would accept every attribute
+
+        def __getattr__(self, name: str) -> Any:
+            if hasattr(type(self), name):  # a property has raised the error, which says more
+                return object.__getattribute__(self, name)
+            raise self._missing(name)
 
         def __setattr__(self, name: str, value: object) -> None:
             try:
@@ -58,7 +81,7 @@ class Misplaced:
         raise handle._missing(self._name)
 
 
-class Conditions(HelpfulHandle):
+class Conditions(Handle):
     """An object whose methods return futures, such as ``when()``. To await the object itself is an error."""
 
     __slots__ = ()

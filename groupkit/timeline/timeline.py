@@ -5,14 +5,13 @@ from __future__ import annotations
 import os
 import warnings
 from html import escape
-from typing import TYPE_CHECKING, Never, Self
+from typing import TYPE_CHECKING, Self
 
 from groupkit.internal import progress
 from groupkit.internal.arguments import require, seconds
 from groupkit.internal.bases import GroupkitWarning
 from groupkit.internal.interruptible import interruptible
 from groupkit.internal.whole_files import replacing
-from groupkit.internal.wrong_names import Helpful
 from groupkit.timeline import files, wrong_calls
 from groupkit.timeline.analysis import excerpts
 from groupkit.timeline.compare import Difference, difference, digest
@@ -34,7 +33,7 @@ class RowsLetGo(UserWarning, GroupkitWarning):
     """Warns that a frame or a history lacks the beginning of the run, which the recorder has dropped."""
 
 
-class Timeline(Recording, Helpful):
+class Timeline(Recording):
     """What happened in a group, as pandas frames.
 
     Each call makes a new frame of what is recorded until now. All times are virtual seconds (float64), all indexes,
@@ -61,11 +60,6 @@ class Timeline(Recording, Helpful):
     >>> cluster.timeline.leadership()["leader"].tolist()
     ['a']
     """
-
-    _main = ("committed", "status", "outages", "leadership", "commands", "events", "plot")
-
-    def _where(self, name: str) -> str:
-        return wrong_calls.SUGGESTED_CALLS.get(name, "")
 
     @interruptible()
     def digest(self) -> str:
@@ -135,7 +129,7 @@ class Timeline(Recording, Helpful):
     @interruptible()
     def plot(
         self,
-        *what: Never,
+        *,
         start: float | None = None,
         end: float | None = None,
         around: float | None = None,
@@ -189,8 +183,6 @@ class Timeline(Recording, Helpful):
         -----
         Each close-up is one more axes at the end of ``ax.figure.axes``. ``ax.clear()`` removes them.
         """
-        if what:
-            raise wrong_calls.plot_error(what[0])
         from groupkit.plot.over_time import figure_of
 
         return figure_of(
@@ -365,6 +357,8 @@ class Timeline(Recording, Helpful):
 
         An election is *lost* if too many peers refused, another leader or a later term appeared, or the candidate went
         down. It has *timed out* if the candidate started another election.
+
+        A protocol of your own, also ``textbook.Raft``, does not record elections and votes: use ``roles()``.
 
         Returns
         -------

@@ -7,8 +7,10 @@ import importlib.util
 import pickle
 import random
 import re
+from unittest.mock import MagicMock
 
 import pytest
+from IPython.core.completer import IPCompleter, provisionalcompleter
 
 import groupkit
 import groupkit_widgets
@@ -17,10 +19,14 @@ from groupkit.timeline.files import TimelineFileError
 from tests.helpers import led, virtual
 
 
+def handles(cluster):
+    peer = cluster["a"]
+    return [cluster, Network(), peer, peer.group, cluster.clock, cluster.link("a", "b"), cluster.when()]
+
+
 def things(cluster):
     group = cluster["a"].group
-    handles = [cluster, Network(), cluster["a"], group, cluster.clock, cluster.link("a", "b")]
-    return [*handles, cluster.when(), group.when(), group.when().committed(), cluster.timeline]
+    return [*handles(cluster), group.when(), group.when().committed(), cluster.timeline]
 
 
 def offered(thing):
@@ -30,13 +36,6 @@ def offered(thing):
 @pytest.mark.parametrize(
     ("tried", "error", "named"),
     [
-        ("t.to_dataframe()", AttributeError, "committed, status, outages"),
-        ("t.leaders()", AttributeError, "leadership"),
-        ("t.get_roles()", AttributeError, "Did you mean roles?"),
-        ("t.animate()", AttributeError, "Replay(timeline)"),
-        ("t.plot('leader')", TypeError, "groupkit.plot.leadership(timeline)"),
-        ("t.plot('everything')", TypeError, "timeline.committed().plot()"),
-        ("t.plot(2, 5)", TypeError, "plot(start=2, end=5)"),
         ("t.save('run.gif')", ValueError, "to_html"),
         ("t.save('run.MP4')", ValueError, "to_html"),
         ("t.save('run.xlsx')", ValueError, "to_excel('run.xlsx')"),
@@ -75,7 +74,7 @@ async def test_the_error_names_the_right_call(tried, error, named, tmp_path, mon
 async def test_a_slip_in_any_name_is_answered_with_that_name():
     cluster, _ = await led()
     draw = random.Random(1)
-    for thing in things(cluster):
+    for thing in handles(cluster):
         for name in offered(thing):
             place = draw.randrange(len(name))
             slip = name[:place] + name[place] + name[place:]
@@ -94,6 +93,25 @@ async def test_completion_offers_only_what_works():
         assert offered(package) == sorted(package.__all__)
 
 
+@pytest.mark.parametrize("jedi", [False, pytest.param(True, marks=pytest.mark.slow)])
+@virtual
+async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_call(jedi):
+    cluster, _ = await led()
+    names = vars(groupkit) | {"timeline": cluster.timeline, "when": cluster["a"].group.when()}
+    shell = MagicMock(user_ns=names)  # after a real shell, this process would count as a notebook
+    completer = IPCompleter(shell, names, use_jedi=jedi)
+    completer.custom_completers = None
+
+    def tab(text):
+        with provisionalcompleter():
+            return [completion.text.lstrip(".") for completion in completer.completions(text, len(text))]
+
+    keywords = {"start=", "end=", "around=", "figsize=", "ax=", "closeups=", "fold="}
+    assert set(tab("timeline.plot(")[:7]) == keywords
+    assert "outages" in tab("timeline.last(3).")
+    assert "reaches" in tab("when.committed().")
+
+
 @pytest.mark.parametrize("name", groupkit_widgets.__all__)
 def test_a_widget_is_imported_from_its_own_package(name):
     with pytest.raises(ImportError, match=f"from groupkit_widgets import {name}"):
@@ -104,14 +122,14 @@ def test_a_widget_is_imported_from_its_own_package(name):
 
 @virtual
 async def test_an_error_inside_a_property_is_not_taken_for_a_wrong_name():
-    class Mine(Timeline):
+    class Mine(Cluster):
         @property
         def broken(self):
-            return self.recorder.nothing
+            return self.seed.nothing
 
-    timeline = Cluster(3).timeline
     with pytest.raises(AttributeError, match="'nothing'"):
-        _ = Mine(timeline.recorder).broken
+        _ = Mine(3).broken
+    timeline = Cluster(3).timeline
     timeline.label = "mine"
     assert pickle.loads(pickle.dumps(timeline)).label == "mine"
 

@@ -38,7 +38,7 @@ from groupkit.plain import Names, PeerId
 from groupkit.raft.protocol import FOLLOWER, LEADER
 from groupkit.raft.types import Cursor, Index, IndexRange
 from groupkit.runtime.futures import Wait
-from groupkit.runtime.handles import Conditions
+from groupkit.runtime.handles import Conditions, HelpfulHandle
 from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Stream
 from groupkit.runtime.watchers import Latest, Source
 
@@ -312,7 +312,7 @@ class CursorWatcher(Conditions, Generic[ValueT]):
 # -- the whole cluster
 
 
-class ClusterWhen(Conditions):
+class ClusterWhen(Conditions, HelpfulHandle):
     """The conditions of the whole cluster that you can await. ``cluster.when()`` returns it.
 
     Each method returns a future, which starts to watch at the call. Methods with "changed" in their name wait for the
