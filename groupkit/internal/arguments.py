@@ -26,12 +26,17 @@ ChoiceT = TypeVar("ChoiceT", bound=enum.Enum)
 
 def is_number(value: object) -> TypeGuard[float]:
     """Whether ``value`` is a number, also of numpy or pandas, and no bool."""
-    return isinstance(value, int | float | Real) and not isinstance(value, bool)
+    return isinstance(value, int | float | Real) and not _only_looks_like_a_number(value)
 
 
 def is_whole(value: object) -> TypeGuard[int]:
     """Whether ``value`` is a whole number, also of numpy or pandas, and no bool."""
-    return isinstance(value, int | Integral) and not isinstance(value, bool)
+    return isinstance(value, int | Integral) and not _only_looks_like_a_number(value)
+
+
+def _only_looks_like_a_number(value: object) -> bool:
+    """A ``numpy.timedelta64`` is an ``Integral``, too, which counts its own unit and not seconds."""
+    return type(value).__name__ in ("bool", "timedelta64")
 
 
 def whole(value: object, what: str) -> int:

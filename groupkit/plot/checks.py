@@ -10,7 +10,7 @@ from matplotlib.axes import Axes
 from groupkit.internal.arguments import is_number
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.timers import election_timeouts
-from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.protocols import NO_ELECTIONS, attributes_of
 from groupkit.timeline.timeline import Timeline
 
 
@@ -25,9 +25,11 @@ def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:
         if moment is not None and moment != moment:  # NaN
             raise ValueError(f"{name} is a finite number of virtual seconds, not {moment!r}")
     if needs and needs not in attributes_of(timeline.recorder):
-        missing = "elections" if needs == "election" else f"the attribute `{needs}`"
+        if needs == "election":
+            raise ValueError(NO_ELECTIONS)
         raise ValueError(
-            f"this plot needs {missing} of the nodes, and this run has none; plot.spacetime(timeline) draws every run"
+            f"this plot needs the attribute `{needs}` of the nodes, and this run has none; "
+            "plot.spacetime(timeline) draws every run"
         )
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from html import escape
 from itertools import repeat
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
@@ -13,6 +12,7 @@ import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
+from groupkit.internal.arguments import is_whole
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, status_frame, wide_frame
@@ -24,7 +24,8 @@ from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, Lead
 from groupkit.timeline.analysis.state import committed_steps, log_steps
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
-from groupkit.timeline.protocols import RAFT_MESSAGES, carried, kind_of, recorded
+from groupkit.timeline.frame_classes import NotRecorded, ValuesFrame
+from groupkit.timeline.protocols import NO_ELECTIONS, RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import SENTENCES, partition_text, reason_code, reason_text
 
@@ -33,6 +34,11 @@ if TYPE_CHECKING:
     from groupkit.timeline.wide_frame import Every
 
 FATES = ("delivered", "on its way", *schema.FATES)
+NO_STATES = (
+    "states() is for protocols of your own. Raft's roles, terms and indexes are in timeline.status(). The values "
+    'of its machines are not recorded: read cluster["a"].node.machine, or for an earlier time '
+    'fork(timeline, at=5)["a"].node.machine.'
+)
 
 
 def events(run: Recording) -> pd.DataFrame:
@@ -53,13 +59,22 @@ def committed(run: Recording, corners: bool, every: Every | None) -> pd.DataFram
 
 
 def log(run: Recording, terms: bool, corners: bool, every: Every | None) -> pd.DataFrame:
+    _check_switch(terms, "terms", f"for the time between the rows, write every={short_repr(terms)}")
     return _wide(run, log_steps(run.recorder.rows, run.peers, run.start, terms=terms), corners, every)
 
 
 def _wide(run: Recording, lines: dict[str, Steps], corners: bool, every: Every | None) -> pd.DataFrame:
+    _check_switch(corners, "corners", f"for the time between the rows, write every={short_repr(corners)}")
     if every is None:
         return wide_frame.at_changes(lines, run.start, run.end, corners)
     return wide_frame.sampled(lines, run.start, run.end, every)
+
+
+def _check_switch(value: object, name: str, way_out: str) -> None:
+    """Raises ``TypeError`` for a value such as "500ms", which would count as True. 0, 1 and None are switches, too."""
+    is_switch = value is None or isinstance(value, bool | np.bool_) or (is_whole(value) and value in (0, 1))
+    if not is_switch:
+        raise TypeError(f"{name} is True or False, not {short_repr(value)}; {way_out}")
 
 
 def status(run: Recording, every: Every | None) -> pd.DataFrame:
@@ -119,7 +134,7 @@ def outages(run: Recording, clients: bool) -> pd.DataFrame:
 def elections(run: Recording) -> pd.DataFrame:
     held = periods_of(run.recorder).elections(run.end)
     peer, term, pre_vote, start, end, votes_for, votes_against, outcome, reason = columns(held, *Election._fields)
-    return pd.DataFrame(
+    frame = pd.DataFrame(
         {
             "peer": category(peer, run.peers),
             "term": ints(term),
@@ -132,6 +147,7 @@ def elections(run: Recording) -> pd.DataFrame:
             "reason": codes(reason),
         }
     )
+    return _of_elections(run, frame)
 
 
 def votes(run: Recording) -> pd.DataFrame:
@@ -143,7 +159,7 @@ def votes(run: Recording) -> pd.DataFrame:
             time, _, peer, term, pre_vote, _ = row
             rows.append((time, "vote", peer, peer, term, pre_vote, True, ""))
     time, _, voter, candidate, term, pre_vote, granted, reason = _unzip(rows, 8)
-    return pd.DataFrame(
+    frame = pd.DataFrame(
         {
             "time": floats(time),
             "term": ints(term),
@@ -155,6 +171,7 @@ def votes(run: Recording) -> pd.DataFrame:
             "why": reasons(reason),
         }
     )
+    return _of_elections(run, frame)
 
 
 def voters(run: Recording) -> pd.DataFrame:
@@ -187,7 +204,7 @@ def bonds(run: Recording) -> pd.DataFrame:
 
 def timers(run: Recording) -> pd.DataFrame:
     time, peer, due, ran_out = columns(timer_settings(run.recorder), *TimerSetting._fields)
-    return pd.DataFrame(
+    frame = pd.DataFrame(
         {
             "time": floats(time),
             "peer": category(peer, run.peers),
@@ -196,6 +213,7 @@ def timers(run: Recording) -> pd.DataFrame:
             "ran_out": bools(ran_out),
         }
     )
+    return _of_elections(run, frame)
 
 
 def faults(run: Recording) -> pd.DataFrame:
@@ -246,6 +264,7 @@ def commands(run: Recording) -> pd.DataFrame:
 
 
 def messages(run: Recording, details: bool) -> pd.DataFrame:
+    _check_switch(details, "details", "select a time with the column sent")
     number, sent, arrival, src, dst, message = _unzip(run.recorder.sent, 6)
     kind, term, entries = _outlines(message)
     numbers, arrivals = ints(number), floats(arrival)
@@ -267,7 +286,10 @@ def messages(run: Recording, details: bool) -> pd.DataFrame:
     for name, column in recorded(run.recorder).text_columns(message).items():
         frame[name] = texts(column)
     frame = _drop_unless_terms(run, frame, "term", "entries")
-    return pd.concat([frame, _field_columns(run, frame)], axis=1) if details else frame
+    if not details:
+        return frame
+    frame = pd.concat([frame, _field_columns(run, frame)], axis=1)
+    return frame if run.meta.get("quorum") else ValuesFrame(frame)
 
 
 def _fates(run: Recording, numbers: npt.NDArray[np.int64], arrivals: npt.NDArray[np.float64]) -> pd.Categorical:
@@ -294,25 +316,6 @@ def _field_columns(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:
     return pd.DataFrame(series, index=frame.index).convert_dtypes()
 
 
-class NoStates(pd.DataFrame):
-    """The empty ``states()`` of Raft, which prints where its values are. Derived frames and pickles are plain."""
-
-    HINT = (
-        "states() is for protocols of your own. Raft's roles, terms and indexes are in timeline.status(). The values "
-        'of its machines are not recorded: read cluster["a"].node.machine, or for an earlier time '
-        'fork(timeline, at=5)["a"].node.machine.'
-    )
-
-    def __repr__(self) -> str:
-        return f"{pd.DataFrame(self)!r}\n{self.HINT}"
-
-    def _repr_html_(self) -> str:
-        return f"{self.to_html()}<p>{escape(self.HINT)}</p>"
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return wide_frame.as_plain_pickle(self)
-
-
 def states(run: Recording) -> pd.DataFrame:
     time, _, peer, values = _unzip(rows_of_kind(run.recorder.rows, "values"), 4)
     snapshots = [dict(pairs) for pairs in values]
@@ -321,7 +324,18 @@ def states(run: Recording) -> pd.DataFrame:
         column = pd.Series([snapshot.get(attribute) for snapshot in snapshots], dtype=object)
         is_numeric = set(map(type, column)) <= {int, float, bool}
         frame[_free_name(attribute, frame)] = column.infer_objects() if is_numeric else column
-    return NoStates(frame) if run.meta.get("quorum") else frame
+    return _not_recorded(frame, NO_STATES) if run.meta.get("quorum") else ValuesFrame(frame)
+
+
+def _of_elections(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:
+    """Returns a frame about elections. For a protocol that does not record them, it prints where to look."""
+    return frame if run.meta.get("quorum") or len(frame) else _not_recorded(frame, NO_ELECTIONS)
+
+
+def _not_recorded(empty: pd.DataFrame, hint: str) -> pd.DataFrame:
+    frame = NotRecorded(empty)
+    frame.hint = hint
+    return frame
 
 
 def _free_name(name: str, frame: pd.DataFrame) -> str:

@@ -14,6 +14,10 @@ from groupkit.timeline.verbs import DESCRIPTIONS
 
 # What pictures can show, if the protocol has it. "election" means that there are rows about elections.
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")
+NO_ELECTIONS = (
+    "Elections, votes and timers are recorded only for groupkit's own Raft. "
+    "timeline.roles() and plot.roles(timeline) show who was a candidate, and who led."
+)
 # Kind of message -> its field with log entries or commands.
 CARRYING = {"append": "entries", "fetched": "entries", "forward": "commands"}
 RAFT_MESSAGES = (

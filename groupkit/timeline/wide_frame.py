@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import math
+import re
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -14,51 +14,13 @@ import pandas as pd
 from groupkit.internal.arguments import seconds
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.steps import Steps
+from groupkit.timeline.frame_classes import WideFrame
 
 Times = npt.NDArray[np.float64]
 Every = float | str | timedelta  # the time between two rows
 
 APART = 2e-9  # seconds between two rows at least: a timedelta is rounded to nanoseconds
 MOST_SAMPLES = 10_000_000
-
-
-class WideFrame(pd.DataFrame):
-    """A frame whose ``melt`` and ``stack`` give peers the categorical dtype that they have in all other frames.
-
-    ``merge_asof`` needs equal dtypes. Categorical column labels are not enough: ``reset_index`` turns them into text.
-    """
-
-    _metadata = ["_peers"]  # pandas hands these attributes on to derived frames
-    _peers: tuple[str, ...] = ()
-
-    @property
-    def _constructor(self) -> type[WideFrame]:
-        return WideFrame
-
-    def melt(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.melt``, and makes the column of the peers categorical."""
-        long = super().melt(*args, **options)
-        peer_column = len(long.columns) - 2  # the values are in the last column
-        long.isetitem(peer_column, self._as_peers(long.iloc[:, peer_column]))
-        return long
-
-    def stack(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.stack``, and makes the level of the peers categorical."""
-        return pd.DataFrame.stack(self.set_axis(self._as_peers(self.columns), axis=1), *args, **options)
-
-    def _as_peers(self, labels: Any) -> Any:
-        peers = pd.CategoricalDtype(pd.Index(self._peers, dtype="str"))
-        return labels.astype(peers) if set(labels.unique()) <= set(self._peers) else labels
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return as_plain_pickle(self)
-
-
-def as_plain_pickle(frame: pd.DataFrame) -> tuple[Any, ...]:
-    """Returns what ``__reduce__`` of a plain frame would, so that the pickle of a subclass opens without groupkit."""
-    plain = pd.DataFrame(frame)
-    plain.attrs = frame.attrs
-    return pd.DataFrame, (), plain.__getstate__()
 
 
 def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool) -> pd.DataFrame:
@@ -105,15 +67,26 @@ def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLE
 
 def _in_seconds(every: Every) -> float:
     """Returns the argument ``every`` as seconds. Raises an error unless it is a length of time above 0."""
-    if not isinstance(every, str | timedelta):
+    if not isinstance(every, str | timedelta | np.timedelta64):
         return seconds(every, "every")
     length = math.nan
-    if isinstance(every, timedelta) or any(map(str.isalpha, every)):  # pandas would read "5" as nanoseconds
+    if _is_unambiguous(every):
         with suppress(ValueError, OverflowError):
             length = pd.Timedelta(every) / pd.Timedelta(seconds=1)
     if not length > 0:
-        raise ValueError(f'every is a number of seconds, or a time above 0 such as "500ms" or "2min", not {every!r}')
+        raise ValueError(f'every is a number of seconds, or a time above 0 such as "500ms" or "1.5min", not {every!r}')
     return length
+
+
+def _is_unambiguous(length: str | timedelta | np.timedelta64) -> bool:
+    """Whether a length of time has a unit and plain numbers. pandas reads "5" as nanoseconds, and "0,5s" as 5 s."""
+    if isinstance(length, np.timedelta64):
+        unit, _ = np.datetime_data(length.dtype)
+        return unit != "generic"
+    if isinstance(length, timedelta):
+        return True
+    numbers = re.split(r"[^\W\d]+,?|:", length)  # what stands between the units
+    return any(map(str.isalpha, length)) and all(re.fullmatch(r"\s*\+?(\d+\.?\d*)?\s*", one) for one in numbers)
 
 
 def _frame(lines: dict[str, Steps], times: Times, index: Times) -> pd.DataFrame:

@@ -1,12 +1,16 @@
-"""What people who know pandas do with frames: resample, melt, merge, pickle."""
+"""What people who know pandas do with frames: resample, melt, merge, store."""
 
+import inspect
+import io
 import pickle
+from datetime import timedelta
 
+import numpy as np
 import pandas as pd
 import pytest
 
 import groupkit
-from groupkit import Cluster, Counter, Node
+from groupkit import Cluster, Counter, Node, Timeline, plot, textbook
 
 TIME_AND_PEER = {
     "events": ("time", "peer"), "roles": ("start", "peer"), "leadership": ("start", "leader"),
@@ -64,6 +68,34 @@ def test_a_wrong_interval_is_refused(timeline, every):
         timeline.committed(every=every)
 
 
+@pytest.mark.parametrize("name", ["committed", "log", "status"])
+def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, name):
+    frame = getattr(timeline, name)
+    right = ["500ms", "0.5 s", "PT0.5S", "0 days, 00:00:00.5", timedelta(seconds=0.5), pd.Timedelta("500ms")]
+    right += [np.timedelta64(500, "ms"), np.timedelta64(500_000_000, "ns"), np.float32(0.5)]
+    for every in right:
+        assert frame(every=every).index[:3].tolist() == [0, 0.5, 1], every
+    for every in ["0,5s", ",5s", "0, 5s", "0 5s", "0.5.0s", "1+2s", "PT0,5S", "1,000ms", np.timedelta64(5)]:
+        with pytest.raises(ValueError, match="every is a number of seconds, or a time above 0 such as"):
+            frame(every=every)
+
+
+@pytest.mark.parametrize("length", ["500ms", 0.5, 1.0, 2, timedelta(seconds=1), np.timedelta64(1, "ns")])
+def test_a_time_in_the_place_of_a_switch_is_refused(timeline, length):
+    for call in (timeline.committed, timeline.log, lambda second: timeline.log(False, second)):
+        with pytest.raises(TypeError, match=r"is True or False, not .*write every="):
+            call(length)
+    with pytest.raises(TypeError, match="details is True or False"):
+        timeline.messages(length)
+    assert timeline.log(1, 0).equals(timeline.log(np.True_, None))
+
+
+def test_nanoseconds_of_numpy_are_not_taken_for_seconds(timeline):
+    for call in (timeline.last, timeline.until, lambda time: timeline.plot(around=time)):
+        with pytest.raises(TypeError, match=r"seconds, not .*timedelta64"):
+            call(np.timedelta64(2, "ns"))
+
+
 @pytest.mark.parametrize(
     "melted",
     [
@@ -71,6 +103,7 @@ def test_a_wrong_interval_is_refused(timeline, every):
         lambda frame: frame.reset_index().melt("time", ["b"], var_name="peer", value_name="committed"),
         lambda frame: frame.diff().melt(ignore_index=False).reset_index(),
         lambda frame: frame.stack().reset_index(),
+        lambda frame: frame.iloc[:, ::-1].stack().reset_index(),
     ],
 )
 def test_a_melted_frame_merges_with_roles(timeline, melted):
@@ -83,6 +116,13 @@ def test_columns_that_are_no_peers_survive_melting(timeline):
     assert set(timeline.committed().assign(most=1).melt()["peer"]) == {*timeline.peers, "most"}
 
 
+def test_the_status_of_each_peer_merges_with_roles(timeline):
+    status = timeline.status(1)
+    for long in (status.stack(future_stack=True), status.role.stack().rename("role")):
+        both = pd.merge_asof(long.reset_index(), timeline.roles(), left_on="time", right_on="start", by="peer")
+        assert both["role_x"].tolist() == both["role_y"].tolist()
+
+
 @pytest.mark.parametrize("name", TIME_AND_PEER)
 def test_every_frame_merges_and_resamples(timeline, name):
     frame, (time, peer) = getattr(timeline, name)(), TIME_AND_PEER[name]
@@ -92,11 +132,74 @@ def test_every_frame_merges_and_resamples(timeline, name):
     assert frame.set_index(pd.to_timedelta(frame[time], unit="s")).resample("1s").size().sum() == len(frame)
 
 
-def test_a_pickled_frame_needs_only_pandas(timeline):
-    frame = timeline.committed()
-    stored = pickle.dumps(frame)
-    assert b"groupkit" not in stored and pickle.loads(stored).attrs == frame.attrs
-    pd.testing.assert_frame_equal(frame, pickle.loads(stored))
+class Collector(textbook.Raft):
+    """Shows values that Parquet has no type for."""
+
+    shows = ("pair", "mixed", "empty", "huge")
+    pair, huge = (1, "x"), 2**70
+    empty = property(lambda self: {})
+
+    @property
+    def mixed(self):
+        return self.leader or self.term
+
+
+@pytest.fixture(scope="module")
+def own_timeline():
+    async def main():
+        async with Cluster(3, node=Collector) as cluster:
+            cluster.client(rate=2)
+            cluster.kill(await cluster.when().leader_elected())
+            await cluster.clock.advance(1)
+            return cluster.timeline
+
+    return groupkit.run(main, seed=3)
+
+
+def all_frames(timeline):
+    for name, method in inspect.getmembers(Timeline, inspect.isfunction):
+        if not name.startswith("_") and method.__annotations__.get("return") == "pd.DataFrame":
+            yield name, method(timeline)
+    yield "details", timeline.messages(details=True).iloc[::3]
+    yield "clients", timeline.outages(clients=True)
+    yield "lag", timeline.status().lag
+    yield "stacked", timeline.status().stack(future_stack=True)
+
+
+def plain_values(frame):
+    """Parquet gives lists back as arrays, and has one value for all that are missing."""
+    cells = frame.astype(object).where(frame.notna(), None).to_numpy().ravel()
+    return [list(cell) if isinstance(cell, np.ndarray | tuple) else cell for cell in cells]
+
+
+@pytest.mark.parametrize("run", ["timeline", "own_timeline"])
+def test_every_frame_comes_back_from_pickle_and_parquet(run, request):
+    as_text = {"states": ["pair", "mixed", "empty", "huge"], "details": ["entries_"]} if run == "own_timeline" else {}
+    frames = dict(all_frames(request.getfixturevalue(run)))
+    assert len(frames) > 15
+    for name, frame in frames.items():
+        stored = pickle.dumps(frame)
+        assert b"groupkit" not in stored and pickle.loads(stored).attrs == frame.attrs
+        pd.testing.assert_frame_equal(pickle.loads(stored), frame)
+
+        back = pd.read_parquet(io.BytesIO(frame.to_parquet()))
+        frame = frame.copy()
+        for column in as_text.get(name, ()):
+            frame[column] = frame[column].map(repr, na_action="ignore")
+        assert plain_values(back) == plain_values(frame), name
+        assert back.columns.equals(frame.columns) and back.index.equals(frame.index), name
+    status = frames["status"]
+    pd.testing.assert_frame_equal(pd.read_parquet(io.BytesIO(status.to_parquet())), status)
+
+
+def test_elections_that_are_not_recorded_are_not_shown_as_none(timeline, own_timeline):
+    for name in ("elections", "votes", "timers"):
+        frame = getattr(own_timeline, name)()
+        assert frame.empty and list(frame) == list(getattr(timeline, name)())
+        assert "timeline.roles()" in repr(frame) and "recorded only" in frame._repr_html_()
+        assert "recorded" not in repr(getattr(timeline.until(0), name)())
+    with pytest.raises(ValueError, match=r"recorded only .* timeline\.roles\(\)"):
+        plot.elections(own_timeline)
 
 
 class Lamport(Node):
