@@ -1,11 +1,11 @@
-"""An exception of a state machine is reported, whichever call meets it and whatever code catches it."""
+"""An exception of a state machine is reported, unless code outside the apps has received it."""
 
 import asyncio
 from contextlib import suppress
 
 import pytest
 
-from groupkit import ApplyFailed, CommandError, Counter, run
+from groupkit import ApplyFailed, CommandError, Counter, fork, replay, run, storm
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from tests.helpers import INC, led, others
 
@@ -36,7 +36,7 @@ def app(start, at=None):
 
 APPS = {"each peer": app("on_each_peer"), "leader": app("on_leader"), "calls another": app("on_each_peer", at=True)}
 OTHERS = {
-    "task": lambda cluster, peer: asyncio.create_task(careless(cluster, cluster[peer].group)),
+    "only waited for": lambda cluster, peer: asyncio.create_task(asyncio.wait([cluster[peer].group.execute(INC(13))])),
     "feed": lambda cluster, peer: cluster[peer].group.feed(INC(13)),
     "not awaited": lambda cluster, peer: cluster[peer].group.execute(INC(13)),
 }
@@ -68,9 +68,33 @@ def test_a_hidden_exception_fails_a_strict_run_with_apps_and_is_reported_in_othe
         assert "unlucky" in logged and "unlucky" in warned
 
 
-@pytest.mark.parametrize("with_app", [False, True])
-@pytest.mark.parametrize("gathered", [False, True])
-def test_an_exception_that_the_main_code_has_received_is_not_reported_again(gathered, with_app, caplog):
+async def awaited(call):
+    with pytest.raises(ApplyFailed) as caught:
+        await call
+    return caught.value
+
+
+async def returned_by_gather(call):
+    (error,) = await asyncio.gather(call, return_exceptions=True)
+    return error
+
+
+async def asked_for(call):
+    await asyncio.wait([call])
+    return call.exception()
+
+
+async def awaited_when_done(call):
+    await asyncio.wait([call])
+    return await awaited(call)
+
+
+WAYS = [awaited, returned_by_gather, asked_for, awaited_when_done, lambda call: awaited(asyncio.gather(call))]
+
+
+@pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
+@pytest.mark.parametrize("way", WAYS)
+def test_an_exception_that_the_program_has_received_is_not_reported_again(way, with_app, in_task, caplog):
     async def main():
         cluster, leader = await led(machine=Fragile, strict=True)
         if with_app:
@@ -79,11 +103,40 @@ def test_an_exception_that_the_main_code_has_received_is_not_reported_again(gath
             async def idle(group):
                 await cluster.clock.sleep(100)
 
-        with pytest.raises(ApplyFailed):
-            call = cluster[leader].group.execute(INC(13))
-            await (asyncio.gather(call) if gathered else call)
+        receiving = way(cluster[leader].group.execute(INC(13)))
+        assert isinstance(await (asyncio.create_task(receiving) if in_task else receiving), ApplyFailed)
         await cluster.clock.advance(8)
         assert sum(not peer.alive for peer in cluster) >= 2
 
     run(main)
+    assert not caplog.messages and not overlooked()
+
+
+def test_a_test_may_look_at_the_future_later():
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+        call = cluster[leader].group.execute(INC(13))
+        await cluster.clock.advance(8)
+        assert isinstance(call.exception(), ApplyFailed)
+
+    run(main)
+    assert not overlooked()
+
+
+def test_a_replay_and_a_fork_do_not_report_it_again(caplog):
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+        await awaited(cluster[leader].group.execute(INC(13)))
+        await cluster.clock.advance(8)
+        replay(cluster.timeline)
+        forked = fork(cluster.timeline, 0.5)
+        await forked.clock.advance(cluster.clock.now)
+        assert not forked[leader].alive
+
+    run(main)
+    assert not caplog.messages and not overlooked()
+
+
+def test_a_storm_has_it_only_in_its_result(caplog):
+    assert "unlucky" in storm(0, peers=3, seconds=2, machine=Fragile, commands=lambda _: INC(13), shrink=False).harm
     assert not caplog.messages and not overlooked()

@@ -1,6 +1,7 @@
 """A future in the place of its answer gives a warning. Code that uses a future as a future gives none."""
 
 import asyncio
+import inspect
 import linecache
 
 import pytest
@@ -29,6 +30,10 @@ RIGHT = [
     "wait = {}\nif wait != 'none yet': pass",
     "wait = {}\nassert wait == wait and wait in {{wait}} and (wait != wait) is False",
     "wait = {}\nassert wait.result == wait.result != print and wait.result in {{wait.result}}",
+    "wait = {}\nif getattr(wait, 'result', None) and getattr(wait, 'result') != 5: pass",
+    "method = {}.result\nassert method",
+    "wait = {0}\nwait = wait if wait else {0}",
+    "wait = {0}\nif not wait: wait = {0}",
 ]
 
 
@@ -59,3 +64,13 @@ async def test_result_is_still_the_method_of_asyncio():
     with pytest.raises(asyncio.InvalidStateError):
         wait.result()
     assert (await wait).result == wait.result().result == type(wait).result(wait).result == 4
+
+
+@pytest.mark.parametrize("how", [lambda wait: wait, asyncio.gather])
+@pytest.mark.parametrize("call", CALLS)
+@virtual
+async def test_a_future_that_was_awaited_has_a_plain_method(call, how):
+    cluster, _ = await led()
+    wait = eval(call, {"cluster": cluster, "group": cluster["a"].group, "INC": INC, "Counter": Counter})
+    await how(wait)
+    assert wait.result and wait.result != 0 and inspect.ismethod(wait.result)
