@@ -75,15 +75,15 @@ def _module_of(handler: Any) -> str:
 
 
 @contextmanager
-def handled_by(handler: Handler, number: int = signal.SIGINT) -> Iterator[None]:
-    """Installs a signal handler for the block. If code in the block installs another one, that one stays."""
-    before = signal.getsignal(number)
+def handled_by(handler: Handler) -> Iterator[None]:
+    """Installs a handler of SIGINT for the block. If code in the block installs another one, that one stays."""
+    before = signal.getsignal(signal.SIGINT)
     try:
-        signal.signal(number, handler)
+        signal.signal(signal.SIGINT, handler)
         yield
     finally:
-        if signal.getsignal(number) is handler:
-            signal.signal(number, before)
+        if signal.getsignal(signal.SIGINT) is handler:
+            signal.signal(signal.SIGINT, before)
 
 
 class FirstPressForCell:

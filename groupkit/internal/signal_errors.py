@@ -6,6 +6,9 @@ class does not show the difference, since a run may call ``sys.exit()`` or ``pyt
 
 So the handlers are watched during the call. What one of them raises goes on as a ``KeyboardInterrupt``, which no part
 of groupkit takes for a result. At the end of the call, the handler's own exception is raised in its place.
+
+This holds for the signals that stop a program (``_stops_call``). A run may use any other one itself, for instance to
+limit its processor time. So the exception of such a handler is left to the run, unless it is a ``SystemExit``.
 """
 
 from __future__ import annotations
@@ -20,9 +23,12 @@ from functools import partial
 from types import FrameType
 from typing import Any, Final
 
-from groupkit.internal.interruptible import handled_by, is_own_handler, on_main_thread
+from groupkit.internal.interruptible import is_own_handler, on_main_thread
 
 SIGNALS: Final = tuple(signal.valid_signals())
+STOPPING: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK")  # by name, since no system has them all
+TIMERS: Final = {"SIGALRM": "ITIMER_REAL", "SIGVTALRM": "ITIMER_VIRTUAL", "SIGPROF": "ITIMER_PROF"}
+SIGACTION_SIZE: Final = 512  # bytes: more than ``struct sigaction`` has on any system
 CLEAN_UP: Final = 1.0  # seconds of wall time in which the tasks of an interrupted run have to end
 
 
@@ -38,13 +44,14 @@ class _Watch:
         self.interrupt = _FromHandler()
         self.process: int | None = os.getpid()  # None after the call. A forked worker inherits the handlers
 
-    def call(self, handler: Any, own_alarm: bool, number: int, frame: FrameType | None) -> None:
-        """Calls ``handler``. With ``own_alarm``, an ordinary exception such as ``TimeoutError`` belongs to the run."""
+    def call(self, handler: Any, stops_call: bool, number: int, frame: FrameType | None) -> None:
+        """Calls ``handler``. Without ``stops_call``, any exception but ``SystemExit`` belongs to the run."""
         try:
             handler(number, frame)
         except BaseException as error:
             is_interrupt = isinstance(error, KeyboardInterrupt) and not isinstance(error, _FromHandler)
-            if is_interrupt or (own_alarm and isinstance(error, Exception)) or self.process != os.getpid():
+            belongs_to_run = not (stops_call or isinstance(error, SystemExit))
+            if is_interrupt or belongs_to_run or self.process != os.getpid():
                 raise
             if self.error is None:
                 self.error = error
@@ -80,8 +87,9 @@ def signals_end_it() -> Iterator[None]:
                 _watches.append(watch)
                 for number in SIGNALS:
                     if is_own_handler(handler := signal.getsignal(number)):
-                        watched = partial(watch.call, handler, _is_idle_alarm(number))
-                        handlers.enter_context(handled_by(watched, number))
+                        watched = partial(watch.call, handler, _stops_call(number))
+                        handlers.callback(_exchange, number, watched, handler)
+                        _exchange(number, handler, watched)
             yield
     finally:
         watch.process = None
@@ -92,6 +100,28 @@ def signals_end_it() -> Iterator[None]:
             raise watch.error.with_traceback(watch.interrupt.__traceback__) from None
 
 
-def _is_idle_alarm(number: int) -> bool:
-    """Whether this is the signal of an alarm that is not set. If it comes, a run has set it to limit its own time."""
-    return number == getattr(signal, "SIGALRM", None) and not any(signal.getitimer(signal.ITIMER_REAL))
+def _stops_call(number: int) -> bool:
+    """Whether a signal is meant for the whole call: a request to stop, or that of a timer which runs already."""
+    for name, timer in TIMERS.items():
+        if number == getattr(signal, name, None):
+            return any(signal.getitimer(getattr(signal, timer)))
+    return any(number == getattr(signal, name, None) for name in STOPPING)
+
+
+def _exchange(number: int, old: Any, new: Any) -> None:
+    """Puts the Python function ``new`` in place of ``old``, unless other code has installed another handler.
+
+    ``signal.signal`` also sets what the operating system calls, and so would undo ``faulthandler.register`` and
+    ``signal.siginterrupt``. Python cannot read that setting, so the C library saves and restores it."""
+    if signal.getsignal(number) is not old:
+        return
+    try:
+        import ctypes
+
+        sigaction, saved = ctypes.CDLL(None).sigaction, ctypes.create_string_buffer(SIGACTION_SIZE)
+        was_saved = sigaction(number, None, saved) == 0
+    except (ImportError, AttributeError, OSError, TypeError):  # as on Windows, which has neither of the two calls
+        was_saved = False
+    signal.signal(number, new)
+    if was_saved:
+        sigaction(number, saved, None)

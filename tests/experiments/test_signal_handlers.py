@@ -1,7 +1,9 @@
 """What a signal handler raises ends the call. The same exception from the code of a run is a result of that run."""
 
 import asyncio
+import faulthandler
 import gc
+import multiprocessing
 import os
 import random
 import signal
@@ -9,6 +11,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import chdir, contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -223,29 +226,81 @@ def test_a_handler_that_raises_nothing_ends_nothing():
 
 
 @contextmanager
-def alarm_in(seconds):
-    signal.setitimer(signal.ITIMER_REAL, seconds)
+def alarm_in(seconds, timer):
+    signal.setitimer(timer, seconds)
     try:
         yield
     finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.setitimer(timer, 0)
 
 
-def never_ends():
-    while True:
-        pass
+@pytest.mark.parametrize("error", [TimeoutError, pytest.fail.Exception])
+@pytest.mark.parametrize(
+    ("name", "timer"),
+    [
+        ("SIGALRM", "ITIMER_REAL"),
+        ("SIGVTALRM", "ITIMER_VIRTUAL"),
+        ("SIGPROF", "ITIMER_PROF"),
+        ("SIGXCPU", None),
+        ("SIGUSR1", None),
+    ],
+)
+def test_a_run_may_limit_its_own_time_but_a_timer_around_the_call_ends_it(name, timer, error):
+    number, caught = getattr(signal, name), []
 
-
-def test_a_run_may_limit_its_own_time_with_an_alarm():
     def limited():
-        with alarm_in(0.001):
-            never_ends()
+        try:
+            signal.raise_signal(number)
+        except error:
+            caught.append(None)
 
-    with handler(signal.SIGALRM, times_out):
-        with pytest.warns(SweepWarning, match="every run"):
-            assert len(in_scenario(limited)) == 3
-        with pytest.raises(TimeoutError), alarm_in(0.05):
-            in_scenario(never_ends)
+    with handler(number, ENDS[error]):
+        assert in_scenario(limited)["error"].isna().all() and len(caught) == 3
+        if timer is not None:
+            with pytest.raises(error), alarm_in(1000, getattr(signal, timer)):
+                in_scenario(limited)
+            assert len(caught) == 3
+
+
+def test_any_signal_may_ask_the_program_to_exit():
+    with handler(signal.SIGUSR1, ENDS[SystemExit]), pytest.raises(SystemExit):
+        in_scenario(partial(signal.raise_signal, signal.SIGUSR1))
+
+
+@pytest.mark.parametrize("chain", [False, True])
+@pytest.mark.parametrize("name", ["SIGUSR1", "SIGTERM"])
+def test_faulthandler_stays_registered_during_and_after_a_call(name, chain, tmp_path):
+    number, calls = getattr(signal, name), []
+    with (tmp_path / "dumps").open("wb") as dumps, handler(number, lambda: calls.append(None)):
+        faulthandler.register(number, dumps, all_threads=False, chain=chain)
+        try:
+            in_scenario(partial(signal.raise_signal, number))
+            in_app(int)
+            signal.raise_signal(number)
+        finally:
+            faulthandler.unregister(number)
+    assert (tmp_path / "dumps").read_bytes().count(b"most recent call first") == 4
+    assert len(calls) == 4 * chain
+
+
+def test_a_handler_that_a_run_installs_stays():
+    before = signal.signal(signal.SIGUSR1, lambda *_: None)
+    in_scenario(partial(signal.signal, signal.SIGUSR1, print))
+    assert signal.signal(signal.SIGUSR1, before) is print
+
+
+async def stops_its_worker(seed):
+    if seed == 0:
+        signal.raise_signal(signal.SIGTERM)
+    return {"done": True}
+
+
+@pytest.mark.filterwarnings("ignore:.*use of fork.*:DeprecationWarning", "ignore::groupkit.SweepWarning")
+def test_the_handler_that_a_forked_worker_inherits_ends_only_the_run_of_that_moment():
+    pool = ProcessPoolExecutor(1, multiprocessing.get_context("fork"))
+    with handler(signal.SIGTERM, ENDS[SystemExit]), pool:
+        frame = sweep(stops_its_worker, {}, 3, executor=pool, progress=False)
+    assert frame["error"].fillna("").tolist() == ["its worker failed: SystemExit: 3", "", ""]
 
 
 def busy_app(cluster):

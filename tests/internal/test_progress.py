@@ -81,7 +81,8 @@ def test_the_runs_of_a_sweep_have_no_bars_of_their_own(monkeypatch):
 def test_an_error_removes_the_bar(monkeypatch):
     monkeypatch.setattr(sys, "stderr", Terminal())
     monkeypatch.setattr(progress, "DELAY", 0)
-    with pytest.raises(KeyboardInterrupt), progress.shown("fork"):
+    # The exception keeps the bar alive, as in a notebook. Otherwise tqdm would remove it by itself.
+    with pytest.raises(KeyboardInterrupt) as _kept, progress.shown("fork"):
         progress.report("playing", 0.5)
         raise KeyboardInterrupt
     before = sys.stderr.getvalue()
