@@ -1,21 +1,39 @@
 """In a notebook, code that runs again replaces the clients that it has started before. They would pile up otherwise.
 
 - The first new client of a cell stops those of that cell's earlier executions.
-- An ``interact`` stops its clients before its function runs again, as it stops its bindings. So a slider at 0 that
-  starts no client ends the load, too.
+- When an ``interact`` runs again, it stops those of its clients that the program has not kept. A client that is in a
+  variable, a list or a dict is the program's to stop. So ``cluster.client(rate=rate)`` alone replaces the load, and a
+  slider at 0 that starts no client ends it.
+
+An ``interact`` looks for such clients twice. Before its function, so that ``cluster.clients`` is up to date there. And
+after it, since ``client = cluster.client(rate=rate)`` lets go of the old client only then.
 """
 
 from __future__ import annotations
 
 import weakref
-from typing import TYPE_CHECKING, Any, NamedTuple
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from groupkit.cluster import cleared_outputs
+from groupkit.cluster.client import Client
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.notebook.cells import Cell, calling_cell, cell_of, current_cell
 
-if TYPE_CHECKING:
-    from groupkit.cluster.client import Client
+
+class _GivenClient(Client):
+    """Stands for a client that was started inside an ``Output`` widget, and has all attributes of that client.
+
+    The simulation refers to each running client, but not to this object. So it lives while the program keeps it.
+    """
+
+    __slots__ = ("_client",)
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._client, name)
 
 
 class _Origin(NamedTuple):
@@ -23,44 +41,75 @@ class _Origin(NamedTuple):
 
     cell: Cell
     outputs: list[Any]
+    given: Callable[[], Client | None]  # a weak reference to what ``cluster.client()`` has returned
 
 
 _origins: weakref.WeakKeyDictionary[Client, _Origin] = weakref.WeakKeyDictionary()
-_stopped_by_interact: list[weakref.ref[Client]] = []  # when an ``interact`` last ran again
 
 
-def replace_earlier(client: Client) -> None:
-    """Stop the clients of the same cluster that the new ``client`` replaces, and print a line that names them."""
+def replace_earlier(client: Client) -> Client:
+    """Stop the clients that the new ``client`` replaces, with a line that names them. Returns it for the program."""
     outputs = cleared_outputs.capturing() if current_app.get() is None else []
-    if calling_cell() is not None:
-        cell = current_cell()
-    elif outputs:
-        cell = cell_of(outputs[0].comm)
-    else:  # a script, an app, a button, or a task that is left from an earlier cell
-        return
-    _origins[client] = _Origin(cell, outputs)
+    by_cell = calling_cell() is not None
+    if not (by_cell or outputs):  # a script, an app, a button, or a task that is left from an earlier cell
+        return client
+    cell = current_cell() if by_cell else cell_of(outputs[0].comm)
+    given = client
+    if outputs:
+        given = _GivenClient(client)
+        cleared_outputs.listen(_interact_runs_again)
+    _origins[client] = _Origin(cell, outputs, weakref.ref(given))
 
     replaced = []
-    if outputs:
-        cleared_outputs.listen(_stop_those_of_interact)
-        for reference in list(_stopped_by_interact):
-            if (other := reference()) is not None and other._run is client._run:
-                _stopped_by_interact.remove(reference)
-                replaced.append(other)
     for other in list(client._run.clients.values()):
-        if other in _origins and cell.repeats(_origins[other].cell):
+        if other in _origins and cell.repeats(_origins[other].cell) and (by_cell or not _is_kept(other)):
             other.stop()
             replaced.append(other)
     if replaced:
-        names = ", ".join(other.name for other in replaced)
-        print(f"{client.name} replaces {names}, which this code started when it last ran.")
+        print(_replacement_text(client, replaced))
+    return given
 
 
-def _stop_those_of_interact(cleared: cleared_outputs.Cleared) -> None:
+def as_given(client: Client) -> Client:
+    """Returns the object that the program has for a running client, so that ``is`` and ``in`` find it."""
+    return (client in _origins and _origins[client].given()) or client
+
+
+def _is_kept(client: Client) -> bool:
+    return _origins[client].given() is not None
+
+
+def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
+    """Stops the clients of an ``interact`` that the program has not kept: now, and when its function has ended."""
     if not cleared.by_interact:
         return
-    _stopped_by_interact.clear()
-    for client, origin in list(_origins.items()):
-        if client.running and cleared.replaces(client, origin.outputs):
-            client.stop()
-            _stopped_by_interact.append(weakref.ref(client))
+    known = list(_origins)
+    earlier = [client for client in known if cleared.replaces(client, _origins[client].outputs)]
+    stopped = _stop_unless_kept(earlier)
+
+    def function_has_ended(change: Any) -> None:
+        for output in cleared.outputs:
+            output.unobserve(function_has_ended, "msg_id")
+        stopped.extend(_stop_unless_kept(earlier))
+        for new in list(_origins):
+            replaced = [client for client in stopped if client._run is new._run]
+            if replaced and new not in known:
+                with change.owner:
+                    print(_replacement_text(new, replaced))
+                return
+
+    for output in cleared.outputs:
+        output.observe(function_has_ended, "msg_id")  # it changes at the end of the Output's ``with`` block
+
+
+def _stop_unless_kept(clients: list[Client]) -> list[Client]:
+    """Stops those of the ``clients`` that run and that the program has not kept. Returns them."""
+    dropped = [client for client in clients if client.running and not _is_kept(client)]
+    for client in dropped:
+        client.stop()
+    return dropped
+
+
+def _replacement_text(new: Client, replaced: list[Client]) -> str:
+    names = ", ".join(client.name for client in replaced)
+    return f"{new.name} replaces {names}, which this code started when it last ran."

@@ -349,3 +349,39 @@ def test_an_interact_replaces_its_own_clients_and_says_so(tmp_path):
             front.finish(front.click(front.id_of("button")))
         assert rates() == "1 3 3 7 7"
         assert "replaces client 1," in front.run("other = cluster.client(rate=4)", cellId="other")
+
+
+# The body of a slider's function, and the rates of the clients that must run after its values so far.
+SLIDERS = {
+    "cluster.client(rate=k)": lambda moves: moves[-1:],
+    "return cluster.client(rate=k)": lambda moves: moves[-1:],
+    "local = cluster.client(rate=k)": lambda moves: moves[-1:],
+    "client = cluster.client(rate=k)": lambda moves: moves[-1:],
+    "by_key[k % 2] = cluster.client(rate=k)": lambda moves: {k % 2: k for k in moves}.values(),
+    "if k not in by_key: by_key[k] = cluster.client(rate=k)": set,
+    "if client is None: client = cluster.client(rate=k)": lambda moves: moves[:1],
+    "while len(mine) < k: mine.append(cluster.client(rate=1))": lambda moves: [1] * max(moves),
+    "while len(cluster.clients) < k: cluster.client(rate=1)": lambda moves: [1] * moves[-1],
+    "mine.append(cluster.client(rate=k)); [c.stop() for c in cluster.clients if c is not mine[-1]]": (
+        lambda moves: moves[-1:]
+    ),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.central
+def test_an_interact_stops_only_the_clients_that_the_program_has_not_kept(tmp_path):
+    with front_end(tmp_path) as front:
+        front.run("from groupkit import *\nfrom ipywidgets import *")
+        for body, expected in SLIDERS.items():
+            front.run("cluster, client, mine, by_key = Cluster(1, machine=Counter), None, [], {}", cellId="cluster")
+            function = f"def load(k):\n    global client\n    {body}\n"
+            front.run(f"{function}slider = IntSlider(2)\ninteract(load, k=slider);", cellId="slider")
+            slider, moves = front.id_of("slider"), [2]
+            for k in (3, 5, 2):
+                said = front.text(front.move(slider, k))
+                moves.append(k)
+                rates = front.run("print(sorted(int(one._rate) for one in cluster.clients), end='')")
+                assert rates == str(sorted(expected(moves))), (body, moves)
+                if body.endswith("cluster.client(rate=k)") and not body.startswith(("if", "by_key")):
+                    assert f"client {len(moves)} replaces client {len(moves) - 1}," in said, body
