@@ -97,7 +97,8 @@ async def test_completion_offers_only_what_works():
 @virtual
 async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_call(jedi):
     cluster, _ = await led()
-    names = vars(groupkit) | {"timeline": cluster.timeline, "when": cluster["a"].group.when()}
+    names = {"timeline": cluster.timeline, "when": cluster["a"].group.when()}
+    exec("from groupkit import CursorWatcher, Index, Timeline", names)  # IPython looks for return types here
     shell = MagicMock(user_ns=names)  # after a real shell, this process would count as a notebook
     completer = IPCompleter(shell, names, use_jedi=jedi)
     completer.custom_completers = None
