@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 Look = dict[str, Any]  # keyword arguments of matplotlib
 LegendEntry = Line2D | Patch
+MOST_LEGEND_COLUMNS = 7
 
 
 class Scene(NamedTuple):
@@ -179,10 +180,17 @@ def add_title(scene: Scene, title: str, above: float = 0, *, shows_messages: boo
 
 
 def add_legend(scene: Scene, entries: Sequence[LegendEntry], points: float = 38) -> None:
-    """Adds a legend ``points`` below the axes, under the label of the x axis."""
-    if entries:
-        below = ScaledTranslation(0, -points / 72, scene.ax.figure.dpi_scale_trans)
-        scene.ax.legend(
-            handles=list(entries), loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=scene.ax.transAxes + below,
-            ncols=7, frameon=False, fontsize=8, borderaxespad=0, columnspacing=1.4, handletextpad=0.6,
+    """Adds a legend ``points`` below the axes, under the label of the x axis, with as many columns as fit.
+
+    A constrained layout makes room for a legend that is wider than its axes, and each drawing narrows them further.
+    """
+    if not entries:
+        return
+    below = scene.ax.transAxes + ScaledTranslation(0, -points / 72, scene.ax.figure.dpi_scale_trans)
+    for columns in range(min(len(entries), MOST_LEGEND_COLUMNS), 0, -1):
+        legend = scene.ax.legend(
+            handles=list(entries), loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below, ncols=columns,
+            frameon=False, fontsize=8, borderaxespad=0, columnspacing=1.4, handletextpad=0.6,
         )  # fmt: skip
+        if legend.get_window_extent().width <= scene.width:
+            return

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -42,8 +42,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 # Kinds of messages that have a look of their own.
-VOTE_REQUESTS = ("prevote", "vote")  # of groupkit's Raft. In a user's protocol, "vote" may be the answer
-VOTES = (*VOTE_REQUESTS, "vote_reply")
+VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
 # If there are more than ``MOST_ARROWS``, these kinds are left out, one group after the other.
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
@@ -56,6 +55,7 @@ REPEATS = 3  # A user's message without content that is sent so often on one lin
 LABEL_PLACES = (0.45, 0.3, 0.6, 0.8)  # where the label of an arrow may stand, as parts of its length
 STUB = (0.02, 0.3)  # the size of a message that is still on its way: a part of the plot's width, and of a lane
 LOST = ("lost", "lost beat")  # families of arrows
+PALE = ("other", "beat", "pre-request", "pre-vote")
 ARRIVED = ("delivered", "duplicate")  # fates
 
 
@@ -72,9 +72,9 @@ def spacetime(
 
     The line of a peer has the colour of its term. It is thick with a gold edge while the peer leads, dashed while it is
     a candidate, and hatched during a fault such as a freeze; × is a crash, ○ a restart. Arrows: dotted for requests for
-    a vote, dashed for votes, thick for log entries (with their number) and snapshots, thin for the rest; a hollow head
-    is a refusal; red with an × never arrived; a pale stub is still on its way when the run ends. If there are too many
-    arrows, heartbeats and then answers are left out, and the title says so.
+    a vote, dashed for votes, and pale for those of a pre-vote; thick for log entries (with their indexes) and
+    snapshots, thin for the rest; a hollow head is a refusal; red with an × never arrived; a pale stub is still on its
+    way when the run ends. Of too many arrows, heartbeats and then answers are left out, and the title says so.
 
     The call of a client stands above the line of its peer, and the answer below it.
 
@@ -230,15 +230,18 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
         fate, _ = recorder.fates.get(number, ("delivered", end))
         reach = _reach(fate)
         refuses = payload.get("granted") is False or payload.get("ok") is False
-        family = _family(kind, explained) if fate in ARRIVED else "lost"
+        family = _family(kind, payload, explained) if fate in ARRIVED else "lost"
         if kind in heartbeats:
             family, text = "beat" if fate in ARRIVED else "lost beat", ""
         elif kind not in explained:
             text = kind
         elif kind == "snapshot":
             text = f"snapshot up to {payload.get('index')}"
+        elif family == "refusal":
+            index = payload.get("index")  # all logs match at 0
+            text = f"no match at #{index}" if index else "later term"
         else:
-            text = str(carried(message) or "") if family == "entries" else ""
+            text = _entries_text(message) if family == "entries" else ""
         if fate == "delivered" and end > now:
             width, height = STUB
             reach = height / max(1, abs(lane_of[dst] - lane_of[src]))
@@ -247,6 +250,15 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
             MessageArrow(kind, message.term, sent, end, lane_of[src], lane_of[dst], reach, refuses, family, text)
         )
     return arrows
+
+
+def _entries_text(message: Any) -> str:
+    """Returns the indexes of the entries in an append, such as "#5–7". Of another message it returns their number."""
+    count = carried(message)
+    if "prev_index" not in message.payload or not count:
+        return str(count or "")
+    first = message.payload["prev_index"] + 1
+    return f"#{first}" if count == 1 else f"#{first}–{first + count - 1}"
 
 
 def _heartbeats(scene: Scene, explained: Sequence[str]) -> set[str]:
@@ -276,7 +288,7 @@ def _thinned(arrows: list[MessageArrow]) -> tuple[list[MessageArrow], str]:
     for kinds in LEFT_OUT_FIRST:
         if len(arrows) <= MOST_ARROWS:
             break
-        fewer = [arrow for arrow in arrows if arrow.kind not in kinds or arrow.family == "lost"]
+        fewer = [arrow for arrow in arrows if arrow.kind not in kinds or arrow.family in ("lost", "refusal")]
         if len(fewer) < len(arrows):
             left_out.append(f"{len(arrows) - len(fewer):,} {'/'.join(kinds[:2])}")
         arrows = fewer
@@ -285,12 +297,15 @@ def _thinned(arrows: list[MessageArrow]) -> tuple[list[MessageArrow], str]:
 
 def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEntry]:
     """Draws each arrow as a thin line, on a thicker one in the colour of its term. Returns entries for the legend."""
-    ink, dashes = scene.theme.ink, (0, (3, 1.6))
+    ink, dots, dashes = scene.theme.ink, (0, (1, 1.6)), (0, (3, 1.6))
     beats = literal(", ".join(sorted({arrow.kind for arrow in arrows if arrow.family in ("beat", "lost beat")})))
     looks: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
-        "request": (0.0, 0.9, (0, (1, 1.6)), ink, "request for a vote"),
+        "pre-request": (0.0, 0.9, dots, scene.theme.faint, "request for a pre-vote"),
+        "pre-vote": (0.0, 0.9, dashes, scene.theme.faint, "pre-vote"),
+        "request": (0.0, 1.1, dots, ink, "request for a vote"),
         "vote": (3.2, 0.9, dashes, ink, "vote"),
         "entries": (3.6, 1.2, "solid", ink, "entries"),
+        "refusal": (0.0, 0.9, "solid", ink, "refusal"),
         "other": (0.0, 0.5, "solid", scene.theme.faint, "heartbeat, answer, other"),
         "beat": (0.0, 0.5, "solid", scene.theme.faint, beats),
         "lost beat": (0.0, 0.5, "solid", scene.theme.faint, f"{beats}, never arrived"),
@@ -313,6 +328,8 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
             LineCollection(lines, colors=colour, linewidths=width, linestyles=style, zorder=3), autolim=False
         )
         mark: Look = {"marker": "x", "markersize": 5} if family in LOST else {}
+        if family == "refusal":
+            mark = {"marker": ">", "markersize": 5, "markerfacecolor": scene.theme.paper}
         legend.append(Line2D([], [], color=colour, linewidth=width + 0.4, linestyle=style, label=label, **mark))
         if family in LOST:
             tips = [arrow.tip() for arrow in alike]
@@ -322,10 +339,17 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
     return legend
 
 
-def _family(kind: str, explained: Sequence[str]) -> str:
+def _family(kind: str, fields: Mapping[str, Any], explained: Sequence[str]) -> str:
     """Returns how a message that arrived is drawn. ``explained``: the kinds that need no label."""
-    if kind in VOTE_REQUESTS and kind in explained:
-        return "request"
+    if kind in explained:  # groupkit's Raft. In a user's protocol, "vote" may be the answer
+        if kind == "prevote":
+            return "pre-request"
+        if kind == "vote":
+            return "request"
+        if kind == "vote_reply" and fields["pre"]:
+            return "pre-vote"
+        if kind == "append_reply" and not fields["ok"]:
+            return "refusal"
     if kind in VOTES:
         return "vote"
     if kind in ENTRIES:
@@ -334,16 +358,16 @@ def _family(kind: str, explained: Sequence[str]) -> str:
 
 
 def _draw_heads(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
-    """Draws the heads of the arrows. Of very many arrows only votes and entries get one."""
+    """Draws the heads of the arrows. Of very many arrows only votes, entries and their refusals get one."""
     if len(arrows) > MOST_HEADS:
-        arrows = [arrow for arrow in arrows if arrow.family in ("request", "vote", "entries")][:MOST_HEADS]
+        arrows = [arrow for arrow in arrows if arrow.family not in (*PALE, "named")][:MOST_HEADS]
     for arrow in arrows:
         x, y = arrow.tip()
         if arrow.reach < 1.0 or x > scene.end:
             continue
         share = 0.7
         tail = (arrow.start + (x - arrow.start) * share, arrow.src + (y - arrow.src) * share)
-        quiet = arrow.family in ("other", "beat")
+        quiet = arrow.family in PALE
         colour = scene.theme.faint if quiet else scene.theme.ink
         scene.ax.add_patch(
             FancyArrowPatch(

@@ -1,0 +1,55 @@
+"""The repair of a log can be read in a space-time diagram, also in a narrow one."""
+
+import matplotlib.pyplot as plt
+import pytest
+
+import groupkit
+from groupkit import Cluster, Counter, plot
+
+
+@pytest.fixture(scope="module")
+def repair():
+    """d and a have the entries 2 and 3 of term 1. The others have 2 to 5 of term 2."""
+
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            await cluster["c"].group.execute(Counter.Increment(1))
+            cluster.partition({"d", "a"})
+            await cluster["d"].group.feed_many([Counter.Increment(2)] * 2)
+            await cluster.clock.advance(6)
+            await cluster["c"].group.execute_many([Counter.Increment(3)] * 3)
+            await cluster.clock.advance(1)
+            healed = cluster.clock.now
+            cluster.heal()
+            await cluster.clock.advance(1)
+            return cluster.timeline, healed
+
+    return groupkit.run(main)
+
+
+def test_each_refusal_and_each_retry_has_its_indexes(repair):
+    timeline, healed = repair
+    ax = plot.spacetime(timeline, start=healed, end=healed + 0.12)
+    labels = sorted((text for text in ax.texts if "#" in text.get_text()), key=lambda text: text.xy[0])
+    in_order = list(dict.fromkeys(text.get_text() for text in labels))
+    assert in_order == ["no match at #5", "#4–5", "no match at #3", "#2–5"]
+
+
+def test_no_two_kinds_of_arrows_look_alike(repair):
+    timeline, _ = repair
+    legend = plot.spacetime(timeline, start=2.1, end=2.2).get_legend()
+    looks = {line.get_label(): (line.get_color(), line.get_linewidth()) for line in legend.get_lines()}
+    assert looks["request for a pre-vote"] != looks["request for a vote"]
+    assert looks["pre-vote"][0] != looks["vote"][0]
+
+
+@pytest.mark.parametrize("count", [pytest.param(1, marks=pytest.mark.slow), 2, pytest.param(3, marks=pytest.mark.slow)])
+def test_a_legend_never_squeezes_its_axes(repair, count):
+    timeline, healed = repair
+    figure = plt.figure(figsize=(9, 5), layout="constrained")
+    for ax in figure.subplots(1, count, squeeze=False)[0]:
+        plot.spacetime(timeline, around=healed, ax=ax)
+    figure.draw_without_rendering()
+    for ax in figure.axes:
+        assert ax.get_position().width > 0.7 / count
+        assert ax.get_legend().get_window_extent().x1 <= ax.get_window_extent().x1
