@@ -5,6 +5,7 @@ import gzip
 import importlib
 import importlib.util
 import pickle
+import pydoc
 import random
 import re
 from unittest.mock import MagicMock
@@ -55,7 +56,7 @@ def offered(thing):
         ("c.partition([['a'], [c['c'], 'b']])", TypeError, "partition(['a'], ['b', 'c'])"),
         ("c.partition(['a', c['a']])", ValueError, "'a' stands twice on one side"),
         ("c.partition(['a'], [c['a']])", ValueError, "'a' stands on two sides"),
-        ("from groupkit import Clustr", ImportError, "Did you mean Cluster?"),
+        ("import groupkit; groupkit.Clustr", AttributeError, "Did you mean Cluster?"),
     ],
 )
 @virtual
@@ -115,10 +116,16 @@ async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_cal
 
 @pytest.mark.parametrize("name", groupkit_widgets.__all__)
 def test_a_widget_is_imported_from_its_own_package(name):
-    with pytest.raises(ImportError, match=f"from groupkit_widgets import {name}"):
-        exec(f"from groupkit import {name}")
-    assert not hasattr(groupkit, name)
-    assert importlib.util.find_spec("groupkit.no_such_module") is None
+    with pytest.raises(AttributeError, match=f"from groupkit_widgets import {name}"):
+        getattr(groupkit, name)
+
+
+@pytest.mark.parametrize("name", ["Cluster", "Dashboard", "bind", "no_such_module"])
+def test_tools_that_try_a_name_as_a_module_get_pythons_own_answer(name):
+    assert importlib.util.find_spec(f"groupkit.{name}") is None
+    with pytest.raises(ModuleNotFoundError):
+        importlib.import_module(f"groupkit.{name}")
+    assert pydoc.locate(f"groupkit.{name}") is getattr(groupkit, name, None)
 
 
 @virtual
