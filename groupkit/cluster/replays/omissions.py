@@ -5,6 +5,9 @@ A recording does not link a fault with its call, so they are matched by verb, ti
 - A call has caused it. That call is left out.
 - ``random_faults`` has caused it. The random faults skip that moment.
 - It followed from something else, such as a kill after a failed handler. It cannot be left out.
+
+A call that changed nothing has no row. If it repeats a fault that is left out, it goes too. Another one stays, as in
+the script without that line: the freeze of a dead peer takes effect without the kill. If all faults go, so does it.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from groupkit.cluster.run import VERBS
 from groupkit.plain import short_repr
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import Fault, faults
-from groupkit.timeline.verbs import DESCRIPTIONS
+from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS
 
 if TYPE_CHECKING:
     from groupkit.cluster.replays.playback import Call
@@ -89,6 +92,7 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
             "of random faults, or from an exception. Leave out the row of its cause"
             + (". For a peer of down=, make a Situation without it" if "given" in timeline.meta else "")
         )
+    omissions.places.update(_without_effect(given, recorded, calls, timeline.end))
     omissions.first = omissions.differs_from = min((fault.start for fault in left_out), default=math.inf)
     omissions.text, omissions.effects = _listed(left_out), _listed(effects)
     if not selected and not isinstance(rows, list):
@@ -140,10 +144,45 @@ def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidat
     return [place for place, twin in zip(places, twins) if twin is fault]
 
 
+def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[Call], end: float) -> list[int]:
+    """Returns the places of the calls that changed nothing until ``end``, and that go with the ``given`` faults."""
+    by_verb = defaultdict(list)
+    for fault in recorded:
+        by_verb[fault.verb].append(fault)
+    periods = [(fault, _end_of(fault, by_verb[fault.verb], end)) for fault in given if _can_last(fault.verb)]
+    are_all = len(periods) == sum(_can_last(fault.verb) for fault in recorded)
+    places = []
+    for place, call in enumerate(calls):
+        verb = call.action.verb
+        if verb not in VERBS or not _can_last(verb) or any(_fits(call, fault) for fault in by_verb[verb]):
+            continue
+        lasting = [fault for fault, until in periods if fault.start - SAME <= call.due <= until + SAME]
+        if any(are_all or (fault.verb == verb and _concerns(call, fault)) for fault in lasting):
+            places.append(place)
+    return places
+
+
+def _sets_value(verb: str) -> bool:
+    return bool(DESCRIPTIONS[verb].normal) or verb == "set_latency"
+
+
+def _can_last(verb: str) -> bool:
+    return bool(DESCRIPTIONS[verb].ended_by) or verb in CUTTING or _sets_value(verb)
+
+
+def _end_of(fault: Fault, same_verb: list[Fault], end: float) -> float:
+    """Returns when a fault ends. A value lasts until it is set again, or until the ``end`` of the run."""
+    if not _sets_value(fault.verb):
+        return fault.end
+    return next((other.start for other in same_verb if other.peer == fault.peer and other.start > fault.start), end)
+
+
 def _fits(call: Call, fault: Fault) -> bool:
     """Whether a call with the verb of ``fault`` has its time, and concerns the same peers or the same message."""
-    if abs(call.due - fault.start) > SAME:
-        return False
+    return abs(call.due - fault.start) <= SAME and _concerns(call, fault)
+
+
+def _concerns(call: Call, fault: Fault) -> bool:
     verb, arguments = call.action
     if DESCRIPTIONS[verb].acts_on == "message":
         _, _, number, *_ = fault.args

@@ -13,6 +13,7 @@ from tests.cluster.replays.test_fork import finished, same
 from tests.helpers import INC, virtual
 
 END = 12.0
+LASTING = ("kill", "freeze", "isolate")
 
 
 def script(seed):
@@ -43,17 +44,17 @@ def script(seed):
     return peers, [list(lines()) for _ in range(random.randint(1, 2))]
 
 
-async def played(seed, node, skipped=None):
-    """Returns the run of a script without the line ``skipped``, and the time and the verb of each other line."""
+async def played(seed, node, skipped=()):
+    """Returns the run of a script without the lines ``skipped``, and time, verb and arguments of each other line."""
     (peers, tasks), effects = script(seed), {}
     cluster = Cluster(list(peers), seed=seed, **({"node": node} if node else {"machine": Counter}))
 
     async def task(number):
         for place, (verb, *arguments) in enumerate(tasks[number]):
-            if (number, place) == skipped:
+            if (number, place) in skipped:
                 continue
             now = cluster.clock.now
-            effects[number, place] = (now + arguments[0], arguments[1]) if verb == "at" else (now, verb)
+            effects[number, place] = (now + arguments[0], *arguments[1:]) if verb == "at" else (now, verb, *arguments)
             if verb in ("sleep", "advance"):
                 await getattr(cluster.clock, verb)(*arguments)
             elif verb == "write":
@@ -68,16 +69,29 @@ async def played(seed, node, skipped=None):
     return await finished(cluster, END + 1), effects
 
 
+def lines_of(row, faults, effects):
+    """Returns the line of a fault, and those that gave it again while it lasted."""
+    others = {(other.time, other.verb, other.peer) for other in faults if other is not row}
+    is_only_fault = sum(other.verb in LASTING for other in faults) == 1 and row.verb in LASTING
+    lines = []
+    for line, (time, *call) in effects.items():
+        is_meant = call == [row.verb, row.peer] or (is_only_fault and call[0] in LASTING)
+        if is_meant and row.start <= time <= row.end and (time, *call) not in others:
+            lines.append(line)
+    return lines
+
+
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 80), marks=pytest.mark.long)], ids=str)
 @virtual
 async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):
     for seed in seeds:
         node = textbook.Raft if seed % 8 == 7 else None
         recording, effects = await played(seed, node)
-        rows = [row for row in recording.faults().itertuples() if [*effects.values()].count((row.time, row.verb)) == 1]
+        faults, moments = list(recording.faults().itertuples()), [effect[:2] for effect in effects.values()]
+        rows = [row for row in faults if moments.count((row.time, row.verb)) == 1]
         for row in Random(seed).sample(rows, min(1, len(rows))):
-            (line,) = [line for line, effect in effects.items() if effect == (row.time, row.verb)]
-            forked, (truth, _) = await finished(fork(recording, without=[row]), END + 1), await played(seed, node, line)
+            forked = await finished(fork(recording, without=[row]), END + 1)
+            truth, _ = await played(seed, node, lines_of(row, faults, effects))
             assert forked.digest() == truth.digest() and not forked.caveat, (seed, forked.diff(truth))
             assert forked.commands().equals(truth.commands())
             same(await finished(replay(forked), END + 1), forked)

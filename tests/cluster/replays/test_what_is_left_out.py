@@ -1,6 +1,7 @@
 """Forks and replays of very short runs: which calls they make, and what their origin says about them."""
 
 from itertools import combinations, permutations
+from random import Random
 
 import pytest
 
@@ -22,6 +23,50 @@ async def test_of_the_faults_of_one_moment_exactly_the_given_ones_are_left_out(v
             async with fork(cluster.timeline, without=list(left_out)) as other:
                 await other.clock.advance(0.1)
             assert other.timeline.faults().peer.tolist() == [kept.peer]
+
+
+CALLS = [
+    ("isolate", "a"), ("cut", "a", "b"), ("partition", {"a"}), ("heal",), ("kill", "b"), ("freeze", "b"),
+    ("restart", "b"), ("drift", "c", 2), ("slow_disk", "c", 0.01), ("set_latency", 0.02),
+]  # fmt: skip
+
+
+async def with_calls(calls, planned=False):
+    """Returns a run with these calls, one each quarter of a second."""
+    async with Cluster(3) as cluster:
+        for verb, *arguments in calls:
+            if planned:
+                cluster.at(0.125, verb, *arguments)
+            else:
+                getattr(cluster, verb)(*arguments)
+            await cluster.clock.advance(0.25)
+    return cluster.timeline
+
+
+async def verbs_without(timeline, rows):
+    async with fork(timeline, without=rows) as other:
+        await other.clock.advance(timeline.end - other.clock.now)
+    return other.timeline.faults()["verb"].tolist()
+
+
+@virtual
+async def test_without_all_rows_no_fault_is_left_although_some_were_given_twice():
+    twice = [[call, call] for call in CALLS if call[0] not in ("heal", "restart")]
+    for number, calls in enumerate([*twice, *(Random(seed).choices(CALLS, k=8) for seed in range(12))]):
+        timeline = await with_calls(calls, planned=number % 2)
+        assert await verbs_without(timeline, timeline.faults()) == [], calls
+
+
+@virtual
+async def test_only_the_repetitions_of_a_fault_go_with_it():
+    isolate, heal, drift = ("isolate", "a"), ("heal",), ("drift", "c", 2)
+    timeline = await with_calls([isolate, isolate, drift, heal, heal, isolate, isolate])
+    faults = timeline.faults()
+    assert await verbs_without(timeline, faults.loc[0]) == ["drift", "isolate"]
+    assert await verbs_without(timeline, faults.loc[2]) == ["isolate", "drift", "heal", "isolate"]  # the second heal
+    assert await verbs_without(timeline, faults.loc[3]) == ["isolate", "drift", "heal"]
+    timeline = await with_calls([("kill", "a"), ("kill", "b"), ("freeze", "a"), ("kill", "a"), ("kill", "b")])
+    assert await verbs_without(timeline, timeline.faults().loc[0]) == ["kill", "freeze"]
 
 
 @pytest.mark.parametrize("count", [1, 5, 6, 8])
