@@ -1,4 +1,4 @@
-"""What a dashboard says when the kernel under it is gone."""
+"""What a dashboard says when it cannot reach its kernel."""
 
 import pytest
 
@@ -8,11 +8,11 @@ pytestmark = pytest.mark.browser
 SESSION = "window.jupyterapp.shell.currentWidget.sessionContext"
 
 
-def test_after_a_restart_or_a_shutdown_it_says_that_its_kernel_is_gone(notebook):
+def test_after_a_restart_or_a_shutdown_it_says_that_the_connection_is_lost(notebook):
     nb = led_dashboard(notebook)
     nb.page.evaluate(f"() => {SESSION}.restartKernel().then(() => null)")
     wait_attribute(nb, ".gk", "data-state", "ended")
-    nb.wait_text(".gk .gk-badge", "the kernel was restarted: run the cell again")
+    nb.wait_text(".gk .gk-badge", "connection lost: reload the page, or run the cell again")
     assert nb.locator(".gk-controls button:visible").all_inner_texts() == ["⋯"]
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")

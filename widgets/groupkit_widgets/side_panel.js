@@ -29,7 +29,7 @@ export class SidePanel {
       onpointerdown: (event) => this.drag(event), onkeydown: (event) => this.moveEdge(event), ondblclick: () => this.setWidth(null) });
     this.element = h("aside", { class: "gk-side", "aria-label": "The group" }, this.edge);
     this.setWidth(remembered("side-width"));
-    this.observer = new ResizeObserver(() => this.arrange());
+    this.observer = new ResizeObserver(() => notebook.querySelector(":fullscreen") || this.arrange()); // a move would end it
     this.observer.observe(notebook);
   }
 

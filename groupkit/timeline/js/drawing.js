@@ -35,10 +35,13 @@ export function setData(element, facts) {
   for (const [name, value] of Object.entries(facts)) setAttribute(element, `data-${name}`, value);
 }
 
+// By how much the full screen enlarges `element`.
+export const zoomOf = (element) => element.currentCSSZoom ?? 1;
+
 // Where the pointer of `event` is in `element`: [x, y].
 export function pointIn(element, event) {
   const box = element.getBoundingClientRect();
-  return [event.clientX - box.left, event.clientY - box.top];
+  return [event.clientX - box.left, event.clientY - box.top].map((length) => length / zoomOf(element));
 }
 
 export const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
@@ -176,7 +179,7 @@ export class CanvasPanel {
   // Clears the canvas. Returns its context, which takes lengths in CSS pixels.
   begin() {
     const { clientWidth: width, clientHeight: height } = this.box;
-    const ratio = window.devicePixelRatio || 1;
+    const ratio = window.devicePixelRatio * zoomOf(this.box);
     const pixels = [Math.round(width * ratio), Math.round(height * ratio)];
     if (this.canvas.width !== pixels[0] || this.canvas.height !== pixels[1]) [this.canvas.width, this.canvas.height] = pixels;
     this.width = width;

@@ -2,7 +2,7 @@
 // The legend of a picture: each sign with a sentence. The samples are drawn by the code of the pictures.
 
 import { drawComputer } from "./clients.js";
-import { drawArrow, h, label, setAttribute, shorten, strokeLines, termColour } from "./drawing.js";
+import { drawArrow, h, label, setAttribute, shorten, strokeLines, termColour, zoomOf } from "./drawing.js";
 import { drawCut, drawMessage, drawPeer, drawPlaces } from "./ring_drawing.js";
 
 const SAMPLE_WIDTH = 56;
@@ -27,16 +27,16 @@ export class Legend {
   // `shown`: the names of the panels that are visible now.
   draw(theme, shown) {
     if (this.element.hidden) return;
-    const drawn = JSON.stringify([theme, shown, this.store.cluster().hasLeaders(), valueOf(this.store)?.[0], this.store.latest.clients.size]);
+    const ratio = window.devicePixelRatio * zoomOf(this.element);
+    const drawn = JSON.stringify([theme, ratio, shown, this.store.cluster().hasLeaders(), valueOf(this.store)?.[0], this.store.latest.clients.size]);
     if (this.drawn === drawn) return;
     this.drawn = drawn;
     const signs = SIGNS.filter(([panels, , , needs]) => shown.some((name) => panels.includes(name)) && (!needs || needs(this.store)));
-    this.list.replaceChildren(...signs.map(([, draw, text]) => h("li", {}, sampleOf(draw, theme, this.store), h("span", {}, text))));
+    this.list.replaceChildren(...signs.map(([, draw, text]) => h("li", {}, sampleOf(draw, theme, this.store, ratio), h("span", {}, text))));
   }
 }
 
-function sampleOf(draw, theme, store) {
-  const ratio = window.devicePixelRatio || 1;
+function sampleOf(draw, theme, store, ratio) {
   const canvas = h("canvas", { width: SAMPLE_WIDTH * ratio, height: SAMPLE_HEIGHT * ratio, "aria-hidden": "true" });
   const context = canvas.getContext("2d");
   context.scale(ratio, ratio);

@@ -1,10 +1,12 @@
 // @ts-nocheck
 // The menus of peers, links and messages, and the pause while the menu of a message is open.
 
-import { clamp, formatDuration, formatTime, h, hasValue, setAttribute, setText } from "./drawing.js";
+import { clamp, formatDuration, formatTime, h, hasValue, setAttribute, setText, zoomOf } from "./drawing.js";
 import { faultItems } from "./faults.js";
 import { linkText, peerText } from "./ring_texts.js";
 import { cutDirections, isOdd, usualLatency, votersOf } from "./state.js";
+
+const CLOSING = ["pointerdown", "fullscreenchange"]; // a browser keeps the Escape that ends the full screen to itself
 
 // It takes the focus and gives it back. Escape and a click elsewhere close it.
 export class Menu {
@@ -38,7 +40,7 @@ export class Menu {
     this.box.append(this.element);
     this.point = [x, y];
     this.place();
-    document.addEventListener("pointerdown", this.closeOutside, true);
+    for (const name of CLOSING) document.addEventListener(name, this.closeOutside, true);
     this.buttons()[0]?.focus({ preventScroll: true });
   }
 
@@ -48,10 +50,11 @@ export class Menu {
     const { offsetWidth: width, offsetHeight: height } = this.element;
     const [box, root] = [this.box, this.box.closest(".gk")].map((one) => one.getBoundingClientRect());
     const [x, y] = this.point;
-    const [least, most] = [root.left - box.left + 4, root.right - box.left - width - 4];
+    const inBox = (side, from) => (root[side] - box[from]) / zoomOf(this.box);
+    const [least, most] = [inBox("left", "left") + 4, inBox("right", "left") - width - 4];
     const left = x + 10 <= most || x - width - 10 < least ? x + 10 : x - width - 10;
     this.element.style.left = `${clamp(left, least, Math.max(least, most))}px`;
-    this.element.style.top = `${clamp(y, root.top - box.top + 4, root.bottom - box.top - height - 4)}px`;
+    this.element.style.top = `${clamp(y, inBox("top", "top") + 4, inBox("bottom", "top") - height - 4)}px`;
   }
 
   // Closes it if another run or time is shown than the one it was opened for.
@@ -96,7 +99,7 @@ export class Menu {
   close(returnFocus) {
     const { element } = this;
     if (!element) return;
-    document.removeEventListener("pointerdown", this.closeOutside, true);
+    for (const name of CLOSING) document.removeEventListener(name, this.closeOutside, true);
     this.element = null;
     element.remove();
     const { onClose } = this;

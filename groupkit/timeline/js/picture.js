@@ -2,6 +2,7 @@
 // What a dashboard and a replay share: when panels are drawn, and focus and keys in a notebook.
 
 import { prefersReducedMotion, setData, themeOf } from "./drawing.js";
+import { isFullScreen, toggleFullScreen } from "./full_screen.js";
 import { HealthLine } from "./health_line.js";
 import { Legend } from "./legend.js";
 
@@ -25,11 +26,28 @@ export function keepReadersCell(root) {
 }
 
 // Gives the focus to the selected cell, and with it `event`, a key such as Shift+Enter. Returns whether there is a cell.
-export function backToCell(root, event = null) {
+function backToCell(root, event) {
   const cell = root.closest(NOTEBOOK)?.querySelector(".jp-Notebook .jp-Cell.jp-mod-active");
   cell?.focus({ preventScroll: true });
   if (event) cell?.dispatchEvent(new KeyboardEvent(event.type, event));
   return Boolean(cell);
+}
+
+// Decides where a key goes. Escape ends the full screen, or else closes something by `escape()`, or else goes back to the
+// notebook. Keys that run a cell run the selected one. Where there is no such cell, as in VS Code, the page gets Escape, but
+// not Shift+Enter: a click has selected the picture's own cell there. Plain keys stay here: JupyterLab's own attribute for
+// that covers only the element itself, so on a button M would turn the cell into Markdown.
+export function routeKey(root, event, escape = () => false) {
+  const modified = event.ctrlKey || event.metaKey || event.altKey;
+  const runs = event.key === "Enter" && (modified || event.shiftKey);
+  if (event.key === "Escape" && isFullScreen(root)) {
+    toggleFullScreen(root);
+    event.preventDefault();
+  } else if (event.key === "Escape" ? escape() || backToCell(root, null) : runs && backToCell(root, event)) {
+    event.preventDefault();
+  }
+  const forThePage = modified || /^(Escape|F\d+)$/.test(event.key);
+  if (!forThePage || event.defaultPrevented) event.stopPropagation();
 }
 
 // -- Pictures ------------------------------------------------------------------------------------------------------
@@ -48,22 +66,12 @@ export class Picture {
     this.visible = false;
     root.tabIndex = -1; // a click beside the buttons takes the focus, too
     keepReadersCell(root);
-    root.addEventListener("keydown", (event) => this.leave(event));
+    root.addEventListener("keydown", (event) => routeKey(root, event, () => this.escape()));
     root.addEventListener("keydown", (event) => this.key(event));
     this.observer = new IntersectionObserver((entries) => this.updateVisibility(entries.at(-1).isIntersecting));
     this.observer.observe(root);
     this.pageChanged = () => this.updateVisibility(this.inView);
     document.addEventListener("visibilitychange", this.pageChanged);
-  }
-
-  // Escape goes back to the notebook, and keys that run a cell run the selected one. Plain keys stay here: JupyterLab's own
-  // attribute for that covers only the element itself, so on a button M would turn the cell into Markdown.
-  leave(event) {
-    const modified = event.ctrlKey || event.metaKey || event.altKey;
-    const runs = event.key === "Enter" && (modified || event.shiftKey);
-    const back = event.key === "Escape" && !this.escape();
-    if ((runs || back) && backToCell(this.root, runs ? event : null)) event.preventDefault();
-    if (!modified || event.defaultPrevented) event.stopPropagation();
   }
 
   // What Escape closes inside the picture. Returns whether there was something.

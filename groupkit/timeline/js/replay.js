@@ -4,6 +4,7 @@
 import { ChartPanel } from "./chart.js";
 import { clamp, firstAfter, formatPace, formatTime, h, setAttribute, setData, setText } from "./drawing.js";
 import { FeedPanel } from "./feed.js";
+import { fullScreenButton } from "./full_screen.js";
 import { LogsPanel } from "./logs.js";
 import { findInFlight } from "./messages.js";
 import { FRAME, Picture } from "./picture.js";
@@ -14,7 +15,7 @@ import { cutDirections } from "./state.js";
 import { Store } from "./store.js";
 import { TimeAxis } from "./time_axis.js";
 
-// `data` is what `whole_run` in groupkit/timeline/data.py returns. Returns a function that removes the replay.
+// `data` is what `whole_run` in groupkit/timeline/pictures/json_data.py returns. Returns a function that removes the replay.
 export function startReplay(element, data) {
   const replay = new Replay(element, data);
   return () => replay.close();
@@ -38,7 +39,7 @@ export class Replay extends Picture {
       h("div", { class: "gk-facts" },
         off.length ? h("strong", { class: "gk-off", "data-off": off.join(" ") }, `rules off: ${off.join(", ")}`) : null,
         h("span", {}, data.line),
-        legend.button,
+        legend.button, fullScreenButton(),
         data.origin ? h("em", {}, data.origin) : null,
         data.note ? h("em", {}, data.note) : null),
       panels.player.element, this.health.element, legend.element,

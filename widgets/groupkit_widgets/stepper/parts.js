@@ -1,6 +1,6 @@
 // Parts of the stepper: icons, the row of a peer, and the diagram.
 
-import { h } from "../../../groupkit/timeline/js/drawing.js";
+import { h, zoomOf } from "../../../groupkit/timeline/js/drawing.js";
 
 /** @import { Entry, Peer, Value, View } from "./types.js" */
 
@@ -100,5 +100,5 @@ export function diagramOf({ peers, diagram: { svg: inside, lane, width, height }
 export function reveal(box, part) {
   if (!part) return;
   const [outer, inner] = [box.getBoundingClientRect(), part.getBoundingClientRect()];
-  if (inner.top < outer.top || inner.bottom > outer.bottom) box.scrollTop += inner.top - outer.top;
+  if (inner.top < outer.top || inner.bottom > outer.bottom) box.scrollTop += (inner.top - outer.top) / zoomOf(box);
 }
