@@ -42,7 +42,8 @@ class Seeds:
     """Independent random streams from one seed, the only source of random numbers in a simulation.
 
     ``stream(name)`` is the same sequence for the same seed and name, in any process and any Python. Each purpose has
-    its own stream. With a single one, a lossy link would draw more numbers, and so change all election timers.
+    its own stream, so a draw for one purpose takes no number from another. But all peers share the stream "timers", and
+    draw from it at each heartbeat. So a link that loses one heartbeat also changes the election timers of other peers.
     """
 
     def __init__(self, seed: int) -> None:
