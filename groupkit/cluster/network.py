@@ -24,6 +24,7 @@ from groupkit.cluster.protocols.nodes import NodeProtocol
 from groupkit.cluster.protocols.raft import RaftProtocol
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
+from groupkit.cluster.waits.standstill import standstill
 from groupkit.internal.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.internal.interruptible import interruptible
 from groupkit.plain import PeerId
@@ -141,6 +142,7 @@ class Network(HelpfulHandle):
         pace = checked_pace(default_pace() if pace is None else pace)
         self._run = Run(self._world, pace, record=record or reopened is not None, strict=strict)
         self._pump = self._run.pump
+        self._pump.waiters.stuck.standstill = partial(standstill, weakref.proxy(self._run))  # the pump knows no Raft
         self._protocol = protocol
         # Weak, since each ``Peer`` refers to this network. Without a cycle, a forgotten network is freed at once.
         self._peers: weakref.WeakValueDictionary[str, Peer] = weakref.WeakValueDictionary()

@@ -24,8 +24,8 @@ class Waiters:
     __slots__ = ("awaited", "awaited_by_apps", "sleeping", "stuck", "wall_clock")
 
     def __init__(self, pump: Pump) -> None:
-        # By code outside the apps. A dict and no set, so that errors reach the futures in the order of their awaits.
-        self.awaited: dict[Wait[Any], None] = {}
+        # By code outside the apps, each with the virtual time of its first await. Errors reach them in this order.
+        self.awaited: dict[Wait[Any], float] = {}
         # By apps. No time passes for these: an app may loop for ever, and the script would never go on.
         self.awaited_by_apps: dict[Wait[Any], None] = {}
         # The futures of ``clock.sleep``, awaited or not. They have to fail when the simulation ends.
@@ -33,12 +33,12 @@ class Waiters:
         self.stuck = StuckWaits(pump)
         self.wall_clock = WallClockWarnings(pump)
 
-    def add(self, wait: Wait[Any]) -> bool:
+    def add(self, wait: Wait[Any], now: float) -> bool:
         """Notes that the running task awaits ``wait``. Returns whether time has to pass for it."""
         if current_app.get() is not None:
             self.awaited_by_apps[wait] = None
             return False
-        self.awaited[wait] = None
+        self.awaited.setdefault(wait, now)
         return True
 
     def remove(self, wait: Wait[Any]) -> bool:

@@ -69,7 +69,7 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
     outcome = "it can commit no command"  # the others can elect a leader, or have one
     if leader.node.config.bonded:
         why = f"{outcome} until it loses its bonds with the peers that do not follow it"
-    elif _can_lead(leader, hosts):
+    elif can_lead(leader, hosts):
         why = f"other peers are in a later term: {outcome}"
     else:
         why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
@@ -82,7 +82,7 @@ def _cut_off(hosts: Sequence[RaftHost]) -> str:
     sides = _sides(hosts)
     if len(sides) < 2 or any(host.node.config.bonded for host in hosts):
         return ""
-    small = [side for side in sides if not any(_can_lead(host, hosts) for host in side)]
+    small = [side for side in sides if not any(can_lead(host, hosts) for host in side)]
     if len(small) in (0, len(sides)):
         return ""
     names = sorted(host.id for side in small for host in side)
@@ -96,7 +96,7 @@ def has_majority(leader: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     node = leader.node
     willing = [host for host in hosts if host.node.term <= node.term]
     if not node.config.bonded:
-        return _can_lead(leader, willing)
+        return can_lead(leader, willing)
     voters = {leader.id, *filter(node.votes, node.peers)}
     return 2 * len(_reached(leader, willing) & voters) > len(voters)
 
@@ -125,7 +125,7 @@ def for_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
     """Returns the reason why a wait at one peer cannot end. ``hosts`` is its group; see ``for_group``."""
     if not host.awake:
         return peer_stopped(host.process)
-    electable = [other for other in hosts if _can_lead(other, hosts)] if outcome else []
+    electable = [other for other in hosts if can_lead(other, hosts)] if outcome else []
     if electable and host not in electable and all(host.world.link(other.id, host.id).cut for other in electable):
         return f"{host.id} is cut off from the majority: it can follow no leader until the links are healed"
     return for_group(hosts, outcome)
@@ -146,7 +146,7 @@ def all_stopped(processes: Iterable[Process]) -> str:
 
 def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
     """Returns the reason why no peer of a Raft group can get a majority, or "" if one can."""
-    if not hosts or any(_can_lead(host, hosts) for host in hosts):
+    if not hosts or any(can_lead(host, hosts) for host in hosts):
         return ""
     witness = next((host for host in hosts if host.awake), hosts[0])
     if witness.node.config.bonded:
@@ -220,7 +220,7 @@ def lost_majority(host: RaftHost) -> str:
     return f"; {_missing_voters(host, hosts, outcome) or _links_cut(hosts, outcome)}"
 
 
-def _can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
+def can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
     """Whether ``host`` could get a majority of the votes, if its log allows it."""
     reached, sets = _reached(host, hosts), filter(None, (host.node.voters, host.node.before))
     return bool(reached) and all(2 * len(reached.intersection(voters)) > len(voters) for voters in sets)

@@ -399,8 +399,9 @@ class ClusterWhen(Conditions, HelpfulHandle):
 
         Notes
         -----
-        A script gets an error if the condition can no longer become true. While a ``cluster.client()`` writes, its
-        writes may still make it true. So the script then waits for an hour of virtual time, or for ``timeout``.
+        A script gets an error if a healthy group has nothing left to do. While a ``cluster.client()`` writes, it first
+        waits for an hour of virtual time, or for ``timeout``. Otherwise, as with a cut link, it prints a line after
+        that hour and goes on waiting, since a condition may depend on anything, such as the time.
         """
         check_condition(condition, "holds takes a function of the nodes, such as lambda nodes: ...")
         what = f"holds({getattr(condition, '__name__', 'condition')})"

@@ -10,6 +10,10 @@ The pump calls one of the ``check_`` methods after a turn. A wait cannot end in 
 A user, a task or another thread may still change any of this. So the futures fail only if nothing on the event loop can
 act (``_nothing_can_happen``), or if a script has waited for an hour of virtual time. Otherwise the waiting cell gets
 one hint, after about two seconds.
+
+Many waits have no known reason. For all of them, a script has one rule. After an hour of virtual time it says once what
+it waits for, and which faults are in force. It fails only if the run has been at a standstill for an hour: nothing was
+planned or running, and no group has made progress (``cluster/waits/standstill.py``).
 """
 
 from __future__ import annotations
@@ -22,20 +26,27 @@ from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.borrowed import PrivateNameGuard
+from groupkit.internal.printing import silenced
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.event_loop.planned_callbacks import may_have_work
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.notebook.cells import waits_of_cell
+from groupkit.timeline.analysis.faults import FaultHistory, Faults
+from groupkit.timeline.schema import KIND
+from groupkit.timeline.sentences import first_few, sentence
 
 if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
+    from groupkit.sim.world import World
 
 CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``pump.LONGEST_SLEEP``
 CHECKS_BEFORE_HINT: Final = 8  # of any hint: about two seconds, longer than a menu of the dashboard holds the time
 MOST_ASKED: Final = 100  # of the oldest waits are asked for a reason: a gather may have thousands
+MOST_FAULTS: Final = 8  # that a text lists
 SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
 OVERDUE: Final = 3600.0  # an app may still repair a fault, and a client's write may end a wait: a script waits longer
+LOOK_EVERY: Final = 60.0  # virtual seconds between two looks for waits that are overdue
 AN_HOUR: Final = "has not ended within an hour of virtual time"
 HINTS: Final = PrivateNameGuard("Python", "a wait that cannot end may get no hint and no error")
 _log = logging.getLogger("groupkit")
@@ -44,7 +55,10 @@ _log = logging.getLogger("groupkit")
 class StuckWaits:
     """Looks for awaited futures of one network that cannot end."""
 
-    __slots__ = ("_cause", "_checks", "_next_check", "_older_threads", "_oldest", "_oldest_since", "_pump")
+    __slots__ = (
+        "_cause", "_checks", "_named", "_next_check", "_next_look", "_older_threads", "_oldest", "_oldest_since",
+        "_pump", "_state", "_state_since", "standstill",
+    )  # fmt: skip
 
     def __init__(self, pump: Pump) -> None:
         self._pump = weakref.ref(pump)
@@ -56,6 +70,12 @@ class StuckWaits:
         self._oldest: Callable[[], Wait[Any] | None] = lambda: None  # a weak reference to the oldest awaited future
         self._oldest_since = 0.0  # the virtual time at which a check first saw that future
         self._next_check = 0.0  # the wall time before which ``check_waiting`` does nothing
+
+        self._next_look = OVERDUE  # the virtual time before which ``_name_overdue`` does nothing
+        self._named: weakref.WeakSet[Wait[Any]] = weakref.WeakSet()  # the waits that a script has called overdue
+        self.standstill: Callable[[], object] = lambda: None  # the network sets it, see ``cluster/waits/standstill.py``
+        self._state: object = None  # its last result
+        self._state_since = 0.0  # the virtual time of the first check with that result
 
     def reset_pause(self) -> None:
         """Counts the checks of a paused clock from 0 again: virtual time has passed, or a new pause begins."""
@@ -98,12 +118,42 @@ class StuckWaits:
             _fail_if_stuck(pump, "cannot end, since nothing more can happen", Wait.stuck)
             if waited > OVERDUE:
                 _fail_if_stuck(pump, AN_HOUR, Wait._overdue)
+            self._fail_at_standstill(pump)
+        else:
+            self._state = None
         self.check_waiting()
+
+    def _fail_at_standstill(self, pump: Pump) -> None:
+        """Lets all awaited futures fail if they have waited for an hour in which the run stood still."""
+        state, now, awaited = self.standstill(), pump.world.now, pump.waiters.awaited
+        if state is None or state != self._state:
+            self._state, self._state_since = state, now
+        elif now - max([self._state_since, *awaited.values()]) > OVERDUE:
+            text = f"the group has not changed, and nothing is planned. {_faults_in_force(pump.world)}"
+            for wait in list(awaited):
+                wait.fail(RuntimeError(f"{wait.what} {AN_HOUR}: {text}. To wait longer, give timeout="))
+
+    def _name_overdue(self, pump: Pump) -> None:
+        """In a script: logs one line for the waits that have no timeout and have lasted for an hour."""
+        now, awaited = pump.world.now, pump.waiters.awaited
+        self._next_look = now + LOOK_EVERY
+        overdue = [wait for wait, since in awaited.items() if now - since > OVERDUE and not wait.timed]
+        of_main_task = asyncio_internals.awaited_by(pump.errors.creator())
+        if isinstance(of_main_task, Wait):  # the others are of tasks in the background, which may watch for ever
+            overdue = [wait for wait in overdue if wait is of_main_task]
+        if in_script() and not silenced() and (new := [wait.what for wait in overdue if wait not in self._named]):
+            self._named.update(overdue)
+            text = "still waiting for %s after an hour of virtual time. %s. timeout= sets a limit"
+            _log.warning(text, first_few(new, text=str), _faults_in_force(pump.world))
 
     def check_waiting(self) -> None:
         """Checks the awaited futures while events and perhaps tasks run, at most once in ``CHECK_EVERY`` seconds."""
         pump = self._pump()
-        if pump is None or pump.loop is None or not pump.waiters.awaited or pump.loop.time() < self._next_check:
+        if pump is None or pump.loop is None or not pump.waiters.awaited:
+            return
+        if pump.world.now >= self._next_look:
+            self._name_overdue(pump)
+        if pump.loop.time() < self._next_check:
             return
         self._next_check = pump.loop.time() + CHECK_EVERY
         may_have_apps = bool(pump.world.watchers)
@@ -112,7 +162,7 @@ class StuckWaits:
             _fail_if_stuck(pump, AN_HOUR, Wait._overdue)
             if not pump.waiters.awaited:
                 return
-        otherwise = "an hour of virtual time has passed; timeout= sets a limit" if overdue else ""
+        otherwise = "an hour of virtual time has passed; timeout= sets a limit" if overdue and not in_script() else ""
         reason_of = Wait._overdue if self._longest_wait(pump) > OVERDUE else Wait.stuck
         self._count_for_hint(pump, "stuck", "", lambda wait: wait.why() or reason_of(wait) or otherwise)
 
@@ -141,7 +191,7 @@ class StuckWaits:
         if stuck is not None:
             wait, reason = stuck
             self._checks[wait] = self._checks.get(wait, 0) + 1
-            if self._checks[wait] == CHECKS_BEFORE_HINT:
+            if self._checks[wait] == CHECKS_BEFORE_HINT and wait not in self._named:
                 context.run(_log.warning, "still waiting for %s%s: %s", wait.what, state, reason)
 
 
@@ -150,6 +200,20 @@ def _fail_if_stuck(pump: Pump, text: str, reason_of: Callable[[Wait[Any]], str])
     if all(map(reason_of, pump.waiters.awaited)):
         for wait in list(pump.waiters.awaited):
             wait.fail(RuntimeError(f"{wait.what} {text}: {wait.why() or reason_of(wait)}"))
+
+
+def _faults_in_force(world: World) -> str:
+    """Returns a sentence, without its full stop, that lists the faults which have not been undone."""
+    faults = Faults(world.processes, world.built)
+    history = FaultHistory(faults)
+    for row in world.history:
+        if row[KIND] == "fault":
+            faults.take(row)
+            history.take(row)
+    texts = [sentence((fault.start, "fault", fault.peer, fault.verb, fault.args)) for fault in history.lasting]
+    if world.random_faults is not None:
+        texts.insert(0, "random faults go on")
+    return f"Faults in force: {first_few(texts, MOST_FAULTS, str)}" if texts else "No fault is in force"
 
 
 def _nothing_can_happen(loop: Any, older_threads: Collection[threading.Thread]) -> bool:

@@ -1,0 +1,233 @@
+"""Waits without a known reason: after an hour a script says what it waits for, and fails only at a standstill."""
+
+import asyncio
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, reluctant, run
+from groupkit.cluster.network import run_of
+from groupkit.cluster.waits import standstill
+from groupkit.runtime import pump
+from groupkit.runtime.diagnostics import stuck_waits
+from tests.helpers import INC, led, others
+
+HOUR = 40.0
+
+
+@pytest.fixture(autouse=True)
+def short_hour(monkeypatch):
+    for name, seconds in {"OVERDUE": HOUR, "SETTLED": HOUR / 4, "LOOK_EVERY": 1.0}.items():
+        monkeypatch.setattr(stuck_waits, name, seconds)
+    monkeypatch.setattr(stuck_waits, "CHECKS_BEFORE_HINT", 0)  # that hint depends on the speed of the computer
+    monkeypatch.setattr(standstill, "SLOWEST", HOUR / 4)
+    monkeypatch.setattr(pump, "MOST_EVENTS", 50)
+
+
+async def with_isolated_follower(**options):
+    cluster, leader = await led(**options)
+    follower = others(cluster, leader)[0]
+    cluster.isolate(follower)
+    return cluster, leader, follower
+
+
+@pytest.mark.parametrize("record", [True, False])
+def test_a_command_behind_a_one_way_cut_fails_with_the_faults_in_force(record, caplog):
+    async def main():
+        cluster, leader = await led(record=record)
+        follower, other = others(cluster, leader)
+        cluster.kill(other)
+        cluster.restart(other)
+        await cluster.clock.advance(2 * HOUR)
+        cluster.cut(follower, leader, one_way=True)
+        began = cluster.clock.now
+        with pytest.raises(RuntimeError, match=r"has not ended within an hour .* give timeout=") as caught:
+            await asyncio.gather(*[cluster[follower].group.execute(INC()) for _ in range(5)])
+        assert HOUR < cluster.clock.now - began < 2 * HOUR
+        faults = f"Faults in force: the link from {follower} to {leader} was cut."
+        (line,) = caplog.messages
+        assert faults in str(caught.value) and faults in line and line.startswith("still waiting for execute")
+
+    run(main)
+
+
+@pytest.mark.parametrize("pre_vote", [True, False])
+def test_an_isolated_follower_brings_no_new_leader(pre_vote):
+    async def main():
+        cluster, _, follower = await with_isolated_follower(rules=Rules(pre_vote=pre_vote))
+        with pytest.raises(RuntimeError, match=f"Faults in force: {follower} was cut from"):
+            await cluster.when().leader_changed()
+
+    run(main)
+
+
+def a_planned_fault(cluster, leader, follower):
+    cluster.at(3 * HOUR, "heal")
+    return cluster[follower].group.when().online()
+
+
+def a_task(cluster, leader, follower):
+    async def heal_later():
+        for _ in range(int(3 * HOUR)):
+            await cluster.clock.sleep(1)
+        cluster.heal()
+
+    return asyncio.gather(cluster[follower].group.when().leader_is(leader), heal_later())
+
+
+def a_condition_on_the_time(cluster, leader, follower):
+    return cluster.when().holds(lambda nodes: cluster.clock.now > 4 * HOUR)
+
+
+def a_slow_client(cluster, leader, follower):
+    cluster.client(every=HOUR / 5, peer=leader)
+    return cluster[leader].group.when().committed().reaches(15)
+
+
+def a_rule_that_ends(cluster, leader, follower):
+    cluster.heal()
+    cluster.drop(lambda message: message.dst == follower and cluster.clock.now < 4 * HOUR)
+    return cluster[follower].group.when().online()
+
+
+def a_slow_disk(cluster, leader, follower):
+    cluster.heal()
+    cluster.slow_disk(follower, 3 * HOUR)
+    cluster[leader].group.feed(INC())
+    return cluster[follower].group.when().committed().reaches(1)
+
+
+@pytest.mark.parametrize(
+    "late_end", [a_planned_fault, a_task, a_condition_on_the_time, a_slow_client, a_rule_that_ends, a_slow_disk]
+)
+def test_a_right_program_waits_for_hours_and_says_so_once(late_end, caplog):
+    async def main():
+        cluster, leader, follower = await with_isolated_follower()
+        await cluster.clock.advance(10)
+        await late_end(cluster, leader, follower)
+        assert cluster.clock.now > 2.5 * HOUR
+        assert len(caplog.messages) == 1 and "after an hour of virtual time" in caplog.text
+
+    run(main)
+
+
+def test_a_timeout_a_sleep_a_watcher_in_the_background_and_a_shorter_wait_say_nothing(caplog):
+    async def main():
+        cluster, _, follower = await with_isolated_follower()
+        watcher = asyncio.ensure_future(asyncio.wait([cluster.when().leader_changed()]))
+        await cluster.clock.sleep(2 * HOUR)
+        with pytest.raises(TimeoutError):
+            await cluster.when().leader_changed(timeout=2 * HOUR)
+        cluster.at(HOUR - 1, "heal")
+        await cluster[follower].group.when().online()
+        watcher.cancel()
+
+    run(main)
+    assert not caplog.messages
+
+
+class Ticking(Node):
+    def on_start(self):
+        self.after(1, self.on_start)
+
+
+def timed(**settings):
+    return {"config": ConsensusConfig(**settings)}
+
+
+def reluctant_by(factor):
+    return {"machine": type("Distant", (Counter,), {"leadership": reluctant(factor)})}
+
+
+def idle_app(cluster):
+    @cluster.on_each_peer
+    async def app(group):
+        await asyncio.Event().wait()
+
+
+def delayed_by(seconds):
+    return lambda cluster: cluster.delay_message(cluster.in_flight()[0].number, seconds)
+
+
+@pytest.mark.parametrize(
+    ("options", "change", "stands_still"),
+    [
+        ({}, lambda cluster: (cluster.kill("a"), cluster.freeze("b"), cluster.set_latency(0.1)), True),
+        ({"latency": 0.74}, id, True),
+        ({"latency": 0.75}, id, False),  # a heartbeat of 0.5 s and its answer reach the election timeout of 2 s
+        (timed(max_missed_heartbeats=1), id, False),
+        (timed(election_timeout=9.5), id, True),
+        (timed(election_timeout=9.6), id, False),
+        (timed(max_missed_heartbeats=21), id, False),
+        (timed(forward_timeout=11), id, False),
+        (reluctant_by(4), id, True),
+        (reluctant_by(4.1), id, False),
+        ({"node": Ticking, "machine": None}, id, False),
+        ({}, lambda cluster: setattr(cluster.link("a", "b"), "loss", 0.01), False),
+        ({}, lambda cluster: cluster.drift("a", 0.001), False),
+        ({}, lambda cluster: cluster.random_faults(1), False),
+        ({}, lambda cluster: cluster.client(), False),
+        ({}, idle_app, False),
+        ({}, delayed_by(9), True),
+        ({}, delayed_by(11), False),
+    ],
+)
+def test_what_may_end_a_wait_after_hours_is_no_standstill(options, change, stands_still):
+    async def main():
+        cluster = Cluster(3, **{"machine": Counter, **options})
+        if not options:
+            await cluster.when().leader_elected()
+            cluster["a"].group.feed(INC())
+            await cluster.when().holds(lambda nodes: bool(cluster.in_flight()))
+        change(cluster)
+        assert (standstill.standstill(run_of(cluster)) is not None) is stands_still
+
+    run(main)
+
+
+def test_elections_without_a_winner_are_no_standstill():
+    async def main():
+        config = ConsensusConfig(election_timeout_jitter=0)
+        cluster = Cluster(2, config=config, latency=0.01, rules=Rules(pre_vote=False))
+        cluster.align_timers()
+        before = standstill.standstill(run_of(cluster))
+        await cluster.clock.advance(HOUR)
+        assert cluster.leader() is None and before is not None and standstill.standstill(run_of(cluster)) != before
+
+    run(main)
+
+
+WAITS = [
+    lambda cluster, group: group.execute(INC()),
+    lambda cluster, group: group.query(Counter.Value(), consistency="strong"),
+    lambda cluster, group: group.when().is_leader(),
+    lambda cluster, group: group.when().leader_changed(),
+    lambda cluster, group: group.when().committed().reaches(2),
+    lambda cluster, group: group.bonds().changed(),
+    lambda cluster, group: cluster.when().leader_changed(),
+    lambda cluster, group: cluster.when().converged(),
+]
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("seed", range(80))
+def test_a_wait_that_is_given_up_would_not_have_ended_in_a_much_longer_time(seed):
+    async def begin():
+        random = Random(seed)
+        rules = Rules(pre_vote=random.random() < 0.7, check_quorum=random.random() < 0.7)
+        quorum = random.choice(["members", "members", "bonded"])
+        cluster, _ = await led(random.choice([3, 4, 5]), seed=seed, rules=rules, quorum=quorum)
+        names = [peer.id for peer in cluster]
+        for _ in range(random.randint(1, 4)):
+            cluster.cut(*random.sample(names, 2), one_way=random.random() < 0.5)
+        return cluster, WAITS[seed % len(WAITS)](cluster, cluster[random.choice(names)].group)
+
+    async def main():
+        cluster, waiting = await begin()
+        await cluster.clock.advance(10 * HOUR)  # no wait is given up meanwhile
+        if waiting.done():
+            _, again = await begin()
+            await asyncio.wait([again])
+            assert "within an hour" not in str(again.exception())
+
+    run(main)
