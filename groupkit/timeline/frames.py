@@ -13,10 +13,12 @@ import numpy.typing as npt
 import pandas as pd
 
 from groupkit.internal.arguments import is_whole
+from groupkit.internal.garbage import collector_paused
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, status_frame, wide_frame
 from groupkit.timeline.analysis import spans
+from groupkit.timeline.analysis.entries import ENTRY_OUTCOMES, entries_of, leaders_of
 from groupkit.timeline.analysis.faults import faults as recorded_faults
 from groupkit.timeline.analysis.majority import event_texts
 from groupkit.timeline.analysis.outages import outages_of
@@ -259,6 +261,28 @@ def commands(run: Recording) -> pd.DataFrame:
             "reason": codes(reason),
             "waited": floats([run.end if one.ended is None else one.ended for one in progress]) - floats(submitted),
             "client": _client_column([one.client for one in progress]),
+        }
+    )
+
+
+@collector_paused()
+def entries(run: Recording) -> pd.DataFrame:
+    found, peers = entries_of(run.recorder), run.peers
+    index, term, command, appended, committed_at = columns(found, "index", "term", "command", "appended", "committed")
+    discarded, copies, discarded_by, outcome = columns(found, "discarded", "copies", "discarded_by", "outcome")
+    names = {some: " ".join(peer for peer in peers if peer in some) for some in set(discarded_by)}
+    return pd.DataFrame(
+        {
+            "index": ints(index),
+            "term": ints(term),
+            "leader": category(leaders_of(run.recorder, found), peers),
+            "command": texts(list(map(short_repr, command))),
+            "appended": floats(appended),
+            "committed": floats(committed_at),
+            "discarded": floats(discarded),
+            "copies": ints(copies),
+            "discarded_by": texts([names[some] for some in discarded_by]),
+            "outcome": category(outcome, ENTRY_OUTCOMES),
         }
     )
 

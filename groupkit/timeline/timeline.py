@@ -464,6 +464,43 @@ class Timeline(Recording):
         """
         return self._frame("commands")
 
+    def entries(self) -> pd.DataFrame:
+        """Returns a frame with a row for each entry that any log has held, and what became of it.
+
+        ``entries().query("outcome == 'discarded'")`` shows what a partition has cost. An entry in a snapshot still
+        counts as a copy, and so does one on a peer that is down. A peer that has left the group has no copies.
+
+        Its columns are:
+
+        - ``index``, ``term``, the ``leader`` that made it (missing if the run does not show that), and ``command``,
+          as text. The first entry of each leader has no command: ``BLANK``.
+        - ``appended``: when a log first had it (s). ``committed``: when a peer first knew it as committed.
+          ``discarded``: when its last copy went. NaN means "not so far".
+        - ``copies``: the most peers that held it at once.
+        - ``discarded_by``: the peers that dropped it for another entry, with spaces between. A peer whose disk has lost
+          it is not named.
+        - ``outcome``: pending, committed, discarded, or reverted (committed, and then its last copy went). An entry
+          that one peer drops and the group commits is committed.
+
+        A protocol of your own has rows if its nodes have a ``log`` of (term, command), as ``textbook.Raft`` does.
+
+        In ``last()`` the frame also has the earlier entries that are pending, or that were committed or lost a copy in
+        that time. A saved or pickled ``last()`` lacks these, so save the whole run.
+
+        Examples
+        --------
+        >>> cluster = Cluster(3, seed=7)
+        >>> await cluster.clock.advance(5)
+        >>> cluster.isolate("a")
+        >>> write = cluster["a"].group.feed("x")
+        >>> await cluster.clock.advance(5)
+        >>> cluster.heal()
+        >>> await cluster.clock.advance(5)
+        >>> cluster.timeline.entries().query("outcome == 'discarded'")["discarded_by"].tolist()
+        ['a']
+        """
+        return self._frame("entries")
+
     def voters(self) -> pd.DataFrame:
         """Returns a frame with a row for each period in which a peer counted the votes of the same voters.
 

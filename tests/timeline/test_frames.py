@@ -40,6 +40,10 @@ COLUMNS = {
     },
     "bonds": {"a": "category", "b": "category", **SPAN, "open": "bool", "reason": "str", "code": "str"},
     "faults": {"time": "float64", "verb": "str", "peer": "category", "args": "str", **SPAN, "open": "bool"},
+    "entries": {
+        "index": "int64", "term": "int64", "leader": "category", "command": "str", "appended": "float64",
+        "committed": "float64", "discarded": "float64", "copies": "int64", "discarded_by": "str", "outcome": "category",
+    },
     "commands": {
         "ident": "int64", "origin": "category", "command": "str", "count": "int64", "submitted": "float64",
         "indexed": "float64", "committed": "float64", "term": "int64", "index": "int64", "latency": "float64",

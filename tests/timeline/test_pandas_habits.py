@@ -16,7 +16,7 @@ TIME_AND_PEER = {
     "events": ("time", "peer"), "roles": ("start", "peer"), "leadership": ("start", "leader"),
     "elections": ("start", "peer"), "votes": ("time", "voter"), "voters": ("start", "peer"),
     "messages": ("sent", "src"), "bonds": ("start", "a"), "faults": ("time", "peer"),
-    "commands": ("submitted", "origin"), "states": ("time", "peer"),
+    "commands": ("submitted", "origin"), "states": ("time", "peer"), "entries": ("appended", "leader"),
 }  # fmt: skip
 
 

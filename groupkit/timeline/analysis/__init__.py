@@ -7,6 +7,7 @@ Start with ``state.py``.
 - ``links.py``, ``faults.py``: the links at one time; each fault from its start to its end.
 - ``periods.py``: who led, who was down, and how each election ended.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
+- ``entries.py``: what became of each log entry, and which peer discarded it when.
 - ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
 - ``steps.py``: a step line, the form of an index over time.
 - ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.

@@ -13,6 +13,7 @@ from operator import itemgetter
 from typing import Final
 
 from groupkit.sim.recorder import Recorder, Row, Sent, Waits
+from groupkit.timeline.analysis.entries import hand_over
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import RunState, summarise
 from groupkit.timeline.compare import planned_arrivals
@@ -108,6 +109,7 @@ def since(recorder: Recorder, start: float) -> Recorder:
     excerpt.fates = {number: recorder.fates[number] for number, *_ in excerpt.sent if number in recorder.fates}
     excerpt.waits = {peer: _waits_since(waits, start) for peer, waits in recorder.waits.items()}
     excerpt.inputs = recorder.inputs[bisect_left(recorder.inputs, start, key=itemgetter(CALLED_AT)) :]
+    hand_over(recorder, excerpt, start)
     return excerpt
 
 

@@ -1,0 +1,156 @@
+"""``timeline.entries()`` equals what the live logs show, also for a part of a run, a saved run and a fork."""
+
+import pickle
+from functools import cache
+from time import process_time
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, MemoryLog, Timeline, fork, run
+from groupkit.timeline.analysis.entries import discards_of
+from tests.releases.test_stored_runs import RUNS, opened
+from tests.timeline.live_logs import KINDS, repaired_run
+
+# These have snapshots that discard entries, wiped and unsynced disks, and two leaders of one term.
+QUICK = [("snapshots", 0), ("disks", 4), ("bonded", 2), ("textbook", 0), ("given", 0)]
+CASES = QUICK + [
+    pytest.param(kind, seed, marks=pytest.mark.slow)
+    for kind in KINDS
+    for seed in range(12)
+    if (kind, seed) not in QUICK
+]
+
+
+@cache
+def played(kind, seed):
+    cluster, live = run(lambda: repaired_run(kind, seed))
+    return cluster.timeline, live
+
+
+def records(frame):
+    """Returns the rows in an order that does not depend on the commands, with None for what is missing."""
+    rows = frame.astype(object).where(frame.notna(), None).to_dict("records")
+    return sorted(rows, key=lambda row: (row["appended"], row["index"], row["term"]))
+
+
+def discards(timeline):
+    found = discards_of(timeline.recorder).values()
+    return [(time, peer, [(one.at, int(one.term)) for one in entries]) for (time, _, peer, *_), entries in found]
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_it_equals_the_live_logs(kind, seed):
+    timeline, live = played(kind, seed)
+    assert records(timeline.entries()) == records(pd.DataFrame(live.rows()))
+    assert discards(timeline) == live.discards
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, seed):
+    timeline, live = played(kind, seed)
+    whole = timeline.entries()
+    all_rows = records(whole)
+    for start in [time - 0.001 for time, _, _ in live.discards[-2:]] + [timeline.end / 2]:
+        has_changed = whole[["appended", "committed", "discarded"]].max(axis=1) >= start
+        needed = records(whole[has_changed | (whole.outcome == "pending")])
+        for longer in timeline, timeline.last(timeline.end - start / 2):
+            last = longer.last(timeline.end - start)
+            rows = records(last.entries())
+            assert [row for row in needed if row not in rows] == []
+            assert all(row in needed or row["committed"] for row in rows)  # which has lost a copy
+            assert [row for row in all_rows if row in rows] == rows
+            assert discards(last) == [discard for discard in live.discards if discard[0] >= start]
+        saved = pickle.loads(pickle.dumps(last)).entries()
+        assert records(saved) == records(whole[whole.appended >= start])
+
+
+@pytest.mark.parametrize(("kind", "seed"), QUICK[1:4])
+def test_a_saved_run_and_a_fork_have_the_same(kind, seed, tmp_path):
+    timeline, _ = played(kind, seed)
+    timeline.save(tmp_path / "run.jsonl.gz")
+
+    async def forked():
+        async with fork(timeline) as other:
+            return other.timeline.entries()
+
+    pd.testing.assert_frame_equal(Timeline.load(tmp_path / "run.jsonl.gz").entries(), timeline.entries())
+    pd.testing.assert_frame_equal(run(forked), timeline.entries())
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize(("release", "name"), RUNS)
+def test_a_stored_run_has_one_committed_entry_for_each_committed_index(release, name):
+    timeline = opened(release, name)
+    entries, last_committed = timeline.entries(), int(timeline.committed().to_numpy().max())
+    committed = entries.query("outcome in ('committed', 'reverted')")["index"]
+    assert set(committed) == set(range(1, last_committed + 1))
+    assert committed.is_unique or timeline.meta["quorum"] == "bonded"
+
+
+def test_in_figure_8_an_entry_on_a_majority_is_discarded(story):
+    s = story("abcde").everybody(2, "a").at(1.0).put("a", 1, (2, "x")).put("b", 1, (2, "x"))
+    s.at(2.0).state("e", "leader", 3, "e").put("e", 1, (3, "y")).at(3.0).put("c", 1, (2, "x"))
+    for peer in "abcd":
+        s.at(s.t + 1).put(peer, 1, (3, "y"))
+    assert records(s.committed(1).timeline.entries()) == [
+        {"index": 1, "term": 2, "leader": "a", "command": "'x'", "appended": 1.0, "committed": None, "discarded": 6.0,
+         "copies": 3, "discarded_by": "a b c", "outcome": "discarded"},
+        {"index": 1, "term": 3, "leader": "e", "command": "'y'", "appended": 2.0, "committed": 7.0, "discarded": None,
+         "copies": 5, "discarded_by": "", "outcome": "committed"},
+    ]  # fmt: skip
+
+
+def test_a_peer_that_leaves_takes_its_copies_along_and_reverts_nothing(story):
+    s = story("ab").everybody(1, "a").put("a", 1, (1, "x"), (1, "y")).committed(1, "a").at(1.0).row("leave", "a")
+    assert s.timeline.entries()["outcome"].tolist() == ["committed", "discarded"]
+    assert s.put("b", 1, (1, "x")).timeline.entries()["copies"].tolist() == [1, 1]
+
+
+def test_a_term_that_begins_again_on_empty_disks_has_new_entries():
+    async def main():
+        async with Cluster(1, machine=Counter) as cluster:
+            for wipe in True, False:
+                await cluster["a"].group.execute(Counter.Increment(1))
+                cluster.kill("a")
+                cluster.restart("a", wipe=wipe)
+            return cluster.timeline.entries()
+
+    entries = run(main, seed=1)
+    assert entries["outcome"].tolist() == ["reverted", "committed"] and set(entries["index"]) == {1}
+    assert set(entries["term"]) == {1} and set(entries["discarded_by"]) == {""}
+
+
+def test_a_snapshot_that_is_older_than_the_run_discards_nothing():
+    disks = {name: MemoryLog() for name in "abc"}
+
+    async def main(writes):
+        async with Cluster(3, machine=Counter, config=ConsensusConfig(snapshot_every=5), storage=disks.get) as cluster:
+            await cluster.clock.advance(5)
+            for number in range(writes):
+                if number == 2:
+                    cluster.kill(next(peer for peer in cluster if peer.id != cluster.leader()))
+                await cluster[cluster.leader()].group.execute(Counter.Increment(1))
+            return cluster.timeline
+
+    run(lambda: main(10), seed=1)
+    timeline = run(lambda: main(1), seed=1)
+    assert "applied" in set(timeline.events()["kind"])
+    assert set(timeline.entries()["outcome"]) == {"committed"} and not discards(timeline)
+
+
+@pytest.mark.slow
+def test_it_takes_a_small_part_of_the_time_of_the_run():
+    async def main():
+        async with Cluster(5, machine=Counter) as cluster:
+            cluster.client(rate=10)
+            cluster.random_faults(1)
+            await cluster.clock.advance(300)
+            return cluster.timeline
+
+    began = process_time()
+    timeline = run(main, seed=1)
+    ran = process_time()
+    assert len(timeline.entries()) > 1000
+    assert process_time() - ran < (ran - began) / 2
