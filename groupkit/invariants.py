@@ -6,14 +6,19 @@
 They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1, and each entry begins
 with its term and its command. In a cluster with named groups, each group that has these attributes is checked alone.
 Other nodes, such as clients and watchers, are left out.
+
+Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what
+a running peer has committed never changes. A restart begins with no past, and ``committed`` itself may go back.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations, product
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
+from groupkit.plain import short_repr
+from groupkit.plain.sameness import same_value
 from groupkit.textbook import Raft
 
 __all__ = ["RAFT_SAFETY", "committed_entries_equal", "leader_has_committed_entries", "one_leader_a_term"]
@@ -31,7 +36,10 @@ def one_leader_a_term(nodes: Sequence[Any]) -> None:
 
 
 def committed_entries_equal(nodes: Sequence[Any]) -> None:
-    """What two peers have committed at the same index is equal (State Machine Safety, Raft 5.4.3)."""
+    """What two peers have committed at the same index is equal (State Machine Safety, Raft 5.4.3).
+
+    As an invariant, it also fails in a step that replaces or removes an entry which a running peer has committed.
+    """
     for group in _groups(nodes, OF_RAFT, ("log", "committed")):
         for node, other in combinations(group, 2):
             both = min(node.committed, other.committed)
@@ -60,6 +68,45 @@ def default_invariants(classes: Iterable[type]) -> Sequence[Callable[..., Any]]:
     if not rafts:
         return ()
     return RAFT_SAFETY if all(cls.term_at is Raft.term_at for cls in rafts) else (one_leader_a_term,)
+
+
+class ChangedEntry(NamedTuple):
+    """A committed entry that one step has replaced or removed. ``why`` is the text of this violation."""
+
+    peer: str
+    at: int  # its index
+    why: str
+
+
+def checks_each_step(invariants: Iterable[Callable[..., Any]]) -> bool:
+    """Whether a cluster or a search with these invariants has to call ``changed_entry`` after each step."""
+    return any(check is committed_entries_equal for check in invariants)
+
+
+def committed_entries(node: Any) -> list[Any]:
+    """Returns the entries that ``node`` has committed; none if it does not run Raft."""
+    try:
+        _, _, log, committed = node.role, node.term, node.log, node.committed
+    except AttributeError:
+        return []
+    entries = log[:committed]
+    return entries if type(entries) is list else list(entries)
+
+
+def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
+    """Returns the first entry that ``node`` no longer has, of its ``committed_entries`` ``before`` a step.
+
+    This is the part of ``committed_entries_equal`` that no single state shows. The step must not be a restart.
+    """
+    if not before or (log := node.log[: len(before)]) == before:
+        return None
+    for index, entry in enumerate(before, 1):
+        now = list(log[index - 1 : index])
+        if _differ([entry], now) and not same_value([entry], now):  # a command may be unequal to its own copy
+            has = short_repr(now[0]) if now else "no entry"
+            text = f"{node.id} had committed {short_repr(entry)} at index {index}, and now has {has} there"
+            return ChangedEntry(node.id, index, f"{committed_entries_equal.__name__} does not hold: {text}")
+    return None
 
 
 def _groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Sequence[Any]]:

@@ -18,6 +18,7 @@ Behind these objects:
 
 - ``run.py``: ``Run``, the simulation that they share.
 - ``invariants.py``: checks invariants and conditions after every event.
+- ``committed_entries.py``: compares the committed entries of each peer with those before the event.
 - ``earlier_clusters.py``: notices that a group in a notebook is left from an earlier cluster.
 - ``machine_errors.py``: reports the exception of a state machine that no code has received.
 - ``client_replacement.py``: stops the clients of a cell or an ``interact`` that runs again.

@@ -26,9 +26,11 @@ from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, i
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
+from groupkit.cluster.committed_entries import CommittedEntries
 from groupkit.cluster.protocols.node_views import ReadOnly as ReadOnly  # its module in pickles of 0.4.0
 from groupkit.internal.arguments import check_function
 from groupkit.internal.warning_types import InvariantWarning
+from groupkit.invariants import checks_each_step, committed_entries_equal
 from groupkit.nodes.node import NodeDown, Nodes
 from groupkit.sim import links
 
@@ -101,6 +103,7 @@ class InvariantMonitor:
         self._broken: set[int] = set()  # the invariants that do not hold now
         self._answers: dict[int, int] = {}  # how many answers the clients had at the last check
         self._continued: dict[int, Callable[..., Any] | None] = {}  # for each ``Linearizable``
+        self._committed: CommittedEntries | None = None  # if ``committed_entries_equal`` is among the invariants
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
         self.first_broken: tuple[Any, AssertionError | None] | None = None
         # The checks in which a storm looks for calls of the real clock. That is slow, and most checks are alike.
@@ -109,6 +112,8 @@ class InvariantMonitor:
     def watch(self, invariants: Sequence[Invariant]) -> None:
         """Check ``invariants`` now and after every event."""
         self._invariants = invariants
+        if checks_each_step(check for check, _ in invariants):
+            self._committed = CommittedEntries(self._run.world)
         self.check()
         self._update_hook()
 
@@ -138,6 +143,8 @@ class InvariantMonitor:
         if nodes:  # at least one peer is up
             for position, (check, wanted) in enumerate(self._invariants):
                 self._check_invariant(position, check, wanted, nodes)
+            if self._committed is not None:
+                self._check_step(self._committed, nodes)
         if self._conditions:
             self._conditions = [
                 (ref, condition) for ref, condition in self._conditions if not _resolve_if_true(ref, condition, nodes)
@@ -171,6 +178,14 @@ class InvariantMonitor:
             if self._run.strict and self.first_broken is None:
                 self.first_broken = check, asserts[-1] if asserts else None
             self._run.report_broken_invariant(name_of(check), why)
+
+    def _check_step(self, committed: CommittedEntries, nodes: Nodes) -> None:
+        """Report the committed entries that the last event has changed, unless peers already differ in theirs."""
+        for peer, index, why in committed.changes(nodes):
+            if not checks_each_step(self._invariants[position][0] for position in self._broken):
+                if self._run.strict and self.first_broken is None:
+                    self.first_broken = committed_entries_equal, AssertionError(why)
+                self._run.report_broken_invariant(name_of(committed_entries_equal), why, (peer,), index)
 
     def _continued_check(self, position: int, check: Any, wanted: frozenset[str]) -> Invariant:
         """Returns, for a ``Linearizable``, a check that continues from its last call. Other invariants stay."""

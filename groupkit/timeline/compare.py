@@ -55,12 +55,20 @@ def _canonical_lines(recorder: Recorder) -> Iterator[str]:
     """Yields the canonical text: a line for each row, message and fate, in this order."""
     texts = CanonicalTexts()
     for row in recorder.rows:
-        if row[KIND] not in UNCOMPARED:
+        if row[KIND] not in UNCOMPARED and not (row[KIND] == "violation" and _is_changed_entry(row)):
             yield f"row {texts.row(row)}\n"
     for number, sent, arrival, src, dst, message in recorder.messages:
         yield f"message {number} {sent!r} {arrival!r} {str(src)!r} {str(dst)!r} {texts.message(message)}\n"
     for number, (fate, time) in sorted(recorder.fates.items()):
         yield f"fate {number} {fate} {time!r}\n"
+
+
+def _is_changed_entry(row: Row) -> bool:
+    """Whether an invariant reports here that a peer has changed a committed entry. Runs up to 0.8.0 lack this."""
+    match row:
+        case (_, "violation", _, _, ("invariant", *_), (_,), _, _):
+            return True
+    return False
 
 
 class CanonicalTexts:

@@ -8,7 +8,9 @@ the numbers stand side by side in the bits of one ``int``. These parts are the *
 - for each peer its *local state*: its node and its timers, numbered by the model;
 - for each peer its *outbox*: the messages that it has sent and that have not arrived yet;
 - ``Left``: how many more losses, crashes and timers the limits allow, and the requests still to come;
-- ``Past``: the history of requests, and what the invariants remember.
+- ``Past``: the history of requests, and what the invariants remember;
+- the *step's violation*: 0, unless the step to this state has changed an entry that its peer had committed. So that
+  check adds no state to a right protocol. ``checked_step`` removes it before the next step.
 
 An example with two peers: ``a`` has sent "ping" at its start, and ``b`` answers with "pong"::
 
@@ -57,6 +59,7 @@ from groupkit.experiments.explore.models.model import (
     with_call,
 )
 from groupkit.internal.bases import GroupkitError
+from groupkit.invariants import changed_entry, committed_entries
 
 State = int  # of the whole system
 Queues = tuple[tuple[int, ...], ...]  # an outbox: for each receiver, the numbers of the messages on their way to it
@@ -175,16 +178,27 @@ class Space:
     """The states of the whole system, and the events that can happen in each, while the peers in ``down`` stay down.
 
     ``ordered``: links keep the order of messages. ``with_history``: the history of requests is part of a state.
+    ``checks_steps``: so is the violation of the step that led to it.
 
-    ``state & nodes_mask`` is equal for states with equal nodes. ``past_mask`` selects ``Past``, and ``rest_mask`` both
-    ``Left`` and ``Past``.
+    ``state & nodes_mask`` is equal for states with equal nodes. ``past_mask`` selects ``Past``, ``rest_mask`` both
+    ``Left`` and ``Past``, and ``step_mask`` the step's violation.
     """
 
-    def __init__(self, model: ProtocolModel, ordered: bool, with_history: bool, down: Sequence[str] = ()) -> None:
+    checks_steps = False  # pickles of earlier versions lack it
+
+    def __init__(
+        self,
+        model: ProtocolModel,
+        ordered: bool,
+        with_history: bool,
+        down: Sequence[str] = (),
+        checks_steps: bool = False,
+    ) -> None:
         self.model = model
         self.ordered = ordered
         self.down = tuple(dict.fromkeys([*model.down, *down]))
         self.with_history = with_history
+        self.checks_steps = checks_steps
         self._places = {peer: place for place, peer in enumerate(model.peers)}
         self._sides = [Side(peer, place, len(model.peers)) for peer, place in self._places.items()]
         self._left_shift = NOISE + 2 * WIDTH * len(self._sides)
@@ -192,6 +206,9 @@ class Space:
         self.nodes_mask = sum(MASK << side.shift + WIDTH for side in self._sides)
         self.past_mask = MASK << self._past_shift
         self.rest_mask = PEER_MASK << self._left_shift
+        self.step_mask = MASK << self._past_shift + WIDTH
+        self._step_violations = Numbers()
+        self._step_violations.number_of("", "")
         self._left = Numbers()
         self._past = Numbers()
         self._plans: list[EventPlan | None] = []  # by the number of ``Left``; None until it is needed
@@ -221,12 +238,15 @@ class Space:
             state += self._encode_peer(side, outcome.state, self._with_sent(((),) * len(self._sides), outcome))
         return state + self.rest(left, past)
 
-    def along(self, steps: Sequence[Action]) -> Iterator[tuple[Space, State]]:
-        """Yields the first state, and the state after each of ``steps``, each with a new space that it belongs to."""
-        space, count = Space(self.model, self.ordered, self.with_history), len(steps)
+    def along(self, steps: Sequence[Action]) -> Iterator[tuple[Space, State, str]]:
+        """Yields the first state, and the state after each of ``steps``.
+
+        Each comes with a new space that it belongs to, and with the violation of its step, or "".
+        """
+        space, count = Space(self.model, self.ordered, self.with_history, (), self.checks_steps), len(steps)
         requests = tuple(step.event for step in steps if step.kind == "request")
         state = space.started(steps, Left(requests, losses=count, crashes=count, timers=count, duplicates=count))
-        yield space, state
+        yield space, state, ""
         for step in steps:
             if step.kind == "stop":
                 space, state = space.stopped(state, step.peer)
@@ -234,11 +254,12 @@ class Space:
                 continue
             else:
                 state = space.step(state, step)
-            yield space, state
+            why, state = space.checked_step(state)
+            yield space, state, why
 
     def stopped(self, state: State, peer: str) -> tuple[Space, State]:
         """Returns a new space in which ``peer`` stays down, too, and ``state`` as a state of that space."""
-        space = Space(self.model, self.ordered, self.with_history, (*self.down, peer))
+        space = Space(self.model, self.ordered, self.with_history, (*self.down, peer), self.checks_steps)
         return space, space.adopt(self, state) + space.rest(self.left(state), self.past(state))
 
     def rest(self, left: Left, past: Past) -> int:
@@ -316,6 +337,12 @@ class Space:
         """Returns the state after ``action``, which must be possible in ``state``. Raises ``HandlerFailed``."""
         option = next(option for option in self.options(state) if option.action == action.event)
         return self.take(state, option._replace(action=action))
+
+    def checked_step(self, state: State) -> tuple[str, State]:
+        """Returns the violation of the step that led to ``state``, or ""; and ``state`` without it."""
+        shift = self._past_shift + WIDTH
+        number = state >> shift
+        return (self._step_violations.values[number], state - (number << shift)) if number else ("", state)
 
     def _key(self, state: State, option: Option) -> int:
         """Returns the bits of ``state`` on which a reaction depends: the peer's components, and a history if kept."""
@@ -433,10 +460,19 @@ class Space:
                 if self.with_history and outcome.calls:
                     past = self._past.values[key >> 2 * WIDTH]
                     change += self._encode_past(self._with_calls(past, outcome)) - self._encode_past(past)
+                if self.checks_steps and action.kind != "restart":
+                    change += self._encode_step(local, outcome.state)
                 changes.append(change)
         if not action.draws:
             self._reactions[action.handled][key] = tuple(changes)
         return tuple(changes)
+
+    def _encode_step(self, before: int, after: int) -> int:
+        """Returns what the violation of a step between two local states adds to a state; 0 if it has none."""
+        changed = changed_entry(committed_entries(self.model.view(before)), self.model.view(after))
+        if changed is None:
+            return 0
+        return self._step_violations.number_of(changed.why, changed.why) << self._past_shift + WIDTH
 
     def _with_sent(self, queues: Queues, outcome: StepOutcome) -> Queues:
         """Returns an outbox with the messages of ``outcome`` added. Links without an order keep theirs sorted."""

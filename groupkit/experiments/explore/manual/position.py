@@ -15,7 +15,7 @@ from groupkit.experiments.explore.liveness.timed import FailedLater, TooManyStat
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.space import HandlerFailed, Left, State
-from groupkit.invariants import RAFT_SAFETY
+from groupkit.invariants import RAFT_SAFETY, committed_entries_equal
 
 PROPERTIES: Final = {  # Raft's invariants, as figure 3 of the paper names them
     "one_leader_a_term": "Election Safety",
@@ -121,12 +121,14 @@ class Board:
         judge, space = position.judge, position.judge.space
         why, state = judge.check(position.state)
         nodes, extra = judge.nodes(state), judge.extra_arguments(state, judge.invariants.wanted)
+        of_step, _ = space.checked_step(position.state)
         verdicts = []
-        for invariant, (_, memory) in zip(self._each, position.verdicts):
+        for check, invariant, (_, memory) in zip(self.checks, self._each, position.verdicts):
             if invariant.of_history:
                 verdicts.append((why_violated(invariant.of_history[0], nodes, {"history": extra["history"]}), 0))
             else:
-                verdicts.append(invariant.broken(nodes, extra, memory))
+                text, remembered = invariant.broken(nodes, extra, memory)
+                verdicts.append((text or (of_step if check is committed_entries_equal else ""), remembered))
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
         if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
