@@ -81,8 +81,8 @@ def test_the_runs_of_a_sweep_have_no_bars_of_their_own(monkeypatch):
 def test_an_error_removes_the_bar(monkeypatch):
     monkeypatch.setattr(sys, "stderr", Terminal())
     monkeypatch.setattr(progress, "DELAY", 0)
-    # The exception keeps the bar alive, as in a notebook. Otherwise tqdm would remove it by itself.
-    with pytest.raises(KeyboardInterrupt) as _kept, progress.shown("fork"):
+    with pytest.raises(KeyboardInterrupt), progress.shown("fork"):
+        _kept = progress._current.listener  # tqdm removes a bar that is freed, but a notebook does not
         progress.report("playing", 0.5)
         raise KeyboardInterrupt
     before = sys.stderr.getvalue()

@@ -111,6 +111,33 @@ def test_a_right_program_waits_for_hours_and_says_so_once(late_end, caplog):
     run(main)
 
 
+def test_a_group_that_works_for_hours_by_itself_is_awaited():
+    async def main():
+        cluster, leader = await led(latency=0.5)
+        group, other = cluster[leader].group, others(cluster, leader)[0]
+        for _ in range(25):
+            group.remove_voter(other)
+            last = group.add_voter(other)
+        await last
+        assert cluster.clock.now > 2 * HOUR
+
+    run(main)
+
+
+def test_short_waits_go_on_beside_one_that_is_overdue(monkeypatch):
+    monkeypatch.setattr(pump, "MOST_EVENTS", 5)
+
+    async def main():
+        cluster, _, follower = await with_isolated_follower(rules=Rules(pre_vote=False))
+        watcher = asyncio.ensure_future(asyncio.wait([cluster.when().leader_changed()]))
+        async for status in cluster[follower].group.when():
+            if status.term > HOUR:  # after more than two hours
+                break
+        assert watcher.cancel()
+
+    run(main)
+
+
 def test_a_timeout_a_sleep_a_watcher_in_the_background_and_a_shorter_wait_say_nothing(caplog):
     async def main():
         cluster, _, follower = await with_isolated_follower()
@@ -193,6 +220,16 @@ def test_elections_without_a_winner_are_no_standstill():
         before = standstill.standstill(run_of(cluster))
         await cluster.clock.advance(HOUR)
         assert cluster.leader() is None and before is not None and standstill.standstill(run_of(cluster)) != before
+
+    run(main)
+
+
+def test_a_new_fault_ends_a_standstill_before_it_has_any_effect():
+    async def main():
+        cluster, leader = await led()
+        before = standstill.standstill(run_of(cluster))
+        cluster.cut(leader, others(cluster, leader)[0])
+        assert standstill.standstill(run_of(cluster)) not in (before, None)
 
     run(main)
 
