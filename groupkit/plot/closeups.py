@@ -1,4 +1,4 @@
-"""Chooses the outages that get a close-up below the whole run, and numbers them above it.
+"""Chooses what gets a close-up below the whole run, and numbers it above the run.
 
 All close-ups of a figure have one scale, so their widths can be compared. An outage that would be too narrow on that
 scale, or would make one that is preferred too narrow, gets none.
@@ -10,7 +10,8 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from groupkit.timeline.figure.bars import VIOLATION, Bar
+from groupkit.timeline.figure.bars import OUTAGE, REVERTED, STUCK, VIOLATION, Bar
+from groupkit.timeline.figure.harm import rank_of
 from groupkit.timeline.figure.shapes import SMALL, Label, Ring, Scale, Shape
 
 # Pixels
@@ -27,26 +28,28 @@ MARGIN: Final = 1.4  # the length of a close-up, divided by that of the longest 
 
 
 class CloseUp(NamedTuple):
-    """The time from ``start`` to ``end``, which shows ``outage``: the bar of an outage or of a violation."""
+    """The time from ``start`` to ``end``, which shows ``outage``: the bar of an outage, or of other harm."""
 
     start: float
     end: float
     outage: Bar
 
 
-def choose(outages: Sequence[Bar], whole: Scale, election: float, most: int) -> list[CloseUp]:
-    """Returns at most ``most`` close-ups in order of time: violations first, and then the longest outages.
+def choose(bars: Sequence[Bar], whole: Scale, election: float, most: int, now: float = math.inf) -> list[CloseUp]:
+    """Returns at most ``most`` close-ups, the worst first. A client gets one only if it is still stuck ``now``.
 
     ``whole`` is the scale of the whole run. It needs none while an election, or each outage, has room for a duration.
     """
+    outages = [bar for bar in bars if bar.look in (OUTAGE, VIOLATION) or (bar.look == STUCK and bar.end >= now)]
+    outages += [bar._replace(start=bar.end) for bar in bars if bar.look == REVERTED]  # when the writes were lost
     if all(max(election, one.end - one.start) / whole.unit >= LABELLED for one in outages):
         return []
     narrow = [one for one in outages if whole.apart(one.start, one.end) < READABLE]
     chosen: list[CloseUp] = []
-    for outage in sorted(narrow, key=lambda one: (one.look != VIOLATION, one.start - one.end)):
+    for outage in sorted(narrow, key=lambda one: rank_of(one.look, one.start, one.end, now)):
         if len(chosen) < most and not any(near.start <= outage.start and outage.end <= near.end for near in chosen):
             chosen = _on_one_scale([*(near.outage for near in chosen), outage], whole, election) or chosen
-    return sorted(chosen, key=lambda near: (near.start, near.outage.start))
+    return chosen
 
 
 def _on_one_scale(outages: Sequence[Bar], whole: Scale, election: float) -> list[CloseUp]:
@@ -63,7 +66,7 @@ def _on_one_scale(outages: Sequence[Bar], whole: Scale, election: float) -> list
 def numbers(closeups: Sequence[CloseUp], time: Scale) -> Iterator[Shape]:
     """Yields the number of each close-up above its outage, in a row that ends at y = 0."""
     x = -math.inf
-    for number, (_, _, outage) in enumerate(closeups, 1):
+    for number, (_, _, outage) in sorted(enumerate(closeups, 1), key=lambda one: one[1].start):
         if outage.end >= time.low and outage.start <= time.high:
             x = max((time.clipped(outage.start) + time.clipped(outage.end)) / 2, x + 2 * BADGE + 2)
             yield from badge(number, x, -MARKS / 2 - 1)

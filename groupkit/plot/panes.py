@@ -19,7 +19,6 @@ from groupkit.plot.checks import check_run, limits, window
 from groupkit.plot.closeups import MARKS, MOST, NARROWEST, CloseUp, choose
 from groupkit.plot.lanes import Lanes, Pane, headroom, pixel_size, twins_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import OUTAGE, VIOLATION
 from groupkit.timeline.figure.layout import HIGH, Layout
 from groupkit.timeline.figure.shapes import Scale, time_text
 from groupkit.timeline.figure.words import in_words
@@ -86,9 +85,9 @@ def draw(timeline: Timeline, make_pane: PaneMaker, request: Request) -> Axes:
     width, height = _size(ax, figsize)
     whole, middle_height = make_pane(start, end, False)
     heights = [_height(whole, middle_height, width - BESIDE)]
-    outages = [bar for bar in whole.content.bars() if bar.look in (OUTAGE, VIOLATION)] if asked != 0 else []
+    bars = whole.content.bars() if asked != 0 else []
     most = min(MOST, max(1, int(width / NARROWEST))) if asked is None or asked is True else asked
-    chosen = choose(outages, Scale(start, end, 0, width - BESIDE), election_time(timeline.meta), most)
+    chosen = choose(bars, Scale(start, end, 0, width - BESIDE), election_time(timeline.meta), most, timeline.end)
     made = [_close_up(make_pane, near, number) for number, near in enumerate(chosen, 1)]
     if made:
         heights[0] += MARKS

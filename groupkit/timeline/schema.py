@@ -341,6 +341,7 @@ META: Final[dict[str, Check]] = {
     "apps": several(text),
     "origin": several(text),
     "reactions": lambda found: [seconds(time) for time in table(found).values()],  # see runtime/reactions.py
+    "past": fields(several(text), several(text), flag, text, optional(fields(seconds, text, text))),  # analysis/past.py
     # Of a fork:
     "changed": flag,  # whether it may differ from its recording
     "old_times": flag,  # whether its recorded requests may have reacted to what is different here

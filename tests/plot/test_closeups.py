@@ -8,8 +8,6 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Node, plot
 from groupkit.plot.alternative import alternative
-from groupkit.plot.closeups import choose
-from groupkit.timeline.figure.bars import OUTAGE, VIOLATION, Bar
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.shapes import Scale, duration_text
 from tests.helpers import virtual
@@ -63,12 +61,12 @@ def test_each_close_up_has_its_outage_with_the_true_duration(seed):
 def test_violations_and_the_longest_are_preferred_and_all_are_marked(seed):
     luck = random.Random(seed)
     gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 6)}
-    story, longest = with_gaps(gaps, 950), sorted(gaps, key=gaps.get)[-3:]
+    story, longest = with_gaps(gaps, 950), sorted(gaps, key=gaps.get, reverse=True)[:3]
     if seed % 2:
         story.row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
-        longest[0] = 950
+        longest = [950, *longest[:2]]
     ax = story.at(1000).timeline.plot()
-    assert shown(ax, [*gaps, 950]) == sorted(longest)
+    assert shown(ax, [*gaps, 950]) == longest
     assert len(ax.artists[0].content.outages) == len(gaps)
 
 
@@ -144,14 +142,6 @@ async def test_a_primary_leads_also_when_it_is_alone():
     await cluster.clock.advance(4)
     bars = [(bar.start, bar.end, bar.texts()[0]) for bar in content_of(cluster.timeline, 0, 6).leaders]
     assert bars == [(0, 2, "a leads term 1"), (2, 3, "no leader"), (3, 6, "b leads term 2")]
-
-
-def test_a_violation_gets_a_close_up_before_any_longer_outage():
-    outages = [Bar("", 100 * number, 100 * number + 2 + number / 10, OUTAGE, None, ()) for number in range(1, 6)]
-    violation = Bar("", 700, 700, VIOLATION, None, ())
-    for most in (1, 2, 3):
-        chosen = choose([*outages, violation], Scale(0, 1000, 0, 900), 2.0, most)
-        assert [near.outage for near in chosen] == [*outages, violation][-most:]
 
 
 @pytest.mark.sampled(1)

@@ -111,7 +111,7 @@ export class ControlsPanel {
     setAttribute(this.more, "aria-expanded", Boolean(this.menu.element));
     this.menu.update();
     this.split.hidden = !picked.size || !acts;
-    this.recover.hidden = !acts || !store.broken || picked.size > 0;
+    this.recover.hidden = !acts || !store.broken || picked.size > 0 || (store.latest.health.level === "well" && store.randomFaults === null); // a removed peer may stay down
     this.splitButton.disabled = picked.size >= latest.peers.size;
     setText(this.splitButton, `Split off ${listNames([...picked].sort())}`);
     if (!acts) this.drawer.element.hidden = true;

@@ -16,5 +16,6 @@ Start with ``state.py``.
   ``outage_causes.py`` words their causes.
 - ``causes.py``: the rows that led to a violation.
 - ``incremental.py``: keeps readers up to date with a growing run. ``present.py`` is such a reader, for still pictures.
+- ``past.py``: what the state no longer shows: a violation, an earlier leader, a removed voter.
 - ``excerpts.py``: a part of a run, for ``Timeline.until`` and ``Timeline.last``.
 """

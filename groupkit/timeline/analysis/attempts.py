@@ -48,6 +48,8 @@ class Stretch:
     cause: Any = None
     review_at: float = math.inf  # if it lasts beyond this time, its cause is reviewed
     failed_at: float | None = None  # the time of a failure that has made it an outage
+    waits: bool = True  # false while its calls fail sooner than rule 4 lets a call take
+    is_idle: bool = False  # all of its calls have failed, and rule 3 has not ended it yet
 
 
 Explainer = Callable[[Stretch], Any]  # returns its cause
@@ -56,7 +58,7 @@ Explainer = Callable[[Stretch], Any]  # returns its cause
 class _Client:
     def __init__(self, name: str) -> None:
         self.name = name
-        self.calls: OrderedDict[Call, None] = OrderedDict()  # without an outcome, the oldest first
+        self.calls: OrderedDict[Call, float] = OrderedDict()  # without an outcome: when each began, the oldest first
 
 
 class Attempts:
@@ -103,6 +105,9 @@ class Attempts:
         for client, stretch in list(self._stretches.items()):
             if stretch.cause is None and time > stretch.deadline:
                 self._count(stretch)
+            stretch.is_idle = not client.calls
+            if not stretch.waits and client.calls:
+                stretch.waits = time - next(iter(client.calls.values())) > stretch.deadline - stretch.start
             given_up = math.inf if client.calls else stretch.end + self._pause
             if stretch.cause is not None and min(time, given_up) > stretch.review_at:
                 stretch.cause, stretch.review_at = self._review(stretch), math.inf
@@ -136,7 +141,7 @@ class Attempts:
         if key not in self._clients:
             self._clients[key] = _Client(name)
         client = self._owners[call] = self._clients[key]
-        client.calls[call] = None
+        client.calls[call] = time
         if client not in self._stretches:
             self._begin_stretch(time, client, peer)
 
@@ -163,8 +168,8 @@ class Attempts:
             return
         self.reach(time)
         client = self._owners.pop(call)
-        del client.calls[call]
         stretch = self._stretches[client]
+        stretch.waits = time - client.calls.pop(call) > stretch.deadline - stretch.start
         stretch.end, stretch.last_faults = time, self._faults.mark()
         if stretch.cause is None:
             stretch.failure = "timed out" if reason == "no_answer" else outcome

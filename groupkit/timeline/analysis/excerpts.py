@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left, bisect_right
+from functools import reduce
 from operator import itemgetter
 from typing import Final
 
 from groupkit.sim.recorder import Recorder, Row, Sent, Waits
 from groupkit.timeline.analysis.entries import hand_over
 from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState, summarise
 from groupkit.timeline.compare import planned_arrivals
 from groupkit.timeline.recording import EXCERPT, Recording
@@ -75,16 +77,19 @@ class Checkpoints:
     def __init__(self, recorder: Recorder) -> None:
         self._state = RunState(Recording(recorder).peers)
         self._taken = 0
-        self.summaries: list[tuple[int, list[Row]]] = [(0, [])]  # number of rows, and the state after them as rows
+        self._past = Past.at_start(recorder)
+        # A number of rows, the state after them as rows, and their past.
+        self.summaries: list[tuple[int, list[Row], Past]] = [(0, [], self._past)]
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         self._state.take(row)
+        self._past = self._past.after(row)
         self._taken += 1
-        summarised, summary = self.summaries[-1]
+        summarised, summary, _ = self.summaries[-1]
         # Large summaries are further apart, so that they take little memory beside the run.
         if self._taken - summarised >= max(CHECKPOINT_ROWS, 8 * len(summary)):
-            self.summaries.append((self._taken, self._state.rows(row[TIME])))
+            self.summaries.append((self._taken, self._state.rows(row[TIME]), self._past))
 
 
 _CHECKPOINTS: Final = ReaderCache(Checkpoints)
@@ -96,12 +101,16 @@ def since(recorder: Recorder, start: float) -> Recorder:
     first_row = bisect_left(rows, start, key=itemgetter(TIME))
     first_sent = bisect_left(sent, start, key=itemgetter(SENT_AT))
     summaries = _CHECKPOINTS.of(recorder).summaries
-    summarised, summary = summaries[bisect_right(summaries, first_row, key=itemgetter(0)) - 1]
+    summarised, summary, past = summaries[bisect_right(summaries, first_row, key=itemgetter(0)) - 1]
+    past = reduce(Past.after, rows[summarised:first_row], past)
     summary = summarise([*summary, *rows[summarised:first_row]], Recording(recorder).peers, start)
 
     complete = first_sent > 0 or not recorder.dropped_messages  # or else its frames must say what is missing
     excerpt = Recorder(
-        lambda: end, {**recorder.meta, EXCERPT: complete}, events=_unknown_events, unpack=recorder.unpack
+        lambda: end,
+        {**recorder.meta, EXCERPT: complete, "past": past.as_json()},
+        events=_unknown_events,
+        unpack=recorder.unpack,
     )
     excerpt.machine, excerpt.invariants = recorder.machine, recorder.invariants
     excerpt.rows, excerpt.dropped_rows = [*summary, *rows[first_row:]], recorder.dropped_rows + first_row

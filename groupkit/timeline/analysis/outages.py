@@ -47,7 +47,8 @@ class Outage(NamedTuple):
     name; ``client`` is "" for calls that are not from ``cluster.client()``.
 
     For pictures, ``brief`` is the beginning of ``why`` without the faults that only lasted or came later. ``named``
-    has the verb, the peer and the start of each fault in ``why``.
+    has the verb, the peer and the start of each fault in ``why``. ``waits`` is false if the calls of the client fail
+    at once. ``idle_since`` is the time of its last failure, while it is open and no call waits.
     """
 
     start: float
@@ -60,6 +61,8 @@ class Outage(NamedTuple):
     peer: str = ""
     brief: str = ""
     named: tuple[tuple[str, str | None, float], ...] = ()
+    waits: bool = True
+    idle_since: float | None = None
 
 
 def outages_of(run: Recording, most: int | None = None, *, clients: bool = False) -> list[Outage]:
@@ -280,7 +283,8 @@ class Outages:
             end = now if stretch.open else stretch.end
             faults = self._faults.between(stretch.first_faults, None if stretch.open else stretch.last_faults)
             outage = _with_cause(stretch.start, end, stretch.open, cause, faults)
-            outages.append(outage._replace(client=stretch.client, peer=stretch.peer))
+            outage = outage._replace(client=stretch.client, peer=stretch.peer, waits=stretch.waits)
+            outages.append(outage._replace(idle_since=stretch.end) if stretch.open and stretch.is_idle else outage)
         return sorted(outages, key=lambda outage: (outage.start, outage.client, outage.peer))
 
 

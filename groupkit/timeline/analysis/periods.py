@@ -22,6 +22,7 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.majority import best_quorum
+from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState, shown_role
 from groupkit.timeline.figure import bars
 from groupkit.timeline.figure.bars import GAP, LEADS, MARKED_KINDS, Sign, leader_signs, mark_of
@@ -142,7 +143,7 @@ class Candidacy:
 class Periods:
     """A reader that finds the periods of a run. ``periods_of`` keeps one for each recorder."""
 
-    def __init__(self, meta: Mapping[str, Any] | None = None, start: float = 0.0) -> None:
+    def __init__(self, meta: Mapping[str, Any] | None = None, start: float = 0.0, past: Past | None = None) -> None:
         meta = meta or {}
         peers, built = [str(peer) for peer in meta.get("peers", ())], Latencies.of_run(meta)
         self._start = start
@@ -153,6 +154,8 @@ class Periods:
         self.terms: set[int] = set()  # all that had a leader
         self.first_served: float | None = None  # when a leader first had a majority
         self.no_majority: list[Finding] = []  # the periods in which no peer had one, so that none could be elected
+        self.past = past or Past(())
+        self.reverts = Reverts(self)  # only a bonded quorum has any
         self._changed_at: list[float] = []  # the time of each of ``changes``
         self._links = Links(peers, built)
         self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the period
@@ -167,11 +170,11 @@ class Periods:
         self._committed: dict[str, int] = {}  # by peer
         self._faults: dict[str, PeerFaults] = {}
         self._meta, self._state = meta, RunState(peers, built)  # it takes only the rows that can change a bar
-        self._bar_kinds = {"state", "fault", "voters", "leave", *(["bond"] if meta.get("quorum") == "bonded" else [])}
+        self._bonded = meta.get("quorum") == "bonded"
+        self._bar_kinds = {"state", "fault", "voters", "changed", "leave", *(["bond"] if self._bonded else [])}
         self._leader_signs = {GAP: bars.NO_LEADER}
         self._judged: tuple[bool, set[str]] | None = None  # see ``_note_majority``
         self._fault_bars = FaultBars(start, self)
-        self._reverts = Reverts(self) if meta.get("quorum") == "bonded" else None
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)
         self._begin(BAR, GAP, start, *bars.NO_LEADER)
@@ -185,11 +188,12 @@ class Periods:
         handler = _HANDLERS.get(kind)
         if handler is not None:
             handler(self, row)
+        self.past = self.past.after(row)
         if kind in self._bar_kinds:
             self._state.take(row)
             self._change_leader_bars(row[TIME])
             self._note_majority(row[TIME], by_role=kind == "state")
-            self._fault_bars.change(self._state, row[TIME], by_fault=kind == "fault")
+            self._fault_bars.change(self._state, self.past.removed, row[TIME], by_fault=kind in ("fault", "changed"))
         if kind in MARKED_KINDS:
             self._mark(row)
         if len(self.changes) > len(self._changed_at):
@@ -257,8 +261,8 @@ class Periods:
         self._add(Finding(BAR, kind, time, time, *sign))
 
     def _take_command(self, row: Row) -> None:
-        if self._reverts is not None:
-            self._reverts.take(row)
+        if self._bonded:
+            self.reverts.take(row)
 
     # -- leaders, and peers that are down or absent
 
@@ -477,7 +481,9 @@ def periods_of(recorder: Recorder) -> Periods:
     return _PERIODS.of(recorder)
 
 
-_PERIODS: Final = ReaderCache(lambda recorder: Periods(recorder.meta, Recording(recorder).start))
+_PERIODS: Final = ReaderCache(
+    lambda recorder: Periods(recorder.meta, Recording(recorder).start, Past.at_start(recorder))
+)
 _HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind of row
     "state": Periods._take_state,
     "leave": Periods._take_leave,

@@ -48,15 +48,16 @@ class FaultBars:
         self._ended: dict[tuple[Trouble, float], _Shared] = {}  # the same, of the bars that ended at ``_time``
         self._time = start
 
-    def change(self, state: RunState, time: float, by_fault: bool) -> None:
-        """Notes the state after a row. ``by_fault``: that row is of the kind "fault"."""
+    def change(self, state: RunState, removed: Sequence[str], time: float, by_fault: bool) -> None:
+        """Notes the state after a row. ``by_fault``: it may change more than who is down. ``removed`` get no bar."""
         if time > self._time:
             self._time, self._ended = time, {}
         if by_fault:
             self._recorded = {}
-            for trouble, member in (*_of_peers(state), *_of_network(state), *_of_links(state)):
-                self._recorded.setdefault(trouble, set()).add(member)
-        down = {name for name, peer in state.peers.items() if peer.role == "down"}
+            for trouble, member in (*_of_peers(state), *_of_network(state, removed), *_of_links(state)):
+                if member not in removed:
+                    self._recorded.setdefault(trouble, set()).add(member)
+        down = {name for name, peer in state.peers.items() if peer.role == "down" and name not in removed}
         new = {Trouble(DOWN, DOWN): down, **self._recorded}
         for (trouble, start), bar in list(self._lasting.items()):
             if ended := bar.members - new.get(trouble, set()):
@@ -100,13 +101,14 @@ def _of_peers(state: RunState) -> Iterator[tuple[Trouble, str]]:
             yield Trouble(word_of(verb), label), name
 
 
-def _of_network(state: RunState) -> Iterator[tuple[Trouble, str]]:
+def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Trouble, str]]:
     cut: dict[str, set[Pair]] = {}  # by the word of the faults that are shown as their links
     for fault in state.lasting_faults:
         word = word_of(fault.verb)
+        if fault.pairs and all(a in removed or b in removed for a, b in fault.pairs):
+            continue
         if fault.verb == "partition":
-            sides = " | ".join(short_names([short_name(name) for name in sorted(side)]) for side in fault.args)
-            yield Trouble(word, f"{word} {sides}" if _is_whole(fault, state) else f"partly {word}"), ""
+            yield Trouble(word, split_text(fault.args) if _is_whole(fault, state) else f"partly {word}"), ""
         elif fault.verb in CUTTING & DISABLING:
             yield Trouble(word, word if _is_whole(fault, state) else f"partly {word}"), str(fault.peer)
         elif fault.verb in CUTTING:
@@ -116,6 +118,11 @@ def _of_network(state: RunState) -> Iterator[tuple[Trouble, str]]:
     for word, pairs in cut.items():
         for link in link_names(pairs):
             yield Trouble(word, word), link
+
+
+def split_text(sides: Sequence[Sequence[str]]) -> str:
+    """Returns the sides of a split as text, such as ``split a b | c``."""
+    return f"split {' | '.join(short_names([short_name(name) for name in sorted(side)]) for side in sides)}"
 
 
 def _is_whole(fault: Fault, state: RunState) -> bool:

@@ -1,8 +1,8 @@
-"""What is red in a picture, and what is amber. Red stops the service; amber is broken, but survived.
+"""What is red in a picture, what is amber, and what is worst. Red stops the service; amber is broken, but survived.
 
 - An outage of the group is red. Its bar is the only one that has its duration.
-- A client is amber while it is stuck and the group works. After an outage a client needs a moment to find the new
-  leader, so a rest of less than an election timeout is left out.
+- A client is amber while it is stuck or its calls fail, and the group works. After an outage a client needs a moment to
+  find the new leader, so a rest of less than an election timeout is left out.
 - A fault is red where it stops the service: during the outage that it began by taking the leader or its majority away,
   and while it is one of the faults that leave no majority at all. The rest of its bar is amber.
 """
@@ -18,13 +18,40 @@ from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.outages import Outage, outages_of
 from groupkit.timeline.analysis.periods import Finding, periods_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import DURATION, EARLIER, LEADS, OUTAGE, STUCK, Bar, Stretch, leader_of
+from groupkit.timeline.figure.bars import (
+    DURATION,
+    EARLIER,
+    LEADS,
+    OUTAGE,
+    REVERTED,
+    STUCK,
+    VIOLATION,
+    Bar,
+    Stretch,
+    leader_of,
+)
 from groupkit.timeline.figure.fault_bars import OF_LINKS
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.verbs import DISABLING, word_of
 
 OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faults that take peers away
+
+
+def rank_of(look: str, start: float, end: float, now: float) -> tuple[int, bool, float]:
+    """Returns the key that sorts the worst harm first, for the sentence, for *Zoom* and for the close-ups.
+
+    First comes the earliest violation or else revert, then what lasts ``now``, and then what is over. Of the last two,
+    outages come before stuck clients, and long ones before short ones.
+    """
+    if look in (VIOLATION, REVERTED):
+        return 0, look != VIOLATION, end
+    return 1 if end >= now else 2, look != OUTAGE, start - end
+
+
+def client_word(outage: Outage) -> str:
+    """Returns what pictures call the outage of a client. One that gets its errors at once is not stuck."""
+    return "stuck" if outage.waits else "failing"
 
 
 def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
@@ -49,6 +76,8 @@ def stuck_outages(run: Recording, most: int | None = None) -> list[Outage]:
     ends, shortest = [end for _, end in unserved], election_time(run.meta)
     parts = []
     for outage in outages:
+        if outage.idle_since is not None and not outage.client:  # unlike a client, a cell may never call again
+            outage = outage._replace(end=outage.idle_since, open=False)
         for start, end in _outside(outage, unserved, bisect_left(ends, outage.start)):
             if (start, end) == (outage.start, outage.end) or end - start >= shortest:
                 parts.append(outage._replace(start=start, end=end, open=outage.open and end == outage.end))
@@ -79,7 +108,7 @@ def _outside(outage: Outage, others: Sequence[Stretch], first: int) -> Iterator[
 
 
 def _bar(look: str, outage: Outage) -> Bar:
-    noun = "outage" if look == OUTAGE else "client stuck"
+    noun = "outage" if look == OUTAGE else f"client {client_word(outage)}"
     start, duration, short = outage.start, DURATION, DURATION
     if outage.reason == "earlier" and look == OUTAGE:
         start, duration, short = start - EARLIER, f"at least {DURATION}", f"≥ {DURATION}"

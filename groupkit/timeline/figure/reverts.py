@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(slots=True)
-class _Reverted:
+class Reverted:
     """The numbers of the ``writes`` of one bar. ``number`` is that of the bar, once it is shown."""
 
     start: float
@@ -31,7 +31,7 @@ class Reverts:
     def __init__(self, board: Board) -> None:
         self._board = board
         self._submitted: dict[int, float] = {}  # by the number of the write
-        self._bars: list[_Reverted] = []
+        self.bars: list[Reverted] = []  # in order of time
 
     def take(self, row: Row) -> None:
         """Applies the next row of one of ``CALL_KINDS``."""
@@ -42,27 +42,27 @@ class Reverts:
             self._submitted[number], *_ = info
         elif event == "reverted":
             self._submitted.setdefault(number, time)
-            self._add(_Reverted(self._submitted[number], time, {number}))
+            self._add(Reverted(self._submitted[number], time, {number}))
         elif event == "committed":  # a reverted write may be in the history that has won, too
-            for bar in [bar for bar in self._bars if number in bar.writes]:
+            for bar in [bar for bar in self.bars if number in bar.writes]:
                 bar.writes.remove(number)
                 self._show(bar)
 
-    def _add(self, bar: _Reverted) -> None:
-        while self._bars and bar.start <= self._bars[-1].end:
-            earlier = self._bars.pop()
+    def _add(self, bar: Reverted) -> None:
+        while self.bars and bar.start <= self.bars[-1].end:
+            earlier = self.bars.pop()
             if bar.number is not None:
                 self._board.withdraw(bar.number)
             earlier.start, earlier.end = min(earlier.start, bar.start), bar.end
             earlier.writes |= bar.writes
             bar = earlier
-        self._bars.append(bar)
+        self.bars.append(bar)
         self._show(bar)
 
-    def _show(self, bar: _Reverted) -> None:
+    def _show(self, bar: Reverted) -> None:
         count = len(bar.writes)
         labels = f"{counted(count, 'write', ',')} committed, then reverted", f"{count:,} reverted"
         bar.number = self._board.put(bar.number, REVERTED, bar.start, bar.end, Sign(REVERTED, None, labels))
         if not count:
             self._board.withdraw(bar.number)
-            self._bars.remove(bar)
+            self.bars.remove(bar)

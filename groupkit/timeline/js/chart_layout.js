@@ -157,7 +157,7 @@ export class Chart {
   placeFaults(rows) {
     const visible = this.visible(this.content.faults);
     const faults = [...visible.filter((bar) => this.lasts(bar)), ...withBursts(visible.filter((bar) => !this.lasts(bar)), this.time.high - this.time.low)];
-    const rank = (/** @type {Bar} */ bar) => [bar.look !== "violation", !this.lasts(bar), !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
+    const rank = (/** @type {Bar} */ bar) => [!["violation", "reverted"].includes(bar.look), !this.lasts(bar), !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
     const bars = sortedBy([...faults, ...this.visible(this.content.marks)], rank);
     let [placed, leftOver] = this.pack(bars, rows);
     if (!leftOver.length) return placed;

@@ -2,6 +2,7 @@
 // waits or fails. groupkit/timeline/pictures/clients.py finds what each client does.
 
 import { drawArrow, h, label, setAttribute, strokeLines } from "./drawing.js";
+import { lastingBands } from "./health_line.js";
 import { durationText } from "./shapes.js";
 
 /** @import {FreeRoom, Ring} from "./ring_labels.js" */
@@ -24,6 +25,7 @@ const [WIDTH, HEIGHT] = [62, 30]; // of a computer with its word
  */
 export function signsOf(store) {
   const time = store.clock();
+  const stuckSince = lastingBands(store).find(({ look }) => look === "stuck")?.start ?? 0; // one wait has one number
   /** @type {Map<string, {number: number, since: number, fails: boolean}[]>} */
   const atPeers = new Map();
   for (const [number, { peer: last, open, fails = false }] of /** @type {Map<number, Client>} */ (store.cluster().clients)) {
@@ -35,7 +37,7 @@ export function signsOf(store) {
   return [...atPeers].sort(([a], [b]) => (a < b ? -1 : 1)).map(([peer, clients]) => ({
     peer,
     name: clients.length > 1 ? `${clients.length} clients` : clients[0].number ? "client" : "call",
-    waited: time - Math.min(...clients.map(({ since }) => since)),
+    waited: time - Math.max(stuckSince, Math.min(...clients.map(({ since }) => since))),
     fails: clients.some(({ fails }) => fails),
   }));
 }
@@ -58,7 +60,7 @@ export class ClientSigns {
       const spot = ring.spots.get(peer);
       if (!spot) continue;
       const waits = waited > 1e-6 && waited >= NOTICED * rate;
-      const status = waits ? `waits ${durationText(waited)}` : fails ? "fails" : "";
+      const status = fails ? "fails" : waits ? `waits ${durationText(waited)}` : ""; // after a failure, a call is only a part of the wait
       const suffers = fails || (waits && waited > meta.election / 2);
       const colour = suffers ? theme.harm : theme.faint;
       const [left, top, right, bottom] = /** @type {number[]} */ (room.take(peer, WIDTH, HEIGHT, ARROW, besideWords(spot.angle), { withLine: true }));

@@ -6,23 +6,27 @@ import { h, setAttribute, setData, setText } from "./drawing.js";
 /** @import {Band} from "./chart_layout.js" */
 
 /**
+ * The bands of the chart at the time that is shown.
+ * @type {(store: any) => Band[]}
+ */
+export const lastingBands = (store) => store.history.bands.filter((/** @type {Band} */ { start, end, open }) => start <= store.clock() && (open || store.clock() < end));
+
+/**
  * No row says that a client is stuck, or that the first election is overdue. That comes with the bands of the chart.
- * @type {(store: any) => {level: string, head: string, rest: string}}
+ * @type {(store: any) => {level: string, head: string, rests: string[]}}
  */
 export function healthOf(store) {
-  const { health } = store.cluster();
-  const time = store.clock();
-  /** @type {Band[]} */
-  const lasting = store.history.bands.filter((/** @type {Band} */ { start, end, open }) => start <= time && (open || time < end));
+  const [{ health }, lasting] = [store.cluster(), lastingBands(store)];
   if (health.level === "stopped" || !lasting.length) return health;
   if (lasting.some(({ look }) => look === "outage")) return { ...health, level: "stopped" };
-  return { ...health, level: "hurt", rest: [health.rest, lasting[lasting.length - 1].note].filter(Boolean).join(", ") };
+  const { note } = lasting[lasting.length - 1];
+  return { ...health, level: "hurt", rests: [...health.rests.map((/** @type {string} */ rest) => `${rest}, ${note}`), note] };
 }
 
 /** @param {any} store */
 export function healthText(store) {
-  const { head, rest } = healthOf(store);
-  return [head, rest].filter(Boolean).join(", ");
+  const { head, rests } = healthOf(store);
+  return [head, ...rests.slice(0, 1)].join(", ");
 }
 
 export class HealthLine {
@@ -33,14 +37,20 @@ export class HealthLine {
     this.rest = h("span", { class: "gk-trouble" });
     this.text = h("p", { role: "status" }, this.head, " ", this.rest);
     this.element = h("div", { class: "gk-health" }, this.text);
+    this.fitted = ""; // the words and the width for which `rest` was chosen
   }
 
   draw() {
     const { store } = this;
-    const { level, head, rest } = healthOf(store);
+    const { level, head, rests } = healthOf(store);
     setData(this.element, { level });
     setText(this.head, head);
-    setText(this.rest, rest);
+    const wanted = [head, rests, this.text.clientWidth].join();
+    for (const rest of wanted === this.fitted ? [] : ["", ...rests]) {
+      setText(this.rest, rest);
+      if (rest && this.text.scrollWidth <= this.text.clientWidth) break; // the first wording that fits
+    }
+    this.fitted = wanted;
     const { leaders } = store.cluster().health;
     setData(this.head, { leader: leaders[0], calm: leaders.length === 1 });
     setAttribute(this.text, "title", (store.viewTime === null && store.obstacle) || healthText(store));

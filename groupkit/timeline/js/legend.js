@@ -48,10 +48,8 @@ function samplePeer(facts) {
   return (context, theme) => {
     const peer = { name: "", role: "follower", term: 2, ...facts };
     const [x, y] = [SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2 + (peer.role === "leader" ? 4 : 0)];
-    const spots = new Map([["", { x, y, angle: 0 }], ["1", { x: x - 30, y: y + 20 }], ["2", { x: x + 30, y: y + 20 }], ["3", { x: x + 30, y: y - 20 }]]);
-    const ring = { cx: x + 30, cy: y + 20, radius: 10, spots, big: true };
-    const votes = peer.ballot ? { voters: ["", "1", "2", "3"], open: new Set(["3"]) } : null;
-    drawPeer(context, ring, theme, peer, { time: 0.35, timer: true, leads: facts.leads, votes });
+    const ring = { radius: 10, spots: new Map([["", { x, y, angle: 0 }]]), big: true };
+    drawPeer(context, ring, theme, peer, { time: 0.35, timer: true, leads: facts.leads });
   };
 }
 
@@ -146,10 +144,10 @@ const sends = (kind) => (store) => store.meta.messages.includes(kind);
 // [the panels that have it, how its sample is drawn, text, what the protocol must have]
 const SIGNS = [
   ["topology", samplePeer({ timer: TIMER }), "A follower. The arc is its election timer. It shows while the clock is slow, or a heartbeat is overdue.", records("election")],
-  ["topology", sampleValue, "The state of the peer's machine, such as the value of a counter. It is bold where it differs.", valueOf],
+  ["topology", sampleValue, "The state of the machine, such as the value of a counter. A follower has its own only if it differs, in bold if it stays behind.", valueOf],
   ["topology", samplePeer({ role: "leader", leads: true }), "The leader. Each term has a colour.", hasLeaders],
   ["topology", samplePeer({ role: "leader" }), "A former leader: it has no majority.", hasLeaders],
-  ["topology", samplePeer({ role: "candidate", ballot: [false, ["", "1"], ["2"]] }), "A candidate. Filled dots are votes for it, a crossed one is a refusal, a grey one is on its way.", records("vote")],
+  ["topology", samplePeer({ role: "candidate" }), "A candidate. Beside it: how many votes it has, and how many it needs.", records("vote")],
   ["topology", samplePeer({ role: "down" }), "A peer that is down. Click on a peer to stop it or to restart it."],
   ["topology", samplePeer({ faults: { freeze: "frozen" } }), "A frozen peer. It does nothing until it is thawed."],
   ["topology", samplePeer({ role: "observer" }), "An observer. It gets the log, but has no vote.", records("vote")],
@@ -159,7 +157,7 @@ const SIGNS = [
   ["topology", sampleClient, "A client, and the peer that it writes to. It turns amber while it waits.", (store) => store.latest.clients.size],
   ["topology", sampleCut(false), "A link that is cut. Click on a link to cut it or to repair it."],
   ["topology", sampleCut(true), "A link that is cut one way: messages in the direction of the arrow are lost."],
-  ["topology", sampleDashes([4, 18], [52, 18], 1, [6, 4]), "A link that is slow, or loses messages."],
+  ["topology", sampleDashes([4, 18], [52, 18], 1, [6, 4]), "A link that is slow, or loses messages. With an arrow: only in that direction."],
   ["topology", sampleDashes([34, 2], [22, 34], 2, [5, 6]), "A partition. To make one, draw a loop around some peers."],
   ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", (store) => store.meta.places.length],
   ["logs", sampleEntry([]), "A log entry that is committed, as far as this peer knows. Its colour is its term."],
@@ -168,7 +166,7 @@ const SIGNS = [
   ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["timeline leadership", sampleBand("red"), "An outage: no leader has a majority. Click on it to zoom.", hasLeaders],
-  ["timeline leadership", sampleBand("amber"), "A client is stuck, while the group works."],
+  ["timeline leadership", sampleBand("amber"), "A client is stuck, or its calls fail, while the group works."],
   ["timeline leadership", sampleBar("amber"), "A fault. It is red where it stops the group, and grey when it is over."],
   ["timeline", sampleLines([]), "The commits of the group. In a close-up, a thin line is a peer that is behind.", (store) => store.history.steps.size],
   ["timeline", sampleLines([4, 3]), "Dashed: the commits of the original run.", (store) => store.meta.fork.committed.length],

@@ -139,7 +139,7 @@ function curve(from, middle, to) {
 
 // -- Links ---------------------------------------------------------------------------------------------------------
 
-// A faint line; dashed if its settings are unusual; dotted without a bond. `spoke`: the colour of the term, between a leader
+// A faint line; dashed if it is `odd` in some directions; dotted without a bond. `spoke`: the colour of the term, between a leader
 // and its follower. `walled`: it crosses the wall of a partition, which stands for all its links.
 export function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, odd, spoke, walled }) {
   const [from, to] = [ring.spots.get(a), ring.spots.get(b)];
@@ -153,10 +153,14 @@ export function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, 
     drawCut(context, theme, src, dst, cuts === 1, hovered ? theme.accent : theme.harm);
   } else {
     const strong = spoke && !idle;
-    context.globalAlpha = hovered ? 1 : strong || odd ? 0.7 : idle ? alpha * 1.7 : alpha;
-    context.setLineDash(idle ? [1.5, 4] : odd ? [6, 4] : []);
-    const colour = hovered ? theme.accent : odd ? theme.harm : strong ? spoke : theme.faint;
+    context.globalAlpha = hovered ? 1 : strong || odd.length ? 0.7 : idle ? alpha * 1.7 : alpha;
+    context.setLineDash(idle ? [1.5, 4] : odd.length ? [6, 4] : []);
+    const colour = hovered ? theme.accent : odd.length ? theme.harm : strong ? spoke : theme.faint;
     strokeLines(context, colour, hovered ? 2.5 : strong && ring.big ? 1.5 : 1, [[from.x, from.y], [to.x, to.y]]);
+    if (odd.length === 1) {
+      const [[src, dst], { x, y }] = [odd[0].map((name) => ring.spots.get(name)), between(from, to, 0.5)];
+      drawArrow(context, [x, y], Math.atan2(dst.y - src.y, dst.x - src.x), 6, colour);
+    }
   }
   context.restore();
 }
@@ -179,14 +183,14 @@ export function drawCut(context, theme, src, dst, oneWay, colour) {
 
 // The signs of a peer, in the order in which they are drawn. Each function gets (context, theme, one): what `drawPeer` makes
 // of a peer. The shape shows the role, and the colour the term.
-const PEER_SIGNS = [drawHighlight, drawBody, drawOutline, drawTimer, drawCrown, drawName, drawBadge, drawVotes];
+const PEER_SIGNS = [drawHighlight, drawBody, drawOutline, drawTimer, drawCrown, drawName, drawBadge];
 
-// `leads`: it is a leader with a majority. `timer`: whether its election timer is shown. `votes`: of a candidate
-// {voters, open}, see `drawVotes`. `held`: which part of the leader's log a newcomer has received.
-export function drawPeer(context, ring, theme, peer, { time, leads = false, timer = false, highlighted = false, votes = null, held = 1 }) {
+// `leads`: it is a leader with a majority. `timer`: whether its election timer is shown. `held`: which part of the
+// leader's log a newcomer has received.
+export function drawPeer(context, ring, theme, peer, { time, leads = false, timer = false, highlighted = false, held = 1 }) {
   const { x, y } = ring.spots.get(peer.name);
   const down = peer.role === "down" || peer.role === "left";
-  const one = { ring, peer, x, y, r: ring.radius, down, time, leads, timer, highlighted, votes, held };
+  const one = { ring, peer, x, y, r: ring.radius, down, time, leads, timer, highlighted, held };
   for (const sign of PEER_SIGNS) {
     context.save();
     sign(context, theme, one);
@@ -285,24 +289,6 @@ function drawTimer(context, theme, { peer, x, y, r, down, time, timer }) {
   context.beginPath();
   context.arc(x, y, r + clamp(r * 0.17, 2, 4.5), -Math.PI / 2 + (1 - left) * TAU, -Math.PI / 2 + TAU);
   context.stroke();
-}
-
-// A candidate's votes: a small dot for each voter, at that voter's angle. Filled: granted; crossed: refused; grey: on its way;
-// hollow: not yet asked. `votes`: the names of the voters, and the set of those whose answer is `open`.
-function drawVotes(context, theme, { ring, peer, x, y, votes }) {
-  if (!votes || ring.radius <= 4) return;
-  const [, granted, refused] = peer.ballot;
-  const size = clamp(ring.radius * 0.16, 1.6, 3.6);
-  const radius = ring.radius + clamp(ring.radius * 0.24, 2, 5.5) + size + 3;
-  for (const voter of votes.voters) {
-    const spot = ring.spots.get(voter);
-    if (!spot) continue;
-    const angle = voter === peer.name ? Math.atan2(y - ring.cy, x - ring.cx) : Math.atan2(spot.y - y, spot.x - x);
-    const [px, py] = [x + radius * Math.cos(angle), y + radius * Math.sin(angle)];
-    const fill = granted.includes(voter) ? theme.ink : votes.open.has(voter) ? theme.faint : theme.paper;
-    drawCircle(context, px, py, size, fill, refused.includes(voter) ? theme.red : theme.ink);
-    if (refused.includes(voter)) drawCross(context, px, py, size * 0.6, theme.red);
-  }
 }
 
 // -- Messages ------------------------------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
-// The words beside the peers of the ring. What all peers share is grey or left out, what differs is bold, and what is
+// The words beside the peers of the ring. What all peers share stands once, what stays different is bold, and what is
 // broken has the colour of harm. Each block of words takes the free place around its peer that is nearest to its usual one.
 
-import { TAU, clamp, firstAfter, hasValue, label, shorten } from "./drawing.js";
+import { TAU, clamp, firstAfter, hasValue, label, plural, shorten } from "./drawing.js";
 import { crownOf } from "./ring_drawing.js";
 import { votersOf } from "./state.js";
 
@@ -15,7 +15,7 @@ const LINE = 14; // pixels
 export const MOST_WITH_FACTS = 12; // peers; with more, only the hint at a peer has its attributes
 const MOST_NAMES = 26; // beside the ring
 const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
-const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind stands out too
+const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind is shown too
 const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
 const TOUCH = 40; // the cost of a place whose corner touches something
 const DIRECTIONS = Array.from({ length: 24 }, (_, step) => (step * TAU) / 24);
@@ -30,7 +30,8 @@ export function factsOf(peer) {
   /** @type {Fact[]} */
   const machine = (peer.machine ?? []).map((/** @type {Fact} */ [name, text]) => [name || "value", text]);
   const drawn = (/** @type {Fact} */ [name, text]) => name === "role" || (name === "term" && String(peer.term) === text);
-  return [...machine, ...(peer.values ?? []).filter((/** @type {Fact} */ fact) => !drawn(fact))].slice(0, 4);
+  const isOld = (/** @type {Fact} */ [name]) => name === "vote" && peer.term > 0 && peer.leader; // its election is over
+  return [...machine, ...(peer.values ?? []).filter((/** @type {Fact} */ fact) => !drawn(fact) && !isOld(fact))].slice(0, 4);
 }
 
 /**
@@ -40,6 +41,18 @@ export function factsOf(peer) {
 export function voterTexts(peer, meta) {
   const texts = votersOf(peer, meta).map((/** @type {string[]} */ names) => names.join(names.every((name) => name.length === 1) ? "" : " "));
   return texts.reverse().filter(Boolean);
+}
+
+/**
+ * "3 of 4 votes": how many a candidate has, and how many it needs. During a joint change, in the set that lacks more.
+ * @type {(peer: any, meta: any) => string}
+ */
+function ballotText(peer, meta) {
+  const [, granted] = peer.ballot;
+  const countsOf = (/** @type {string[]} */ names) => [names.filter((name) => granted.includes(name)).length, (names.length >> 1) + 1];
+  const counts = votersOf(peer, meta).filter((/** @type {string[]} */ names) => names.length).map(countsOf);
+  const [worst] = counts.sort((/** @type {number[]} */ a, /** @type {number[]} */ b) => a[0] - a[1] - (b[0] - b[1]));
+  return worst ? `${worst[0]} of ${plural(worst[1], "vote")}` : plural(granted.length, "vote"); // a bonded quorum names no voters
 }
 
 /**
@@ -66,28 +79,34 @@ const usualOf = (values) => values.find((one) => 2 * values.filter((other) => ot
 export function wordsOf(store, cluster, namesInside, changing) {
   /** @type {any[]} */
   const peers = [...cluster.peers.values()];
-  const { leaders, signs, title } = cluster.health;
+  const { leaders, signs, title, removed } = cluster.health;
   const time = store.clock();
   const absent = new Set(store.history.absences.filter((/** @type {any} */ { start, end }) => start <= time && time < end).map((/** @type {any} */ { peer }) => peer));
-  const up = peers.filter(({ name, role }) => role !== "down" && role !== "left" && !absent.has(name));
+  const up = peers.filter(({ name, role }) => role !== "down" && role !== "left" && !absent.has(name) && !removed.includes(name));
   const crowd = peers.length > MOST_WITH_FACTS;
   const first = cluster.peers.get(leaders[0]) ?? up[0];
   const term = leaders.length ? first.term : usualOf(up.map((peer) => peer.term));
   const textOf = (/** @type {any} */ peer, /** @type {string} */ name) => factsOf(peer).find(([other]) => other === name)?.[1];
 
-  const hasOwnTerm = (/** @type {any} */ peer) => peer.term > 0 && peer.term !== term;
+  // Under a steady client, a running machine is nearly always one message behind that of its leader. That is no difference.
+  /** @type {(peer: any, name: string) => "same" | "late" | "other"} */
+  function compare(peer, name) {
+    const ofMachine = peer.machine?.length > 0;
+    const model = leaders.includes(peer.name) || !leaders.includes(peer.leader) ? first : cluster.peers.get(peer.leader);
+    const usual = ofMachine && leaders.length ? textOf(model, name) : usualOf(up.map((other) => textOf(other, name)));
+    if (usual === undefined ? !ofMachine : textOf(peer, name) === usual) return "same";
+    if (!ofMachine || isBehind(store, peer) || peer.committed === model.committed) return "other";
+    return store.rate < SLOW_MOTION || leaders.length !== 1 || usual === undefined ? "late" : "same";
+  }
 
   /** @type {(peer: any) => Line[]} */
   function factLines(peer) {
-    const ofMachine = peer.machine?.length > 0;
-    // Under a steady client, a running machine is nearly always one message behind another.
-    const settled = !ofMachine || isBehind(store, peer) || store.rate < SLOW_MOTION || peer.committed === first.committed;
-    return factsOf(peer).map(([name, text]) => {
-      const usual = ofMachine && leaders.length ? textOf(first, name) : usualOf(up.map((other) => textOf(other, name)));
-      const differs = settled && usual !== undefined && text !== usual;
-      // Like the unit of an axis, the word "value" stands once, and where a number alone could be taken for another one.
-      const bare = ofMachine && name === "value" && peer !== first && !differs && !signs[peer.name] && !hasOwnTerm(peer);
-      return { text: bare ? text : `${name} ${text}`, look: differs ? "bold" : "quiet" };
+    return factsOf(peer).flatMap(([name, text]) => {
+      const [verdict, ofMachine] = [compare(peer, name), peer.machine?.length > 0];
+      const isShared = up.length > 1 && up.every((other) => (ofMachine ? compare(other, name) === "same" : textOf(other, name) === text));
+      const follows = ofMachine && verdict === "same" && leaders.length > 0 && !leaders.includes(peer.name);
+      if (isShared ? peer !== first : follows) return [];
+      return [{ text: `${isShared ? "all: " : ""}${name} ${text}`, look: verdict === "other" ? "bold" : "quiet" }];
     });
   }
 
@@ -101,13 +120,15 @@ export function wordsOf(store, cluster, namesInside, changing) {
       const role = ROLES_WITH_SIGNS.has(peer.role) ? (leads ? title : "") : peer.role;
       if (role) lines.push({ text: role, look: leads ? "bold" : "plain" });
       if (peer.role === "leader" && !leads && !signs[peer.name]) lines.push({ text: "no majority", look: "quiet" });
+      if (peer.ballot) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
       lines.push(...factLines(peer));
-      if (hasOwnTerm(peer)) lines.push({ text: `term ${peer.term}`, look: "quiet" });
+      if (peer.term > 0 && peer.term !== term) lines.push({ text: `term ${peer.term}`, look: "quiet" });
       if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "votes"} ${text}`, look: "quiet" }));
       if (!signs[peer.name] && leaders.length < 2 && isBehind(store, peer)) lines.push({ text: "behind", look: "plain" });
     }
     if (signs[peer.name] && (!crowd || Object.keys(signs).length <= FEW_SIGNS)) lines.push({ text: signs[peer.name], look: "harm" });
     if (absent.has(peer.name) && !crowd) lines.push({ text: peer.role === "left" ? "has left" : "joins later", look: "quiet" });
+    else if (removed.includes(peer.name) && !crowd) lines.push({ text: "no voter", look: "quiet" });
     return lines;
   }
 
@@ -145,7 +166,8 @@ export class FreeRoom {
 
   /**
    * Takes a box of this size, `far` pixels from the edge of a peer, as near to the direction `wanted` as there is room.
-   * `withLine`: the way from the box to the peer must be free too. Returns null if each place costs more than `most`.
+   * `withLine`: the way from the box to the peer must be free too, and it never stands among the links.
+   * Returns null if each place costs more than `most`.
    * @type {(name: string, width: number, height: number, far: number, wanted: number, options?: {withLine?: boolean, most?: number}) => Box | null}
    */
   take(name, width, height, far, wanted, { withLine = false, most = Infinity } = {}) {
@@ -160,7 +182,7 @@ export class FreeRoom {
       const boxes = [boxAround(midX, midY, width, height), ...way];
       const outside = width * height - overlap(boxes[0], [0, 0, ring.width, ring.height]);
       const amongLinks = Math.hypot((midX - ring.cx) / ring.rx, (midY - ring.cy) / ring.ry) < 0.95 && ring.spots.size > 2;
-      let cost = 3 * outside + (amongLinks ? 400 : 0) + 12 * turn(angle, wanted);
+      let cost = 3 * outside + (amongLinks ? (withLine ? 1e5 : 400) : 0) + 12 * turn(angle, wanted);
       for (const box of boxes) for (const other of others) cost += 3 * overlap(box, other);
       if (cost < best.cost - 1e-6) best = { cost, boxes };
       if (cost < 1e-3) break;

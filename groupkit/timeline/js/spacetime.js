@@ -2,7 +2,7 @@
 // The space-time diagram: a line for each peer, and messages as arrows between them.
 
 import {
-  clamp, drawArrow, drawCircle, drawCross, firstAfter, h, label, plural, setAttribute, setText, shorten, strokeLines,
+  clamp, drawArrow, drawCircle, drawCross, firstAfter, formatTime, h, label, plural, setAttribute, setText, shorten, strokeLines,
   termColour,
 } from "./drawing.js";
 import { progressOf } from "./messages.js";
@@ -17,7 +17,8 @@ export class SpaceTimePanel extends TimePanel {
     this.note = h("span", {});
     this.element = h("div", { class: "gk-panel gk-spacetime-panel" },
       h("div", { class: "gk-title" }, h("b", {}, "Messages"), this.note), zoomButtons(this.box, axis), this.box);
-    axis.usualSpan = () => this.fittingSpan();
+    axis.usualSpan = () => this.fittingSpan(this.lastBeforeSilence()?.arrival);
+    axis.usualEnd = () => (this.lastBeforeSilence()?.arrival ?? Infinity) + axis.span / 20;
   }
 
   draw(theme) {
@@ -32,8 +33,10 @@ export class SpaceTimePanel extends TimePanel {
     this.drawNames(context, theme, names, tall);
     this.clipToAxis(context, 5);
     this.drawLanes(context, theme);
-    const from = firstAfter(store.messages, axis.start - store.longestFlight, (message) => message.sent);
-    const messages = store.messages.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
+    const known = store.isLive && store.viewTime !== null ? store.older.messagesAt(store.viewTime) : store.messages;
+    const isPart = this.shadeLeftOut(context, theme, known === store.messages ? { low: store.older.messagesSince } : store.older.messages);
+    const from = firstAfter(known, axis.start - store.longestFlight, (message) => message.sent);
+    const messages = known.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
     for (const message of messages) this.drawArrow(context, theme, message, messages.length);
     this.drawPeriods(context, store.history.cuts, this.height - 23, theme.faint);
     this.drawFaulty(context, theme, (peer) => this.lanes.get(peer) + 1, tall);
@@ -41,7 +44,9 @@ export class SpaceTimePanel extends TimePanel {
     if (messages.length <= MOST_NAMED) for (const message of messages) this.drawKind(context, theme, message);
     drawCursor(context, axis, theme, this.height - 20);
     context.restore();
-    setText(this.note, messages.length > MOST_ARROWS && store.rate > 0.1 ? "slow down to see single ones" : "");
+    const last = store.isLive && this.lastBeforeSilence();
+    const crowded = messages.length > MOST_ARROWS && store.rate > 0.1 ? "slow down to see single ones" : "";
+    setText(this.note, last ? `none was sent after ${formatTime(last.sent)}` : isPart ? "those in the shade are left out" : crowded);
     setAttribute(this.box, "aria-label", `Messages over time: ${plural(messages.length, "message")}. Plus and minus zoom`);
   }
 
@@ -61,12 +66,30 @@ export class SpaceTimePanel extends TimePanel {
     });
   }
 
-  // Single messages can be seen in slow motion, and while the clock is paused.
-  fittingSpan() {
+  // Single messages can be seen in slow motion, and while the clock is paused. With an `end`, the newest before it fill the span.
+  fittingSpan(end = undefined) {
     const { store } = this;
     const first = store.messages.at(-MOST_NAMED / 2) ?? store.messages[0];
-    const wanted = store.running ? 8 * store.pace : first ? (store.now() - first.sent) * 1.1 : 1;
+    const wanted = store.running && !end ? 8 * store.pace : first ? ((end ?? store.now()) - first.sent) * 1.1 : 1;
     return clamp(niceStep(wanted), 0.02, 20);
+  }
+
+  // The last message, if the diagram of the present would have none.
+  lastBeforeSilence() {
+    const { store, axis } = this;
+    const last = store.messages.at(-1);
+    return last?.arrival < store.now() - (axis.chosen ? axis.span : this.fittingSpan()) ? last : undefined;
+  }
+
+  // The page has all messages only from `low` to `high`. Returns whether the diagram reaches beyond that.
+  shadeLeftOut(context, theme, complete) {
+    const { low = Infinity, high = Infinity } = complete ?? {};
+    const parts = [this.axis.clip(0, low), this.axis.clip(high, Infinity)].filter((part) => part && part[0] < part[1]);
+    context.fillStyle = theme.ink;
+    context.globalAlpha = 0.08;
+    for (const [left, right] of parts) context.fillRect(left, 0, right - left, this.height - 20);
+    context.globalAlpha = 1;
+    return parts.length > 0;
   }
 
   drawTimes(context, theme) {

@@ -13,7 +13,7 @@ export class ClusterState {
   constructor(names, { has, places } = { has: [], places: [] }) {
     this.namesLeaders = has.includes("leader"); // whether each peer says whom it follows
     this.peers = new Map(names.map((name, number) => [name, { name, place: places[number] ?? null, faults: {}, lost: new Set() }]));
-    this.health = { level: "starting", head: "", rest: "", leaders: [], signs: {} }; // see groupkit/timeline/pictures/health.py
+    this.health = { level: "starting", head: "", rests: [], leaders: [], signs: {}, removed: [] }; // see groupkit/timeline/pictures/health.py
     this.clients = new Map(); // number -> its state, see clients.js
     this.links = new Map(); // "a>b" -> {cut, latency, loss, duplicate, reorder}: the directions that were changed
   }
@@ -168,11 +168,13 @@ export function usualLatency(cluster, meta, src, dst) {
   return usual ? JSON.parse(usual)[0] : builtLatency(meta, src, dst);
 }
 
-// Whether the link between two peers is unusual, in either direction.
-export function isOdd(cluster, meta, a, b) {
+// The directions in which the link between two peers is unusual, each as [src, dst].
+export function oddDirections(cluster, meta, a, b) {
   const usual = usualSettings(cluster, meta);
-  return [[a, b], [b, a]].some((ends) => (usual ? settingsOf(cluster, meta, ...ends) !== usual : isChanged(cluster, ...ends)));
+  return [[a, b], [b, a]].filter((ends) => (usual ? settingsOf(cluster, meta, ...ends) !== usual : isChanged(cluster, ...ends)));
 }
+
+export const isOdd = (...link) => oddDirections(...link).length > 0;
 
 // The sides of a partition, each a list of names. Without a partition there is one side. A healed link joins two sides.
 export function sidesOf(cluster) {

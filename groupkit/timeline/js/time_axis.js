@@ -9,18 +9,13 @@ export const FAULT_ROW = 16; // pixels for the bar of a faulty peer and its text
 
 // The time that one plot shows. Each plot has its own, with its own ticks.
 export class TimeAxis {
+  // Its plot sets `usualSpan()` and `usualEnd()`: what it shows unless the user chooses.
   constructor(store) {
     this.store = store;
     this.span = 20; // virtual seconds shown
     this.chosen = false; // the user chose the span
     this.movedAt = performance.now();
     this.dragged = false; // the axis stands still under the pointer
-  }
-
-  // Virtual seconds that pass in 20 seconds of wall time: in slow motion a single replication has a shape.
-  usualSpan() {
-    const { pace } = this.store;
-    return pace === Infinity ? 20 : clamp(20 * pace, 0.02, 60);
   }
 
   // The span follows the pace, within about a second.
@@ -47,7 +42,8 @@ export class TimeAxis {
     const { store } = this;
     this.now = store.now();
     if (!this.chosen) this.followPace(this.usualSpan());
-    this.show(store.clock() < this.now - this.span ? store.clock() + this.span * 0.4 : this.now, store.oldest);
+    const isFarBack = store.clock() < this.now - this.span;
+    this.show(isFarBack ? store.clock() + this.span * 0.4 : store.viewTime === null ? this.usualEnd() : this.now, store.oldest);
   }
 
   // Shows the span that ends at the time `end`, as far as the run from the time `first` on allows.

@@ -1,29 +1,36 @@
 """The bands of the chart, and the sentence below it.
 
-A red band is a row of ``outages()``. An amber band is a stretch in which a client is stuck while the group works.
+A red band is a row of ``outages()``. An amber band is a stretch in which a client is stuck or failing while the group
+works. The sentence has the worst thing first: see ``rank_of`` in ``figure/harm.py``.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+import re
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from groupkit.timeline.analysis.outages import Outage, longest_outage, outages_of
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import DURATION, OUTAGE, STUCK
+from groupkit.timeline.figure.bars import DURATION, OUTAGE, REVERTED, STUCK, VIOLATION
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.harm import stuck_outages
+from groupkit.timeline.figure.harm import client_word, rank_of, stuck_outages
 from groupkit.timeline.figure.shapes import duration_text
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.sentences import counted
+
+SIDES = re.compile(r"(?<=split into ).+?(?=,| and | while |$)")  # of a split, in the cause of an outage
 
 
 class Band(NamedTuple):
     """An outage of the group or of a client, in virtual seconds. If it is ``open``, ``end`` is the end of the run.
 
-    ``labels`` stand above it, the first that fits. ``note`` is what the health line adds while it lasts.
+    ``labels`` stand above it, the first that fits. ``note`` is what the health line adds while it lasts. The
+    sentence also has one without a length for a violation or reverted writes, with its beginning as the ``note``.
     """
 
     start: float
@@ -41,7 +48,9 @@ class Band(NamedTuple):
 
     def as_json(self) -> dict[str, Any]:
         """Returns it for a page. It stays the same while the band lasts: then ``end`` is None."""
-        return {**self._asdict(), "start": round(self.start, 6), "end": None if self.open else round(self.end, 6)}
+        why = SIDES.sub(lambda sides: re.sub(r"(?<!\|) ", "\N{NO-BREAK SPACE}", sides[0]), self.why)
+        end = None if self.open else round(self.end, 6)
+        return {**self._asdict(), "start": round(self.start, 6), "end": end, "why": why}
 
 
 class Clause(NamedTuple):
@@ -108,42 +117,47 @@ def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
         if bands and part.start < bands[-1].end:
             bands[-1] = bands[-1]._replace(end=max(bands[-1].end, part.end), open=bands[-1].open or part.open)
         else:
-            labels = [f"client stuck {DURATION}", f"stuck {DURATION}"]
-            note = "a client is stuck" if part.client else "a call is stuck"
+            word = client_word(part)
+            labels = [f"client {word} {DURATION}", f"{word} {DURATION}"]
+            note = f"a {'client' if part.client else 'call'} is {word}"
             bands.append(Band(part.start, part.end, part.open, STUCK, part.why, labels, note))
     return bands
 
 
 def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
-    """Returns the sentence on the last outage. If an earlier one was longer, a second line has that.
-
-    Where the group had no outage, it is about the clients.
-    """
-    red = [band for band in bands if band.look == OUTAGE]
-    longest = longest_outage(run)
-    if red and longest is not None:
-        last = red[-1]
-        if last.open:
-            lead = f"Outage for {DURATION}, since {_time(last)}"
-        elif len(red) == 1:
-            lead = f"Outage of {DURATION} at {_time(last)}"
-        else:
-            lead = f"{'Longest' if longest.start == last.start else 'Last'} outage, {DURATION} at {_time(last)}"
-        return _with_longest(Clause(lead, last), _red_band(longest))
-    has_leaders = "leader" in attributes_of(run.recorder)
-    if not bands:
-        return [Clause("No outage so far")] if has_leaders else []
-    last = bands[-1]
-    stuck = f"is stuck for {DURATION}, since" if last.open else f"was stuck for {DURATION} at"
-    lead = f"{'No outage, but a' if has_leaders else 'A'} client {stuck} {_time(last)}"
-    return _with_longest(Clause(lead, last), max(bands, key=lambda band: band.duration))
+    """Returns at most two lines: the worst of the losses, of what lasts, and of the longest and the last band."""
+    red, losses = [band for band in bands if band.look == OUTAGE], list(_losses(run))
+    longest = [_red_band(outage)] if (outage := longest_outage(run)) else []
+    harms = [*losses, *(band for band in bands if band.open), *longest, *(red or bands)[-1:]]
+    harms += sorted(bands, key=lambda band: band.duration)[-1:]  # a client may have waited longer than any outage
+    harms.sort(key=lambda band: rank_of(band.look, band.start, band.end, run.end))
+    clauses = []
+    for band in list({(band.look, band.start): band for band in harms}.values())[:2]:
+        lead = band.note
+        if band.look == STUCK:
+            lead = f"{lead if band.open else lead.replace(' is ', ' was ')} for {DURATION}".capitalize()
+        elif band.look == OUTAGE and (band.open or len(red) == 1):
+            lead = f"Outage {'for' if band.open else 'of'} {DURATION}"
+        elif band.look == OUTAGE:
+            lead = f"{'Longest' if band.start == longest[0].start else 'Last'} outage, {DURATION}"
+        clauses.append(Clause(f"{lead}{', since' if band.open else ' at'} {_time(band.start)}", band))
+    if not (red or losses) and "leader" in attributes_of(run.recorder):
+        clauses.append(Clause(f"No outage since {_time(run.start)}" if run.start else "No outage so far"))
+    return clauses[:2]
 
 
-def _with_longest(last: Clause, longest: Band) -> list[Clause]:
-    if last.band is not None and last.band.start == longest.start:
-        return [last]
-    return [last, Clause(f"Longest, {DURATION} at {_time(longest)}", longest)]
+def _losses(run: Recording) -> Iterator[Band]:
+    """Yields the moment of the first violation, and that at which writes were first reverted."""
+    periods = periods_of(run.recorder)
+    if periods.past.violation:
+        time, property, why = periods.past.violation
+        yield Band(time, time, False, VIOLATION, why, (), f"{property} was violated")
+    if bars := periods.reverts.bars:
+        count = sum(len(bar.writes) for bar in bars)
+        note = f"{counted(count, 'write', ',')} {'was' if count == 1 else 'were'} reverted"
+        note += ", the first" * (len(bars) > 1)
+        yield Band(bars[0].end, bars[0].end, False, REVERTED, "another log won", (), note)
 
 
-def _time(band: Band) -> str:
-    return f"{band.start:.1f} s" if band.start < 9.95 else f"{band.start:.0f} s"
+def _time(seconds: float) -> str:
+    return f"{seconds:.1f} s" if seconds < 9.95 else f"{seconds:.0f} s"

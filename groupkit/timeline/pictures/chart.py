@@ -168,7 +168,8 @@ class Chart:
 
         def rank(bar: Bar) -> tuple[bool, bool, bool, float, float]:
             length = round(bar.end - bar.start, 4)
-            return bar.look != VIOLATION, not self._lasts(bar), not bar.stops, -length, round(bar.start, 4)
+            is_loss = bar.look in (VIOLATION, REVERTED)
+            return not is_loss, not self._lasts(bar), not bar.stops, -length, round(bar.start, 4)
 
         bars = sorted([*faults, *others], key=rank)
         placed, left_over = self._pack(bars, rows)

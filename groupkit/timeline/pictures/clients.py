@@ -50,8 +50,8 @@ class ClientSign(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The sign in words, such as ``client at b: waits 1.2 s``."""
-        status = f": waits {duration_text(self.waited)}" if self.waited else ": fails" if self.fails else ""
+        """The sign in words, such as ``client at b: waits 1.2 s``. After a failure it has no time."""
+        status = ": fails" if self.fails else f": waits {duration_text(self.waited)}" if self.waited else ""
         return f"{self.name} at {self.peer}{status}"
 
 

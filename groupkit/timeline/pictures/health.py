@@ -7,15 +7,17 @@ the time that it shows.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import combinations
 from typing import Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row
-from groupkit.timeline.analysis.links import Links
+from groupkit.sim.verbs import Pair
+from groupkit.timeline.analysis.links import Links, link_names
 from groupkit.timeline.analysis.majority import quorum, serves
+from groupkit.timeline.analysis.past import PAST_KINDS, Past
 from groupkit.timeline.analysis.state import LEADING, RunState, shown_role
-from groupkit.timeline.figure.bars import OUTAGE, short_name, short_names
+from groupkit.timeline.figure.bars import OUTAGE, short_name
+from groupkit.timeline.figure.fault_bars import split_text
 from groupkit.timeline.pictures.bands import Band
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import KIND
@@ -30,6 +32,7 @@ STOPPED: Final = "stopped"  # red: an outage, a split brain, or a safety propert
 
 MOST_NAMED: Final = 3  # peers in one phrase; more are counted
 MOST_TROUBLES: Final = 3  # phrases in the line
+AT_THE_LIMIT: Final = "one more failure stops it"
 
 PEER_FAULTS: Final = {  # by verb: the sign beside the peer, and what the line says that it has
     "slow_disk": ("slow disk", "a slow disk"),
@@ -40,15 +43,16 @@ LINK_FAULTS: Final = {"latency": "slow", "loss": "lossy", "duplicate": "duplicat
 
 
 class Health(NamedTuple):
-    """The health of a group at one time. ``head`` and ``rest`` are the line: ``c leads term 2`` and ``a is down``."""
+    """The health of a group at one time. The line is ``head``, such as ``c leads term 2``, and one of the ``rests``."""
 
     level: str
     head: str
-    rest: str
+    rests: list[str]  # such as ``a is down``: first with all parts, and then with fewer and fewer
     leaders: list[str]  # the peers that lead. Another peer with the role "leader" has no majority
     signs: dict[str, str]  # for the ring: what is wrong with a peer, such as "cut off"
     title: str = ""  # the role of the leaders if it is another word than "leader", such as "primary"
     blocked: bool = False  # no peer reaches a majority, so the faults themselves stop the group
+    removed: Sequence[str] = ()  # the peers that were voters. What happens to them is no fault of the group
 
     def at_end(self, bands: Iterable[Band]) -> Health:
         """Returns it with the bands that last. No row says that a client is stuck, or that an election is overdue."""
@@ -57,7 +61,8 @@ class Health(NamedTuple):
             return self
         if any(band.look == OUTAGE for band in lasting):
             return self._replace(level=STOPPED)
-        return self._replace(level=HURT, rest=", ".join(filter(None, [self.rest, lasting[-1].note])))
+        note = lasting[-1].note
+        return self._replace(level=HURT, rests=[*(f"{rest}, {note}" for rest in self.rests), note])
 
     def as_json(self) -> dict[str, Any]:
         """Returns it as ``js/health_line.js`` has it."""
@@ -70,33 +75,27 @@ class HealthReader:
     def __init__(self, recorder: Recorder) -> None:
         meta = self.meta = recorder.meta
         self.state = RunState(sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta))
-        self.kinds = {"state", "fault", "voters", "leave", "violation"}  # of the rows that can change the verdict
+        self.kinds = {*PAST_KINDS, "fault", "voters", "leave"}  # of the rows that can change the verdict
         self._bonded = meta.get("quorum") == "bonded"
         if self._bonded:
             self.kinds.add("bond")
-        self._needs_leader = "leader" in attributes_of(recorder)
-        self._title = ""  # the last role in ``LEADING`` that a peer had
-        self._had_leader = False
-        self._violated = ""  # the first property
+        self._names_leaders = "leader" in attributes_of(recorder)
+        self._past = Past.at_start(recorder)
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
-        if row[KIND] not in self.kinds:
-            return
-        self.state.take(row)
-        match row:
-            case (_, "state", peer, role, _, leader):
-                if role.lower() in LEADING:
-                    self._title = role
-                if shown_role(peer, role, leader) == "leader":
-                    self._needs_leader = self._had_leader = True
-            case (_, "violation", _, property, *_):
-                self._violated = self._violated or str(property)
+        if row[KIND] in self.kinds:
+            self.state.take(row)
+            self._past = self._past.after(row)
+
+    @property
+    def _needs_leader(self) -> bool:
+        return self._names_leaders or self._past.had_leader
 
     def health(self) -> Health:
         """Returns the health after the rows so far."""
-        leaders = self._leaders()
-        signs, troubles = _troubles(self.state, leaders)
+        leaders, past = self._leaders(), self._past
+        signs, troubles = _troubles(self.state, leaders, past.removed)
         blocked = False
         if rivals := self._rivals(leaders):
             level, head, rest = STOPPED, self._who_leads(rivals), troubles or [self._all_up()]
@@ -112,18 +111,19 @@ class HealthReader:
             rest = troubles or [self._all_up()]
             if not blocked:
                 rest = [*troubles, *self._candidates()] or rest
-        elif self._title:  # such as a backup that has not taken over yet
-            level, head, rest = HURT, f"No {self._title}", troubles or [self._all_up()]
+        elif past.title:  # such as a backup that has not taken over yet
+            level, head, rest = HURT, f"No {past.title}", troubles or [self._all_up()]
         elif troubles:
             level, head, rest = HURT, troubles[0], troubles[1:]
         else:
             level, head, rest = WELL, self._all_up().capitalize(), []
-        if self._violated:
-            level, rest = STOPPED, [f"{self._violated} was violated", *rest]
+        if past.violation:
+            _, property, _ = past.violation
+            level, head, rest = STOPPED, f"{property} was violated", [head, *rest]
         if self._bonded:
             rest.append("bonded quorum")
-        title = "" if self._title == "leader" else self._title
-        return Health(level, head, ", ".join(rest), leaders, signs, title, blocked)
+        title = "" if past.title == "leader" else past.title
+        return Health(level, head, _wordings(rest), leaders, signs, title, blocked, list(past.removed))
 
     def _leaders(self) -> list[str]:
         """Returns the peers that lead, the one of the highest term first."""
@@ -160,9 +160,9 @@ class HealthReader:
         for name, peer in self.state.peers.items():
             if shown_role(name, peer.role, peer.leader) == "leader" and "freeze" not in peer.faults:
                 return STOPPED, f"{short_name(name)} has no majority"
-        if not self._had_leader:
+        if not self._past.had_leader:
             return STARTING, "No leader yet"
-        return STOPPED, f"No {self._title or 'leader'}"
+        return STOPPED, f"No {self._past.title or 'leader'}"
 
     def _is_blocked(self) -> bool:
         """Whether no peer could win an election. Only named voters make that certain."""
@@ -175,6 +175,8 @@ class HealthReader:
 
     def _all_up(self) -> str:
         count = sum(1 for peer in self.state.peers.values() if peer.role)
+        if any(name in self.state.peers and self.state.peers[name].role for name in self._past.removed):
+            return "all voters up"
         return f"all {count} up" if count > 2 else f"{counted(count, 'peer')} up"
 
     def _voters_of(self, leader: str) -> tuple[Sequence[str], Sequence[str]]:
@@ -187,7 +189,7 @@ class HealthReader:
         return [name for name in voters if name not in self.state.peers or not self.state.peers[name].role]
 
     def _majority_of(self, leader: str) -> Iterator[str]:
-        """Yields what is unusual about the voters, and how many more of them may fail."""
+        """Yields what is unusual about the voters, and whether the group needs all those that are left."""
         voters, old_voters = self._voters_of(leader)
         if not voters:
             return
@@ -195,26 +197,30 @@ class HealthReader:
             yield _phrase(missing, "is missing", "are missing")
         elif old_voters:
             yield "the voters change"
-        elif len(voters) < sum(1 for peer in self.state.peers.values() if peer.role):
+        elif any(peer.role and name not in (*voters, *self._past.removed) for name, peer in self.state.peers.items()):
             yield counted(len(voters), "voter")
         connected, count = quorum(self.state, leader, self.meta, as_leader=True)
-        spare = connected - (count // 2 + 1)
-        if not spare:
-            yield "no spare"
-        elif connected < count:
-            yield f"{spare} spare"
+        if connected == count // 2 + 1:
+            yield AT_THE_LIMIT
+
+
+def _wordings(parts: Sequence[str]) -> list[str]:
+    """Returns the parts as one text, and then without one more each time. The ring does not show ``AT_THE_LIMIT``."""
+    by_importance = sorted(parts, key=lambda part: part != AT_THE_LIMIT)
+    return [", ".join(part for part in parts if part in by_importance[:count]) for count in range(len(parts), 0, -1)]
 
 
 # What is broken
 
 
-def _troubles(state: RunState, leaders: Sequence[str]) -> tuple[dict[str, str], list[str]]:
+def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -> tuple[dict[str, str], list[str]]:
     """Returns the sign of each broken peer, and all that is broken as a few phrases, the gravest first."""
-    awake = _awake(state)
-    down = [name for name, peer in state.peers.items() if peer.role == "down"]
-    frozen = [name for name, peer in state.peers.items() if peer.role and name not in awake and name not in down]
+    roles = {name: peer.role for name, peer in state.peers.items() if peer.role and name not in removed}
+    awake = [name for name in _awake(state) if name in roles]
+    down = [name for name in roles if roles[name] == "down"]
+    frozen = [name for name in roles if name not in awake and name not in down]
     sides = _sides(awake, state.links)
-    main = _main_side(sides, leaders, len(awake) + len(down) + len(frozen))
+    main = _main_side(sides, leaders, len(roles))
     cut_off = [name for name in awake if name not in main] if main else []
 
     signs, phrases = {}, []
@@ -223,9 +229,11 @@ def _troubles(state: RunState, leaders: Sequence[str]) -> tuple[dict[str, str], 
             signs.update(dict.fromkeys(names, word))
             phrases.append(_phrase(names, f"is {word}", f"are {word}"))
     if len(sides) > 1 and not main:
-        named_sides = " | ".join(short_names([short_name(name) for name in side]) for side in sides)
-        phrases.append(f"split {named_sides}" if len(sides) <= MOST_NAMED else f"split into {len(sides)} sides")
-    phrases += _cut_links(sides, state.links)
+        named = next((one.args for one in state.lasting_faults if one.verb == "partition"), sides)
+        if sorted(filter(None, (sorted(set(side).intersection(awake)) for side in named))) != sorted(sides):
+            named = sides  # other links have changed the sides of the partition
+        phrases.append(split_text(named) if len(named) <= MOST_NAMED else f"split into {len(named)} sides")
+    phrases += _of_links([pair for pair in state.links.cut if any({*pair} <= {*side} for side in sides)], "cut")
 
     having: dict[tuple[str, str], list[str]] = {}
     for name in awake:
@@ -235,7 +243,9 @@ def _troubles(state: RunState, leaders: Sequence[str]) -> tuple[dict[str, str], 
         signs = dict.fromkeys(names, sign) | signs
         phrases.append(_phrase(names, f"has {fault}", f"have {fault}"))
 
-    phrases += _tuned_links(state.links)
+    for setting, word in LINK_FAULTS.items():
+        tuned, built = state.links.tuned, state.links.built_settings
+        phrases += _of_links([pair for pair in tuned if tuned[pair][setting] > built(pair)[setting]], word)
     if any(fault.verb == "drop" for fault in state.lasting_faults):
         phrases.append("a rule drops messages")
     if len(phrases) > MOST_TROUBLES:
@@ -271,32 +281,12 @@ def _main_side(sides: Sequence[list[str]], leaders: Sequence[str], peers: int) -
     return next((side for side in sides if 2 * len(side) > peers), [])
 
 
-def _cut_links(sides: Sequence[list[str]], links: Links) -> list[str]:
-    """Returns phrases for the links that are cut inside a side."""
-    phrases = []
-    for side in sides if links.cut else ():
-        for a, b in combinations(side, 2):
-            if (a, b) in links.cut and (b, a) in links.cut:
-                phrases.append(f"link {short_name(a)}–{short_name(b)} is cut")
-            elif (a, b) in links.cut:
-                phrases.append(f"{short_name(b)} cannot hear {short_name(a)}")
-            elif (b, a) in links.cut:
-                phrases.append(f"{short_name(a)} cannot hear {short_name(b)}")
-    return phrases if len(phrases) <= 2 else [f"{len(phrases)} links are cut"]
-
-
-def _tuned_links(links: Links) -> Iterator[str]:
-    """Yields a phrase for each setting that makes links worse than they were built."""
-    for setting, word in LINK_FAULTS.items():
-        worse = set()
-        for pair, tuned in links.tuned.items():
-            if tuned[setting] > links.built_settings(pair)[setting]:
-                worse.add((min(pair), max(pair)))
-        if len(worse) == 1:
-            a, b = worse.pop()
-            yield f"link {short_name(a)}–{short_name(b)} is {word}"
-        elif worse:
-            yield f"{len(worse)} links are {word}"
+def _of_links(directions: Sequence[Pair], word: str) -> list[str]:
+    """Returns phrases such as ``link a→b is cut`` for these directions. Many links are counted."""
+    names = link_names((short_name(src), short_name(dst)) for src, dst in directions)
+    if len(names) <= 2:
+        return [f"link {name} is {word}" for name in names]
+    return [f"{len(names)} links are {word}{' one way' if len(names) == len(directions) else ''}"]
 
 
 def _named(names: Sequence[str]) -> str:

@@ -11,10 +11,10 @@ from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.figure import svg
-from groupkit.timeline.figure.bars import short_name
+from groupkit.timeline.figure.bars import STUCK, short_name
 from groupkit.timeline.figure.commit_lane import CommitLane, index_range
 from groupkit.timeline.figure.content import Commits, content_of
-from groupkit.timeline.figure.shapes import Label, Line, Scale, Shape, index_ticks
+from groupkit.timeline.figure.shapes import Label, Line, Scale, Shape, fitting, index_ticks
 from groupkit.timeline.figure.words import in_words
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.pictures.chart import SIZE, Chart
@@ -68,7 +68,11 @@ def client_signs(timeline: Recording) -> list[ClientSign]:
     """Returns the signs of the clients at the end of a run."""
     clients = _CLIENTS.of(timeline.recorder)
     inputs = timeline.recorder.inputs if any(clients.states) else ()
-    return clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
+    signs = clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
+    for band in bands_of(timeline, OUTAGES) if signs else ():
+        if band.open and band.look == STUCK:  # one wait has one number: the band leaves out an outage before it
+            return [sign._replace(waited=min(sign.waited, band.duration)) for sign in signs]
+    return signs
 
 
 def health_of(timeline: Recording) -> Health:
@@ -107,10 +111,9 @@ def _health_line(health: Health, timeline: Recording, width: int) -> Iterator[Sh
     is_calm = len(health.leaders) == 1 and health.level != STOPPED
     yield Label(health.head, 8, 14, "ink" if is_calm else colour, "left", 14, bold=True)
     yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")
-    if width == RING:
-        yield Label(cut(health.rest, 50), 8, 30, colour, "left", SIZE)
-    else:
-        yield Label(health.rest, 18 + 1.1 * svg.text_width(health.head, 14), 14, colour, "left", 13)
+    x, y, size = (8, 30, SIZE) if width == RING else (18 + 1.1 * svg.text_width(health.head, 14), 14, 13)
+    room = width - x - (8 if width == RING else 88 + svg.text_width(off, SIZE))
+    yield Label(fitting(health.rests, room, svg.text_width, size), x, y, colour, "left", size)
     if off:
         x, y = (width - 8, HEIGHT - 8) if width == RING else (width - 88, 14)
         yield Label(off, x, y, "quiet" if rules_off(timeline.meta) == ("pre_vote",) else "red", "right")
@@ -180,16 +183,17 @@ def _messages(timeline: Recording, time: Scale, top: float, bottom: float) -> It
     recorder = timeline.recorder
     shown: Sequence[str] = timeline.peers[:MOST_LANES]
     hidden = len(timeline.peers) - len(shown)
-    yield Label(
-        f"Messages; {hidden} more peers are not drawn" if hidden else "Messages", time.first, top + 6, "ink", "left"
-    )
+    end = bisect_right(recorder.sent, time.high, key=itemgetter(SENT_AT))
+    newest = recorder.sent[max(0, end - MOST_MESSAGES) : end]
+    is_part = newest and newest[0][SENT_AT] > time.low and (end > MOST_MESSAGES or recorder.dropped_messages)
+    title = f"Messages; those before {newest[0][SENT_AT]:.4g} s are left out" if is_part else "Messages"
+    yield Label(f"{title}; {hidden} more peers are not drawn" if hidden else title, time.first, top + 6, "ink", "left")
     lane_height = (bottom - top - 14) / max(1, len(shown))
     lanes = {peer: top + 14 + lane_height * (position + 0.5) for position, peer in enumerate(shown)}
     for peer, y in lanes.items():
         yield Line([(time.first, y), (time.last, y)], "faint", 1.0)
         yield Label(short_name(peer), time.first - 6, y, "ink", "right", min(SIZE, lane_height))
-    end = bisect_right(recorder.sent, time.high, key=itemgetter(SENT_AT))
-    for number, sent, arrival, src, dst, _ in recorder.sent[max(0, end - MOST_MESSAGES) : end]:
+    for number, sent, arrival, src, dst, _ in newest:
         if time.low <= sent <= time.high and src in lanes and dst in lanes:
             fate, _ = recorder.fates.get(number, ("delivered", 0.0))
             arrives = fate in ("delivered", "duplicate")

@@ -50,7 +50,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     inside = radius >= 5.5 and all(svg.text_width(name, 10) <= 2 * radius for name in peers)
     for name, peer in peers.items():
         leads = name in health.leaders
-        elements += _peer(peer, spots[name], radius, leads, harm)
+        elements += _peer(peer, spots[name], radius, leads, "faint" if name in health.removed else harm)
         elements += map(svg.element, _words(name, peers, health, spots[name], radius, with_name=not inside))
         if inside:
             elements.append(svg.element(_name(name, peer, spots[name], radius, leads)))
@@ -119,13 +119,15 @@ def _words(
     lines = [(short_name(name), "ink")] if with_name and (radius >= 4 or leads) else []
     if not crowd and name in health.signs:
         lines.append((health.signs[name], "red" if health.blocked else "amber_text"))
-    if not crowd and peer.role != "down":
+    if not crowd and name in health.removed:
+        lines.append(("no voter", "quiet"))
+    elif not crowd and peer.role != "down":
         if peer.role not in (*QUIET_ROLES, "leader", ""):
             lines.append((short_name(peer.role), "ink"))
         if peer.term and peer.term != term:
             lines.append((f"term {peer.term}", "quiet"))
         for attribute, value in peer.values:
-            if attribute not in ("role", "term"):
+            if attribute not in ("role", "term") and not (attribute == "vote" and peer.term and peer.leader):
                 lines.append((short_name(value_text(value)), "quiet"))
     lines = lines[:3]
     outwards = (spot - CENTRE) / RADIUS

@@ -4,7 +4,11 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter, Timeline, replay, run
+from groupkit.timeline.analysis import excerpts
+from groupkit.timeline.pictures.bands import sentence_of
+from groupkit.timeline.pictures.still import health_of
 from tests.plot.test_figure import generated
+from tests.timeline.conftest import Story
 from tests.widgets.dashboard.test_long_runs import CountedRows
 
 
@@ -29,6 +33,29 @@ def test_its_frames_are_the_end_of_those_of_the_run(seed, duration, tmp_path):
     pd.testing.assert_frame_equal(last.messages(), sent[sent["sent"] >= start].reset_index(drop=True))
     last.save(tmp_path / "last.jsonl.gz")
     assert Timeline.load(tmp_path / "last.jsonl.gz").leadership().equals(last.leadership())
+
+
+@pytest.mark.parametrize("checkpoint", [1, 1000])
+def test_its_health_line_is_that_of_the_run_at_every_time(checkpoint, monkeypatch, tmp_path):
+    monkeypatch.setattr(excerpts, "CHECKPOINT_ROWS", checkpoint)
+    story = Story("abcd", voters=list("abcd"), config={"election_timeout": 9.0})
+    steps = [
+        (lambda: story.everybody(0), "No leader yet"),
+        (lambda: story.everybody(1, "a").state("d", "down", 1), "a leads term 1"),
+        (lambda: story.row("voters", "a", tuple("abc"), ()).row("changed", "a", tuple("abc"), ()), "a leads term 1"),
+        (lambda: story.everybody(1, but="d"), "No leader"),
+        (lambda: story.row("violation", "b", "Log Matching", "why", ("b",), 0, 1), "Log Matching was violated"),
+    ]
+    for time, (step, head) in enumerate(steps):
+        story.at(2 * time)
+        step()
+        for _ in range(100):
+            story.row("print", "a", "a line")
+        whole = story.at(2 * time + 1).timeline
+        for part in whole.last(0.5), whole.last(1.5), whole.last(0.7).last(0.2):
+            assert health_of(part) == health_of(whole) and health_of(part).head == head
+    part.save(tmp_path / "last.jsonl")
+    assert sentence_of(Timeline.load(tmp_path / "last.jsonl"), [])[0].text == "Log Matching was violated at 8.0 s: why"
 
 
 def test_more_than_the_run_is_all_of_it_and_a_part_is_not_replayed():

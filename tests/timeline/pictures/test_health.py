@@ -10,13 +10,16 @@ from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import health_of, still
 from groupkit_widgets.dashboard import updates
 from tests.page import Page
+from tests.timeline.conftest import Story
+
+LIMIT = "one more failure stops it"
 
 
 def line(cluster):
     """The level and the words. A page that opens now and a still picture must agree on them."""
     health = health_of(cluster.timeline)
     assert Page(updates.FrameWriter(cluster, says=False, messages=False).full(cluster)).health == health.as_json()
-    return health.level, health.head, health.rest
+    return health.level, health.head, "".join(health.rests[:1])
 
 
 @pytest.mark.sampled(2)
@@ -37,7 +40,7 @@ def test_it_is_red_during_outages_and_green_only_without_faults(seed, monkeypatc
             await cluster.clock.advance(0.2 + 2 * luck.random())
             live.take(writer.delta(cluster))
             seen[cluster.clock.now] = line(cluster)
-            assert seen[cluster.clock.now] == tuple(live.health[key] for key in ("level", "head", "rest"))
+            assert seen[cluster.clock.now] == (live.health["level"], live.health["head"], live.health["rests"][0])
         return cluster.timeline, seen
 
     timeline, seen = run(main, seed=seed)
@@ -52,18 +55,18 @@ def test_it_is_red_during_outages_and_green_only_without_faults(seed, monkeypatc
 
 
 @pytest.mark.parametrize("size", [2, 3, 4, 5])
-def test_no_spare_means_that_the_next_failure_stops_the_group(size):
+def test_it_says_when_one_more_failure_stops_the_group(size):
     async def main():
         cluster = Cluster(size, machine=Counter)
         leader = await cluster.when().leader_elected()
         await cluster.clock.advance(1)
         for peer in sorted(set(cluster.timeline.peers) - {leader}):
-            had_no_spare = "no spare" in line(cluster)[2]
+            at_limit = LIMIT in line(cluster)[2]
             cluster.kill(peer)
             write = cluster[leader].group.execute(Counter.Increment(1))
             await cluster.clock.advance(0.5)
-            assert write.done() != had_no_spare
-            if had_no_spare:
+            assert write.done() != at_limit
+            if at_limit:
                 write.cancel()
                 return line(cluster)
 
@@ -74,12 +77,14 @@ def test_no_spare_means_that_the_next_failure_stops_the_group(size):
     "fault, words",
     [
         (lambda cluster: None, "all 5 up"),
-        (lambda cluster: cluster.kill("a"), "a is down, 1 spare"),
-        (lambda cluster: (cluster.kill("a"), cluster.freeze("b")), "a is down, b is frozen, no spare"),
-        (lambda cluster: cluster.partition({"a", "b"}), "a and b are cut off, no spare"),
+        (lambda cluster: cluster.kill("a"), "a is down"),
+        (lambda cluster: (cluster.kill("a"), cluster.freeze("b")), f"a is down, b is frozen, {LIMIT}"),
+        (lambda cluster: cluster.partition({"a", "b"}), f"a and b are cut off, {LIMIT}"),
         (lambda cluster: cluster.cut("a", "b"), "link a–b is cut"),
-        (lambda cluster: cluster.cut("b", "a", one_way=True), "a cannot hear b"),
-        (lambda cluster: cluster.cut("a", "b", one_way=True), "b cannot hear a"),
+        (lambda cluster: cluster.cut("b", "a", one_way=True), "link b→a is cut"),
+        (lambda cluster: cluster.cut("a", "b", one_way=True), "link a→b is cut"),
+        (lambda cluster: setattr(cluster.link("b", "a"), "loss", 0.1), "link b→a is lossy"),
+        (lambda cluster: [cluster.cut("a", peer, one_way=True) for peer in "bcd"], "3 links are cut one way"),
         (lambda cluster: cluster.slow_disk("a", 0.01), "a has a slow disk"),
         (lambda cluster: cluster.set_latency(0.05), "10 links are slow"),
         (lambda cluster: cluster.set_latency(0.001), "all 5 up"),
@@ -108,9 +113,42 @@ def test_a_stuck_client_is_amber_and_no_outage():
         level, _, rest = line(cluster)
         page = Page(whole_run(cluster.timeline))
         assert level == "hurt" and rest.endswith("a client is stuck")
-        assert [band["look"] for band in page.bands] == ["stuck"] and page.sentence[0][0].startswith("No outage, but")
+        assert [band["look"] for band in page.bands] == ["stuck"] and page.sentence[1][0] == "No outage so far"
 
     run(main)
+
+
+def test_shorter_wordings_keep_what_the_ring_does_not_show():
+    story = Story("abcde", voters=list("abcde")).everybody(1, "a").state("d", "down", 1).fault("freeze", "e")
+    assert health_of(story.timeline).rests == [f"d is down, e is frozen, {LIMIT}", f"d is down, {LIMIT}", LIMIT]
+
+
+def test_a_split_has_the_same_sides_everywhere_and_no_line_breaks_inside_one():
+    story = Story("abcdef", voters=list("abcdef")).everybody(1, "a").at(1).fault("kill", "b").state("b", "down", 1)
+    timeline = story.at(2).fault("partition", None, ("b", "e", "f"), ("a", "c", "d")).at(9).timeline
+    assert health_of(timeline).rests[0] == "b is down, split b e f | a c d"
+    assert "split b e f | a c d" in content_of(timeline, 0, 9).faults[-1].labels
+    [(_, band)] = Page(whole_run(timeline)).sentence
+    assert band["why"].replace("\N{NO-BREAK SPACE}", "_").endswith(" split into b_e_f_| a_c_d while b was down")
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        lambda story: story.state("d", "down", 1),
+        lambda story: story.fault("freeze", "d"),
+        lambda story: story.fault("isolate", "d"),
+        lambda story: story.fault("partition", None, ("d",), ("a", "b", "c")),
+    ],
+)
+def test_a_peer_is_no_fault_while_it_is_removed_from_the_voters(fault):
+    story = fault(Story("abcd", voters=list("abcd")).everybody(1, "a").at(1))
+    for time, voters, level in (2, "abc", "well"), (4, "abcd", "hurt"):
+        story.at(time).row("voters", "a", tuple(voters), ()).row("changed", "a", tuple(voters), ()).at(time + 1)
+        page = Page(whole_run(story.timeline))
+        assert page.health["level"] == level
+        assert ([one["text"] for one in page.words["d"]] == ["no voter"]) == (level == "well")
+    assert [(bar.start, bar.end) for bar in content_of(story.timeline, 0, 5).faults] == [(1, 2), (4, 5)]
 
 
 def test_both_sides_of_a_bonded_group_lead():

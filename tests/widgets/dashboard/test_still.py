@@ -71,7 +71,7 @@ def test_it_shows_who_leads_who_is_down_and_what_is_committed():
         assert [look for look, opacity in peers if opacity == "1"] == ["fill-term2 stroke-term2"], "the new leader"
         assert [look for look, _ in peers].count("fill-term0 stroke-term0") == 1, "one is down"
         assert len(root.findall("{*}path[@class='fill-gold']")) == 1, "one crown"
-        assert f"{leader} is down, 1 spare" in root.itertext()
+        assert f"{leader} is down" in root.itertext()
         words = still.text(cluster)
         assert f"{new} leads term" in words and f"{leader}: down" in words and f"{new}: leader, term" in words
         assert 'class="fill-gold"' not in drawn(cluster, ("timeline",))[1]

@@ -148,7 +148,7 @@ class FrameWriter:
             "red": _red_faults(recorder),
             "outline": outline(Recording(recorder)) if first else None,
             "oldest": network.timeline.start,
-            "mail": round(_sent_time(newest[0]), 6) if len(newest) == MESSAGES_AT_ONCE else 0.0,
+            "mail": round(_sent_time(newest[0]), 6) if newest and self._message_mark > len(newest) else 0.0,
         }
 
     def delta(self, network: Network) -> Frame | None:

@@ -1,0 +1,64 @@
+"""The words beside the peers of the ring."""
+
+import pytest
+
+from groupkit import Cluster, Counter, run, textbook
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets.dashboard.updates import FrameWriter
+from tests.page import Page
+from tests.timeline.conftest import Story
+
+
+def words_of(frame):
+    """The lines of each peer that has any. Bold ones are in capitals."""
+    words = Page(frame).words.items()
+    return {
+        name: [one["text"].upper() if one["look"] == "bold" else one["text"] for one in lines]
+        for name, lines in words
+        if lines
+    }
+
+
+def words(cluster):
+    return words_of(FrameWriter(cluster, says=False, messages=False).full(cluster))
+
+
+@pytest.mark.parametrize(
+    "since, pace, expected",
+    [
+        (None, 0.01, {"a": ["all: value 2"]}),
+        (9.9, 1, {"a": ["all: value 2"]}),
+        (9.9, 0.01, {"a": ["value 2"], "c": ["value 1"]}),
+        (5, 1, {"a": ["value 2"], "c": ["VALUE 1", "behind"]}),
+    ],
+)
+def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(since, pace, expected):
+    story = Story("abc", config={"election_timeout": 2.0}).everybody(1, "a").committed(1)
+    frame = whole_run(story.at(since or 1).committed(2, "ab" if since else "abc").at(10).timeline)
+    frame["rows"] += [[10, "machine", name, [["", "1" if since and name == "c" else "2"]]] for name in "abc"]
+    assert words_of({**frame, "pace": pace}) == expected
+
+
+@pytest.mark.parametrize("size, sides", [(6, ["abc", "def"]), (5, ["ab", "cd", "e"])])
+def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides):
+    async def main():
+        cluster = Cluster(size, machine=Counter)
+        cluster.partition(*map(set, sides))
+        await cluster.clock.advance(8)
+        found = words(cluster)
+        for side in sides:
+            assert {found[name][0] for name in side} == {f"{len(side)} of {size // 2 + 1} votes"}
+        assert sum("value" in line for lines in found.values() for line in lines) == 1
+
+    run(main, seed=1)
+
+
+def test_a_vote_is_shown_only_during_an_election():
+    async def main():
+        cluster = Cluster(3, node=textbook.Raft)
+        leader = await cluster.when().leader_elected()
+        assert sum(f"vote {leader}" in lines for lines in words(cluster).values()), "no follower knows the result yet"
+        await cluster.clock.advance(0.2)
+        assert words(cluster) == {}
+
+    run(main, seed=1)

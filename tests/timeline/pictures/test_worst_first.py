@@ -1,0 +1,142 @@
+"""The order of the sentence and of the close-ups, and the bands of clients, in runs that are built by hand."""
+
+import random
+
+import pytest
+
+from groupkit.plot.closeups import choose
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.shapes import Scale
+from groupkit.timeline.pictures.bands import bands_of, sentence_of
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.pictures.still import client_signs, health_of
+from tests.page import Page
+from tests.timeline.conftest import Story
+
+END = 1000.0
+
+
+def led(**meta):
+    return Story("abc", config={"election_timeout": 2.0, "election_timeout_jitter": 0.5}, **meta).everybody(1, "a")
+
+
+def call(story, number, client=None, peer="b"):
+    if client:
+        story.row("caller", peer, number, client)
+    return story.row("call", peer, number, "submitted", (1, ("x",)))
+
+
+def answer(story, number, peer="b"):
+    return story.row("call", peer, number, "answered", None)
+
+
+def fail(story, number, why=("refused", "no")):
+    return story.row("call", "b", number, "refused", why)
+
+
+def lines(timeline):
+    return [clause.text for clause in sentence_of(timeline, bands_of(timeline))]
+
+
+def violation(story):
+    story.row("violation", "b", "Election Safety", "two lead", ("a", "b"), 0, 1)
+
+
+def revert(story):
+    call(story, 1).row("call", "b", 1, "answered", None).at(story.t + 200).row("call", "b", 1, "reverted", None)
+
+
+def outage(seconds):
+    def add(story):
+        story.state("a", "follower", 1).at(story.t + seconds).state("a", "leader", 1, "a")
+
+    return add
+
+
+# The worst first: what happens, how long after its start it is shown, and how its line begins.
+HARMS = [
+    (violation, 0, "Election Safety was violated at"),
+    (revert, 200, "1 write was reverted at"),
+    (None, 0, "A client is stuck for 3.0 s, since 997 s"),
+    (outage(5), 0, "utage, 5.0 s at"),
+    (outage(4), 0, "4.0 s at"),
+]
+
+
+@pytest.mark.parametrize("chosen", range(1, 32))
+def test_the_sentence_and_the_close_ups_begin_with_the_worst_whenever_it_happened(chosen):
+    harms = [harm for place, harm in enumerate(HARMS) if chosen >> place & 1]
+    story, times = led(quorum="bonded"), {HARMS[2]: END - 3}
+    for harm in random.Random(chosen).sample(harms, len(harms)):
+        happen, later, _ = harm
+        if happen:
+            times[harm] = story.at(story.t + 100).t + later
+            happen(story)
+    if HARMS[2] in harms:
+        call(story.at(END - 3), 2, client=1)
+    timeline = story.at(END).timeline
+    worst_first = [times[harm] for harm in harms]
+    clauses = [clause for clause in sentence_of(timeline, bands_of(timeline)) if clause.band]
+    only_one = harms == HARMS[3:] and worst_first[0] > worst_first[1]  # the longest outage is also the last
+    assert [clause.band.start for clause in clauses] == worst_first[: 1 if only_one else 2]
+    assert harms[0][2] in clauses[0].text.replace("Outage of", "Outage,")
+    closeups = choose(content_of(timeline, 0, END).bars(), Scale(0, END, 0, 900), 2.0, 3, END)
+    assert [near.outage.start for near in closeups] == worst_first[:3]
+    assert Page(whole_run(timeline)).sentence[0][1]["start"] == worst_first[0], "Zoom goes there"
+
+
+def test_an_outage_that_lasts_comes_before_a_longer_one_and_a_stuck_client_after_a_shorter_one():
+    story = led().at(10)
+    outage(2)(story)
+    answer(call(story.at(20), 1, client=1).at(50), 1)
+    assert [line.split(":")[0] for line in lines(story.at(60).timeline)] == [
+        "Outage of 2.0 s at 10 s",
+        "A client was stuck for 30.0 s at 20 s",
+    ]
+    assert [line.split(":")[0] for line in lines(story.state("a", "follower", 1).at(61).timeline)] == [
+        "Outage for 1.0 s, since 60 s",
+        "Longest outage, 2.0 s at 10 s",
+    ]
+    assert lines(story.at(59).timeline.until(19).last(3)) == ["No outage since 16 s"]
+
+
+@pytest.mark.parametrize("answered", [1, 2])
+def test_bands_that_overlap_last_while_any_of_their_clients_is_stuck(answered):
+    story = call(call(led().at(10), 1, client=1).at(12), 2, client=2)
+    timeline = answer(story.at(15), answered).at(20).timeline
+    assert [(band.start, band.end, band.open) for band in bands_of(timeline)] == [(10, 20, True)]
+    assert health_of(timeline).level == "hurt"
+
+
+def test_a_look_at_the_past_has_the_health_of_a_band_only_from_its_start_to_its_end():
+    story = answer(call(led().at(10), 1, client=1).at(15), 1)
+    timeline = call(story.at(20), 2, client=1).at(25).timeline
+    healths = Page({**whole_run(timeline), "healths": [9.99, 10, 14.99, 15, 19.99, 20]}).healths
+    assert [health["level"] for health in healths] == ["well", "hurt", "hurt", "well", "well", "hurt"]
+    assert healths[1]["rests"] == ["all 3 up, a client is stuck", "a client is stuck"]
+
+
+@pytest.mark.parametrize("takes, word", [(0.04, "failing"), (0.2, "stuck")])
+def test_a_client_that_gets_its_errors_at_once_is_not_stuck(takes, word):
+    story = led(latency=(0.001, 0.005))
+    for number in range(10):
+        fail(call(story.at(10 + number / 2), number, client=1).at(story.t + takes), number)
+    call(story.at(15), 10, client=1).at(15.01)
+    assert lines(story.timeline)[0].startswith(f"A client is {word} for 5.0 s, since 10 s")
+    assert [sign.text for sign in client_signs(story.timeline)] == ["client at b: fails"], "the band has the one number"
+    assert lines(story.at(16).timeline)[0].startswith("A client is stuck"), "its newest call has no answer"
+
+
+def test_the_call_of_a_cell_is_stuck_only_until_its_error():
+    story = call(led().at(10), 1).at(13)
+    assert health_of(story.timeline).rests[-1] == "a call is stuck"
+    timeline = fail(story, 1).at(13.5).timeline
+    assert health_of(timeline).level == "well" and lines(timeline)[0].startswith("A call was stuck for 3.0 s at 10 s")
+
+
+def test_a_wait_that_began_in_an_outage_has_the_number_of_its_band():
+    story = call(led().at(10), 1, client=1)
+    outage(2)(story)
+    timeline = story.at(17).timeline
+    [[live]], [sign] = Page({**whole_run(timeline), "signs": [17]}).signs, client_signs(timeline)
+    assert live["waited"] == sign.waited == bands_of(timeline)[-1].duration == 5
