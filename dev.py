@@ -56,6 +56,7 @@ SELECTIONS = {
     "--rest": OTHER_TESTS,  # with `test` and `check`, each test runs once
     "--sample": f"{OTHER_TESTS} and not exhaustive",  # what CI runs of them
     "--exhaustive": f"{OTHER_TESTS} and exhaustive",  # what it leaves out
+    "--measure": f"{OTHER_TESTS} and not exhaustive",  # the sample without its budget; see tests/sample.py
     "--long": "long",
 }
 
@@ -244,7 +245,7 @@ def test(arguments: "list[str]") -> int:
     `-k`, run unless they are long.
     """
     chosen = [word for word in arguments if word in SELECTIONS]
-    for_pytest = [word for word in arguments if word not in SELECTIONS]
+    for_pytest = [word for word in arguments if word not in SELECTIONS or word == "--measure"]
     if len(chosen) > 1:
         sys.exit(f"dev.py: test takes only one of {', '.join(SELECTIONS)}, not {' and '.join(chosen)}")
     if chosen:
@@ -253,8 +254,11 @@ def test(arguments: "list[str]") -> int:
         markers = "not long"
     else:
         markers = MAIN_TESTS
-    processes = min(4, os.cpu_count() or 1)
-    return run_python("-m", "pytest", f"--numprocesses={processes}", "--maxschedchunk=1", "-m", markers, *for_pytest)
+    # A process gets quick tests in batches, since neighbours share what they have computed. It gets slow tests one by
+    # one, or it could end minutes after the others.
+    batch = 50 if markers.startswith(MAIN_TESTS) else 1
+    processes = [f"--numprocesses={min(4, os.cpu_count() or 1)}", f"--maxschedchunk={batch}"]
+    return run_python("-m", "pytest", *processes, "-m", markers, *for_pytest)
 
 
 def demo(arguments: "list[str]") -> int:

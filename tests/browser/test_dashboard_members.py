@@ -29,6 +29,7 @@ def test_a_peer_is_added_and_gets_a_vote(notebook):
     nb.wait_text(".gk-sentences li", "the voters are a b c d e f now")
 
 
+@pytest.mark.in_ci
 def test_a_click_reaches_its_peer_after_another_one_has_left(notebook):
     nb = led_dashboard(notebook, "await cluster['b'].group.leave()", "print(*[p.id for p in cluster if not p.alive])")
     nb.run_cell(1)
