@@ -18,7 +18,7 @@ from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, status_frame, wide_frame
 from groupkit.timeline.analysis import spans
-from groupkit.timeline.analysis.entries import ENTRY_OUTCOMES, entries_of, leaders_of
+from groupkit.timeline.analysis.entries import ENTRY_OUTCOMES, discards_of, entries_of, leaders_of
 from groupkit.timeline.analysis.faults import faults as recorded_faults
 from groupkit.timeline.analysis.majority import event_texts
 from groupkit.timeline.analysis.outages import outages_of
@@ -29,7 +29,7 @@ from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.frame_classes import NotRecorded, ValuesFrame
 from groupkit.timeline.protocols import NO_ELECTIONS, RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, rows_of_kind
-from groupkit.timeline.sentences import SENTENCES, partition_text, reason_code, reason_text
+from groupkit.timeline.sentences import SENTENCES, discard_text, partition_text, reason_code, reason_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording
@@ -45,13 +45,16 @@ NO_STATES = (
 
 def events(run: Recording) -> pd.DataFrame:
     rows = event_rows(run.recorder.rows)
-    with_texts = zip(run.recorder.rows, event_texts(run))
+    discards, sentences = discards_of(run.recorder), []
+    for row, text in zip(run.recorder.rows, event_texts(run)):
+        if row[KIND] not in schema.UNCOUNTED:
+            sentences.append(discard_text(discards[id(row)]) if id(row) in discards else text)
     return pd.DataFrame(
         {
             "time": floats([row[TIME] for row in rows]),
             "kind": category([row[KIND] for row in rows], tuple(SENTENCES)),
             "peer": category([row[PEER] for row in rows], run.peers),
-            "text": texts([text for row, text in with_texts if row[KIND] not in schema.UNCOUNTED]),
+            "text": texts(sentences),
         }
     )
 

@@ -127,6 +127,7 @@ NETWORK_KINDS: Final = frozenset({"fault", "violation", "stall", "pace"})  # the
 
 PICTURE_ROWS: Final = {  # never recorded: pictures add them between the recorded rows
     "ballot": ("answers",),  # see analysis/ballots.py
+    "discard": ("discard",),  # see analysis/entries.py
     "reset": ("due",),  # see analysis/timers.py
     "timer": ("due_and_longest",),
     "request": ("value",),  # see pictures/feed.py

@@ -16,6 +16,7 @@ from groupkit.timeline.short_texts import command_text, value_text
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
+    from groupkit.timeline.analysis.entries import Discard
 
 
 def sentence(row: Row) -> str:
@@ -162,6 +163,17 @@ def with_majority(text: str, lost: bool, connected: int, voters: int) -> str:
     """Adds to the sentence ``text`` that the group has lost its majority, or has regained it."""
     count = f"{connected} of {counted(voters, 'voter')} {'is' if connected == 1 else 'are'} running and connected"
     return f"{text}; the majority is lost: only {count}" if lost else f"{text}; the majority is regained: {count}"
+
+
+def discard_text(discard: Discard) -> str:
+    """Returns the sentence of a row "log" with which a peer has discarded entries."""
+    (_, _, peer, _, added, _, last_index), entries = discard
+    first, last = entries[0], entries[-1]
+    low, high = min(int(entry.term) for entry in entries), max(int(entry.term) for entry in entries)
+    terms = f"term {low}" if low == high else f"terms {low}–{high}"
+    indexes = _indexes(first.at, last.at - first.at + 1)
+    text = f"{peer} discarded {counted(len(entries), 'entry')} of {terms} at {indexes}"
+    return f"{text}, and logged {len(added)}" if added else f"{text}, and its log ends at index {last_index} now"
 
 
 def change_text(add: Sequence[str], remove: Sequence[str]) -> str:
@@ -439,6 +451,8 @@ def feed_sentence(row: Row, committed_commands: Sequence[Any] = ()) -> str:
             return f"a client asks {peer}: {first_few(commands, text=command_text)}"
         case (_, "call", _, _, _, _) | (_, "command", _, _, _, ("no_answer", _)):
             return feed_summary(row)
+        case (_, "discard", _, discard):
+            return discard_text(discard)
         case (_, "values", peer, values):
             return f"{peer}: {', '.join([f'{name} = {value_text(value)}' for name, value in values])}"
         case (_, "command", peer, _, "submitted", (_, commands)):

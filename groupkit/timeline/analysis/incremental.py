@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Generic, Protocol, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -28,10 +28,15 @@ class ReaderCache(Generic[ReaderT]):
     """Keeps a reader for each recorder, and gives it only the rows that are new.
 
     ``make_reader`` makes the first reader of a recorder, and another one after rows were dropped or peers were added.
+    ``enrich`` may put further rows among those that the reader takes.
     """
 
-    def __init__(self, make_reader: Callable[[Recorder], ReaderT]) -> None:
-        self._make_reader = make_reader
+    def __init__(
+        self,
+        make_reader: Callable[[Recorder], ReaderT],
+        enrich: Callable[[Iterable[Row], Recorder], Iterable[Row]] = lambda rows, _: rows,
+    ) -> None:
+        self._make_reader, self._enrich = make_reader, enrich
         # For each recorder: its reader, what must not change for that reader, and how many rows it has taken.
         self._readers: WeakKeyDictionary[Recorder, tuple[ReaderT, Any, int]] = WeakKeyDictionary()
 
@@ -43,7 +48,7 @@ class ReaderCache(Generic[ReaderT]):
         reader, old_basis, taken = self._readers.pop(recorder, (None, None, 0))
         if reader is None or old_basis != basis or taken > until:
             reader, taken = self._make_reader(recorder), 0
-        for row in progress.counted(recorder.rows[taken:until], "reading events"):
+        for row in self._enrich(progress.counted(recorder.rows[taken:until], "reading events"), recorder):
             reader.take(row)
         self._readers[recorder] = reader, basis, until
         return reader

@@ -19,13 +19,16 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
+from groupkit.timeline.analysis.entries import with_discards
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.majority import best_quorum
 from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState, shown_role
+from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure import bars
 from groupkit.timeline.figure.bars import GAP, LEADS, MARKED_KINDS, Sign, leader_signs, mark_of
+from groupkit.timeline.figure.discards import DiscardMarks
 from groupkit.timeline.figure.fault_bars import FaultBars
 from groupkit.timeline.figure.reverts import Reverts
 from groupkit.timeline.recording import Recording
@@ -175,6 +178,7 @@ class Periods:
         self._leader_signs = {GAP: bars.NO_LEADER}
         self._judged: tuple[bool, set[str]] | None = None  # see ``_note_majority``
         self._fault_bars = FaultBars(start, self)
+        self._discards = DiscardMarks(self, election_time(meta))
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)
         self._begin(BAR, GAP, start, *bars.NO_LEADER)
@@ -205,7 +209,7 @@ class Periods:
     # -- the bars of the figure
 
     def put(self, number: int | None, subject: str, start: float, end: float | None, sign: Sign) -> int:
-        """Changes a bar of faults or reverted writes, or for None adds one. Returns its number."""
+        """Changes a bar of faults or of lost writes, or for None adds one. Returns its number."""
         if number is None:
             number = len(self.by_number)
             self._add(Finding(BAR, subject, start, end, *sign))
@@ -259,6 +263,9 @@ class Periods:
         if kind == "changed":
             self._voters = sign
         self._add(Finding(BAR, kind, time, time, *sign))
+
+    def _take_discard(self, row: Row) -> None:
+        self._discards.take(row)
 
     def _take_command(self, row: Row) -> None:
         if self._bonded:
@@ -482,13 +489,14 @@ def periods_of(recorder: Recorder) -> Periods:
 
 
 _PERIODS: Final = ReaderCache(
-    lambda recorder: Periods(recorder.meta, Recording(recorder).start, Past.at_start(recorder))
+    lambda recorder: Periods(recorder.meta, Recording(recorder).start, Past.at_start(recorder)), with_discards
 )
 _HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind of row
     "state": Periods._take_state,
     "leave": Periods._take_leave,
     "command": Periods._take_command,
     "call": Periods._take_command,
+    "discard": Periods._take_discard,
     "election": Periods._take_election,
     "vote": Periods._take_vote,
     "defeated": Periods._take_defeated,

@@ -25,6 +25,8 @@ REVERTED: Final = "reverted"  # writes were committed, and are lost (bonded quor
 MARK: Final = "mark"  # a moment, such as that of a join
 VIOLATION: Final = "violation"  # the moment at which a safety property did not hold
 
+DISCARD: Final = "discard"  # the subject of the marks of discarded entries
+
 DURATION: Final = "{duration}"  # in a label; the layout replaces it by the length of the bar
 LISTED: Final = 5  # names or links in a label, at most
 NAME: Final = 12  # characters of a peer's name that was shortened

@@ -1,11 +1,11 @@
-"""Many short faults in a row are a *burst*, and get one bar: "34 short faults"."""
+"""Many short faults in a row are a *burst*, and get one bar: "34 short faults". So do many discards of entries."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from groupkit.timeline.figure.bars import FAULT, Bar
+from groupkit.timeline.figure.bars import DISCARD, FAULT, MARK, Bar
 from groupkit.timeline.sentences import counted
 
 SHORT: Final = 1 / 10  # of the time in a picture: a shorter bar has no room for its label
@@ -15,10 +15,29 @@ FEWEST: Final = 4  # bars in a burst
 
 def with_bursts(faults: Iterable[Bar], start: float, end: float) -> list[Bar]:
     """Returns the faults of a picture from ``start`` to ``end``, with one bar for each burst."""
+    return _merged(faults, start, end, lambda chain: as_one(chain, "short fault"))
+
+
+def discards_among(marks: Iterable[Bar], start: float, end: float) -> list[Bar]:
+    """Returns the marks of discarded entries in a picture from ``start`` to ``end``, with one bar for each burst."""
+
+    def as_bar(chain: Sequence[Bar]) -> Bar:
+        labels = f"entries discarded {len(chain):,} times", f"{len(chain):,} discards"
+        return Bar(DISCARD, chain[0].start, chain[-1].end, MARK, None, labels)
+
+    return _merged([bar for bar in marks if bar.subject == DISCARD and start <= bar.start <= end], start, end, as_bar)
+
+
+def without_discards(marks: Iterable[Bar]) -> list[Bar]:
+    """Returns the marks that ``discards_among`` leaves out."""
+    return [bar for bar in marks if bar.subject != DISCARD]
+
+
+def _merged(given: Iterable[Bar], start: float, end: float, merge: Callable[[Sequence[Bar]], Bar]) -> list[Bar]:
     bars: list[Bar] = []
     chains: list[list[Bar]] = []
     reached = start
-    for bar in sorted(faults, key=lambda bar: bar.start):
+    for bar in sorted(given, key=lambda bar: bar.start):
         if bar.end - bar.start >= SHORT * (end - start):
             bars.append(bar)
             continue
@@ -27,7 +46,7 @@ def with_bursts(faults: Iterable[Bar], start: float, end: float) -> list[Bar]:
         chains[-1].append(bar)
         reached = max(reached, bar.end)
     for chain in chains:
-        bars += [as_one(chain, "short fault")] if len(chain) >= FEWEST else chain
+        bars += [merge(chain)] if len(chain) >= FEWEST else chain
     return bars
 
 

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from groupkit.timeline.figure.bars import DOWN, FAULT, GAP, LEADS, MINORITY, OUTAGE, Bar
-from groupkit.timeline.figure.bursts import as_one, with_bursts
+from groupkit.timeline.figure.bursts import as_one, with_bursts, without_discards
 from groupkit.timeline.figure.commit_lane import CommitLane
 from groupkit.timeline.figure.content import Content
 from groupkit.timeline.figure.shapes import (
@@ -103,7 +103,7 @@ class Layout:
         """Yields all lanes but the middle one, with their names."""
         top, bottom = self.bottom + self._space / 2, self.height - self._space / 2 - self._pitch * len(self._lower)
         yield from self._leaders(measure)
-        yield from mark_lines(self.content.marks, self.time, self.top, top)
+        yield from mark_lines(without_discards(self.content.marks), self.time, self.top, top)
         yield from strip_shapes(self._upper, self.time, top, self._pitch, measure)
         yield from self._faults(top + self._pitch * len(self._upper), bottom, measure)
         yield from strip_shapes(self._lower, self.time, bottom, self._pitch, measure)
@@ -156,7 +156,7 @@ class Layout:
             yield Area(rectangle(left, index.last, right, index.first), "red", BAND * (1 + is_easily_missed))
         if self.content.commits is not None:
             lane = CommitLane(self.content.commits, self.time, index, self.content.now, measure)
-            lane.keep_clear(self.time.pixel(mark.start) for mark in self.content.marks)
+            lane.keep_clear(self.time.pixel(mark.start) for mark in without_discards(self.content.marks))
             yield from lane.shapes(total)
 
 

@@ -1,4 +1,4 @@
-"""The thin rows of the figure: outages, stuck clients, reverted writes, marks, the original of a fork, and a note.
+"""The thin rows of the figure: outages, stuck clients, lost writes, marks, the original of a fork, and a note.
 
 A row is there only if it has something to show. Its bars are often too short for a label, so a label may stand beside
 its bar, with an arrow. Bars that are too close to be seen apart share one. The longest outage always has its duration:
@@ -24,6 +24,7 @@ from groupkit.timeline.figure.bars import (
     VIOLATION,
     Bar,
 )
+from groupkit.timeline.figure.bursts import discards_among, without_discards
 from groupkit.timeline.figure.content import LANES, Content
 from groupkit.timeline.figure.shapes import (
     SMALL,
@@ -102,7 +103,8 @@ def strips_of(content: Content, time: Scale) -> tuple[list[Strip], list[Strip]]:
     leaders, faults = ([bar for bar in content.original if LANES[bar.look] == lane] for lane in ("leaders", "faults"))
     rows = tracks(faults)
     original = [leaders, *rows[: ORIGINAL_ROWS - 1], [bar for row in rows[ORIGINAL_ROWS - 1 :] for bar in row]]
-    above = [("outage", content.outages), ("client", content.stuck), ("writes", content.writes), ("", content.marks)]
+    above = [("outage", content.outages), ("client", content.stuck), ("writes", content.writes)]
+    above += [("logs", discards_among(content.marks, time.low, time.high)), ("", without_discards(content.marks))]
     upper = [strip for name, bars in above for strip in _lane(name, [bars], time)]
     return upper, [*_lane("original", original, time), *_lane("", [note], time)]
 
@@ -130,6 +132,8 @@ def strip_shapes(strips: Sequence[Strip], time: Scale, top: float, pitch: float,
         y, size = top + pitch * (number + 0.5), min(SMALL, pitch - 2)
         for bar, (left, right) in painted(bars, time):
             fill, opacity, _ = LOOKS[bar.look]
+            if bar.look == MARK and right - left >= THIN:  # a burst, in which its label stands
+                opacity = 0.2
             if opacity:
                 corners = bar_outline(left, y - pitch / 2 + 1, right, y + pitch / 2 - 1, time.cuts(bar.start, bar.end))
                 yield Area(corners, visible(fill or colour_of_term(bar.term), right - left), opacity)

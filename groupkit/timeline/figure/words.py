@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from groupkit.timeline.figure.bars import DURATION, EARLIER, VIOLATION, Bar
-from groupkit.timeline.figure.bursts import with_bursts
+from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import LANES, content_of
 from groupkit.timeline.recording import Recording, rules_note
 
@@ -20,6 +20,7 @@ def in_words(run: Recording, start: float, end: float) -> str:
     end = max(start, content.now)
     if len(content.faults) > MOST_FAULTS:
         content = content._replace(faults=with_bursts(content.faults, start, end))
+    content = content._replace(marks=[*without_discards(content.marks), *discards_among(content.marks, start, end)])
     sentences = [
         f"The run from {_time(start)} to {_time(end)} s",
         *["Bonded quorum"] * (run.meta.get("quorum") == "bonded"),

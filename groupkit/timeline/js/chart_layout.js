@@ -156,12 +156,21 @@ export class Chart {
   /** @param {number} rows */
   placeFaults(rows) {
     const visible = this.visible(this.content.faults);
-    const faults = [...visible.filter((bar) => this.lasts(bar)), ...withBursts(visible.filter((bar) => !this.lasts(bar)), this.time.high - this.time.low)];
+    const faults = [...visible.filter((bar) => this.lasts(bar)), ...withBursts(visible.filter((bar) => !this.lasts(bar)), this.time.high - this.time.low, burstOf)];
     const rank = (/** @type {Bar} */ bar) => [!["violation", "reverted"].includes(bar.look), !this.lasts(bar), !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
-    const bars = sortedBy([...faults, ...this.visible(this.content.marks)], rank);
+    const marks = this.visible(this.content.marks);
+    const discards = withBursts(marks.filter(isDiscard), this.time.high - this.time.low, burstOfDiscards);
+    const placed = this.placeAll([...sortedBy([...faults, ...marks.filter((bar) => !isDiscard(bar))], rank), ...discards.toReversed()], rows);
+    const row = Math.max(0, rowsOf(placed) - 1);
+    return [...placed, ...discards.filter((bar) => !placed.some((one) => one.bar === bar)).map((bar) => ({ bar, row, text: "", x: 0 }))];
+  }
+
+  /** @type {(bars: Bar[], rows: number) => Placed[]} */
+  placeAll(bars, rows) {
     let [placed, leftOver] = this.pack(bars, rows);
-    if (!leftOver.length) return placed;
+    if (leftOver.every(isDiscard)) return placed;
     [placed, leftOver] = this.pack(bars, rows - 1);
+    leftOver = leftOver.filter((bar) => !isDiscard(bar));
     const row = rowsOf(placed);
     const ends = this.ends(Math.min(...leftOver.map(({ start }) => start)), Math.max(...leftOver.map(({ end }) => end)));
     const text = plural(leftOver.reduce((sum, { members }) => sum + (members.length || 1), 0), placed.length ? "more fault" : "fault");
@@ -267,9 +276,9 @@ export function indexesOf({ group, original }, times) {
 
 /**
  * See `with_bursts` in groupkit/timeline/figure/bursts.py.
- * @type {(faults: Bar[], span: number) => Bar[]}
+ * @type {(faults: Bar[], span: number, merge: (chain: Bar[]) => Bar) => Bar[]}
  */
-function withBursts(faults, span) {
+function withBursts(faults, span, merge) {
   const [bars, chains] = [/** @type {Bar[]} */ ([]), /** @type {Bar[][]} */ ([])];
   let reached = -Infinity;
   for (const bar of faults.toSorted((one, other) => one.start - other.start)) {
@@ -281,7 +290,7 @@ function withBursts(faults, span) {
     chains[chains.length - 1].push(bar);
     reached = Math.max(reached, bar.end);
   }
-  return [...bars, ...chains.flatMap((chain) => (chain.length >= 4 ? [burstOf(chain)] : chain))];
+  return [...bars, ...chains.flatMap((chain) => (chain.length >= 4 ? [merge(chain)] : chain))];
 }
 
 /** @type {(faults: Bar[]) => Bar} */
@@ -292,6 +301,15 @@ function burstOf(faults) {
   const end = Math.max(...faults.map((bar) => bar.end));
   return { subject: "burst", start: faults[0].start, end, look: "burst", term: null, labels: [`${count} short faults`, `${count} faults`], members, stops };
 }
+
+/** @type {(marks: Bar[]) => Bar} */
+function burstOfDiscards(marks) {
+  const count = marks.length.toLocaleString("en");
+  return { ...marks[0], end: marks[marks.length - 1].end, look: "burst", labels: [`entries discarded ${count} times`, `${count} discards`] };
+}
+
+/** @type {(bar: Bar) => boolean} */
+const isDiscard = ({ subject }) => subject === "discard";
 
 /** @type {(span: Span) => number} */
 const middle = ([left, right]) => (left + right) / 2;

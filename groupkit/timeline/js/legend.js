@@ -81,6 +81,15 @@ const sampleEntry = (dashes, alpha = 1, text = "+3") => (context, theme) => {
   if (alpha) label(context, text, 28, 20.5, `12px ${theme.font}`, theme.onTerm);
 };
 
+function sampleDiscarded(context, theme) {
+  context.fillStyle = termColour(theme, 2);
+  context.globalAlpha = 0.35;
+  context.fillRect(12, 10, 32, 20);
+  context.globalAlpha = 1;
+  label(context, "+3", 28, 20.5, `12px ${theme.font}`, theme.ink);
+  strokeLines(context, theme.ink, 1, [[12, 30], [44, 10]]);
+}
+
 function sampleProgress(context, theme) {
   sampleEntry([3, 2.5])(context, theme);
   context.fillStyle = theme.accent;
@@ -163,6 +172,7 @@ const SIGNS = [
   ["logs", sampleEntry([]), "A log entry that is committed, as far as this peer knows. Its colour is its term."],
   ["logs", sampleEntry([3, 2.5]), "An entry that is not committed yet."],
   ["logs", sampleEntry([1.5, 3], 0), "An entry that only other peers have."],
+  ["logs", sampleDiscarded, "An entry that the peer above has discarded. A red line: it was committed."],
   ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["timeline leadership", sampleBand("red"), "An outage: no leader has a majority. Click on it to zoom.", hasLeaders],

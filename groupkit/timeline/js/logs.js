@@ -1,10 +1,12 @@
 // @ts-nocheck
 // The logs of all peers, one row each, with equal indexes below each other.
+// The entries that a peer has discarded last stand struck through in a row below its own.
 
-import { CanvasPanel, clamp, drawArrow, h, hasValue, label, setAttribute, setText, shorten, termColour } from "./drawing.js";
+import { CanvasPanel, clamp, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "./drawing.js";
 import { entryAt } from "./state.js";
 
 const FLASH = 700; // milliseconds that a newly committed entry is bright
+const RECENT = 30; // seconds for which discarded entries stay after their indexes have scrolled out
 const HEADER = 18; // pixels above the first row
 
 export class LogsPanel extends CanvasPanel {
@@ -54,27 +56,68 @@ export class LogsPanel extends CanvasPanel {
     const cluster = this.store.cluster();
     const peers = [...cluster.peers.values()].filter((peer) => peer.entries);
     const row = peers.length <= 9 ? 24 : peers.length <= 26 ? 13 : peers.length <= 50 ? 7 : 4;
-    setAttribute(this.box, "style", `height:${peers.length * row + 20}px`);
-    const context = this.begin();
-    const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, this.width * 0.3));
-    const cell = this.cellWidth(context, theme, peers, row);
-    const room = Math.max(1, Math.floor((this.width - left - 4) / cell));
+    const width = this.box.clientWidth;
+    const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, width * 0.3));
+    const cell = this.cellWidth(this.canvas.getContext("2d"), theme, peers, row);
+    const room = Math.max(1, Math.floor((width - left - 4) / cell));
     const last = Math.max(0, ...peers.map((peer) => peer.last));
     const end = Math.max(room, last + 1 - this.scrolledBack);
     const grid = { left, cell, row, first: end - room + 1, end, last };
+    const rows = peers.flatMap((peer) => (this.showsDiscard(peer, grid) ? [{ peer }, { peer, discarded: placeDiscarded(peer.discard, grid) }] : [{ peer }]));
+    setAttribute(this.box, "style", `height:${rows.length * row + 20}px`);
+    const context = this.begin();
     this.drawIndexes(context, theme, grid);
     const progress = cluster.leader()?.progress;
-    peers.forEach((peer, place) => {
+    rows.forEach(({ peer, discarded }, place) => {
+      if (discarded) return this.drawDiscarded(context, theme, peer, discarded, HEADER + place * row, grid);
       this.noteCommitted(peer);
       this.drawRow(context, theme, peer, HEADER + place * row, grid);
       if (progress?.[peer.name]?.[1] < last && row >= 20) this.drawProgress(context, theme, progress[peer.name], HEADER + place * row, grid);
     });
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
-    this.showTip(peers, grid);
+    this.showTip(rows, grid);
     const texts = peers.slice(0, 12).map(({ name, last: count, committed }) =>
       `${name}: ${count} ${count === 1 ? "entry" : "entries"}${hasValue(committed) ? `, ${committed} committed` : ""}`);
+    const discards = rows.filter(({ discarded }) => discarded).map(({ peer }) => peer);
+    texts.push(...discards.slice(0, 12).map((peer) => `${peer.name} ${discardText(peer.discard)}`));
+    setAttribute(this.box, "data-discarded", discards.map(({ name, discard }) => `${name}:${discard.first}–${discard.entries.at(-1)[0]}`).join(" "));
     setAttribute(this.box, "aria-label", `Logs. ${texts.join("; ")}. Arrow keys scroll`);
     setAttribute(this.box, "data-last", peers.map((peer) => `${peer.name}:${peer.last}`).join(" "));
+  }
+
+  // Discarded entries stay as long as their indexes are in view. A busy log moves them out before a reader looks up.
+  showsDiscard({ discard }, { first }) {
+    if (!discard) return false;
+    const { pace } = this.store;
+    const seconds = RECENT * (Number.isFinite(pace) ? Math.max(1, pace) : 1);
+    return discard.entries.at(-1)[0] >= first || this.store.clock() - discard.time <= seconds;
+  }
+
+  // `places`: see `placeDiscarded`.
+  drawDiscarded(context, theme, { discard }, places, y, { left, cell, row }) {
+    const tall = row - (row >= 20 ? 5 : 1);
+    for (const [column, [, term, text, wasCommitted]] of places) {
+      const x = left + column * cell;
+      context.globalAlpha = 0.35;
+      context.fillStyle = termColour(theme, term);
+      context.fillRect(x + 1.5, y + 0.5, cell - 3, tall - 1);
+      context.globalAlpha = 1;
+      if (tall >= 12 && cell > 12) {
+        context.font = `${Math.min(12, tall - 3)}px ${theme.font}`;
+        const shown = shorten(context, this.showTerms ? String(term) : textOf(text), cell - 6);
+        label(context, shown, x + cell / 2, y + tall / 2 + 0.5, context.font, theme.ink);
+      }
+      strokeLines(context, wasCommitted ? theme.red : theme.ink, 1, [[x + 1.5, y + tall - 0.5], [x + cell - 1.5, y + 0.5]]);
+    }
+    if (row < 13) return;
+    context.font = `11px ${theme.font}`;
+    const columns = [...places.keys()];
+    const [before, after] = columns.length ? [left + columns[0] * cell - 4, left + (columns.at(-1) + 1) * cell + 4] : [0, left];
+    const fits = (text, room) => context.measureText(text).width <= room;
+    for (const text of [discardText(discard), "discarded"]) {
+      if (fits(text, this.width - after)) return label(context, text, after, y + tall / 2, context.font, theme.faint, "left");
+      if (fits(text, before)) return label(context, text, before, y + tall / 2, context.font, theme.faint, "right");
+    }
   }
 
   drawIndexes(context, theme, { left, cell, first, end }) {
@@ -166,18 +209,32 @@ export class LogsPanel extends CanvasPanel {
     return Math.max(0, left);
   }
 
-  showTip(peers, { left, cell, row, first }) {
+  showTip(rows, { left, cell, row, first }) {
     const [x, y] = this.pointer ?? [-1, -1];
-    const peer = peers[Math.floor((y - HEADER) / row)];
-    const index = first + Math.floor((x - left) / cell);
-    const entry = peer && x >= left && index > 0 ? entryAt(peer, index) : null;
-    setAttribute(this.tip, "data-open", entry ? "yes" : "no");
-    if (!entry) return;
-    const state = hasValue(peer.committed) ? ` (${index <= peer.committed ? "committed" : `${peer.name} does not know it as committed`})` : "";
+    const { peer, discarded } = rows[Math.floor((y - HEADER) / row)] ?? {};
+    const column = Math.floor((x - left) / cell);
+    const [index, ...gone] = discarded?.get(column) ?? [first + column];
+    const entry = discarded ? gone : peer && x >= left && index > 0 ? entryAt(peer, index) : null;
+    setAttribute(this.tip, "data-open", entry?.length ? "yes" : "no");
+    if (!entry?.length) return;
+    let state = hasValue(peer.committed) ? ` (${index <= peer.committed ? "committed" : `${peer.name} does not know it as committed`})` : "";
+    if (discarded) state = ` (${gone[2] ? "committed, then " : ""}discarded at ${formatTime(peer.discard.time)})`;
     setText(this.tip, `${peer.name}, index ${index}, term ${entry[0]}: ${entry[1]}${state}`);
     const side = x > this.width / 2 ? `right:${this.width - x + 8}px` : `left:${x + 8}px`;
     setAttribute(this.tip, "style", `${side};top:${y + 14}px`);
   }
+}
+
+// The discarded entries to draw, by their column. They stand below their indexes. If these have scrolled out, the last few
+// stand at the left edge, and the text beside them has their indexes.
+function placeDiscarded({ entries }, { first, end }) {
+  if (entries.at(-1)[0] >= first) return new Map(entries.filter(([index]) => index >= first && index <= end).map((entry) => [entry[0] - first, entry]));
+  return new Map(entries.slice(-Math.ceil((end - first + 1) / 3)).entries());
+}
+
+function discardText({ time, first, entries }) {
+  const last = entries.at(-1)[0];
+  return `discarded ${first === last ? `index ${last}` : `${first}–${last}`} at ${formatTime(time)}`;
 }
 
 // The empty entry with which a leader begins its term is a dash.

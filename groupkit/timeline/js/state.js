@@ -98,6 +98,7 @@ const APPLY_ROW = {
   health(cluster, peer, [, , , health]) {
     cluster.health = health;
   },
+  discard: setFact, // the newest one: see `_discard_as_json` in groupkit/timeline/pictures/json_data.py
   faults: setFact, // those that last: verb -> label
   voters(cluster, peer, row) {
     [peer.voters, peer.before] = row.slice(3);

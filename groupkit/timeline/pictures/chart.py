@@ -12,8 +12,8 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from groupkit.timeline.figure.bars import DURATION, LEADS, OUTAGE, REVERTED, VIOLATION, Bar
-from groupkit.timeline.figure.bursts import with_bursts
+from groupkit.timeline.figure.bars import DISCARD, DURATION, LEADS, OUTAGE, REVERTED, VIOLATION, Bar
+from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.shapes import (
     Area,
@@ -159,28 +159,34 @@ class Chart:
     # -- faults
 
     def _place_faults(self, rows: int) -> list[Placed]:
-        """Puts faults and marks into at most ``rows`` rows. Those that find no room share the last row and a label."""
+        """Puts faults and marks into at most ``rows`` rows. Those that find no room share the last row and a label.
+
+        Marks of discarded entries come last. Without room they have no label, and move no fault."""
         content = self.content
         lasting = [bar for bar in self._visible(content.faults) if self._lasts(bar)]  # no burst may hide these
         over = [bar for bar in self._visible(content.faults) if not self._lasts(bar)]
         faults = [*lasting, *with_bursts(over, self.time.low, self.time.high)]
-        others = self._visible([*content.marks, *content.writes])
+        others = self._visible([*without_discards(content.marks), *content.writes])
 
         def rank(bar: Bar) -> tuple[bool, bool, bool, float, float]:
             length = round(bar.end - bar.start, 4)
             is_loss = bar.look in (VIOLATION, REVERTED)
             return not is_loss, not self._lasts(bar), not bar.stops, -length, round(bar.start, 4)
 
-        bars = sorted([*faults, *others], key=rank)
+        discards = discards_among(content.marks, self.time.low, self.time.high)
+        bars = [*sorted([*faults, *others], key=rank), *reversed(discards)]  # the newest first
         placed, left_over = self._pack(bars, rows)
-        if left_over:
+        if without_discards(left_over):
             placed, left_over = self._pack(bars, rows - 1)
+            left_over = without_discards(left_over)
             row = max((fault.row + 1 for fault in placed), default=0)
             ends = self._ends(min(bar.start for bar in left_over), max(bar.end for bar in left_over))
             text = counted(sum(len(bar.members) or 1 for bar in left_over), "more fault" if placed else "fault")
             placed.append(Placed(left_over[0], row, text, sum(self._centred(text, ends)) / 2))
             placed += [Placed(bar, row, "", 0.0) for bar in left_over[1:]]
-        return placed
+        labelled = [fault.bar for fault in placed if fault.bar.subject == DISCARD]
+        row = max((fault.row for fault in placed), default=0)
+        return placed + [Placed(bar, row, "", 0.0) for bar in discards if bar not in labelled]
 
     def _pack(self, bars: Sequence[Bar], rows: int) -> tuple[list[Placed], list[Bar]]:
         """Gives each bar the longest label for which a row has room. Also returns the bars that found none."""
@@ -206,7 +212,7 @@ class Chart:
         return None
 
     def _lasts(self, bar: Bar) -> bool:
-        return bar.end >= self.content.now and bar.look != REVERTED
+        return bar.end >= self.content.now and bar.look != REVERTED and bar.subject != DISCARD
 
     def _faults(self) -> Iterator[Shape]:
         """Yields a thin bar for each fault: amber while it lasts, then grey, and red where it stops the group."""

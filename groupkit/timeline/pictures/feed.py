@@ -25,7 +25,7 @@ from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary
 FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
     {
         "vote", "election", "defeated", "unseated", "rivals", "change", "changed", "transfer", "fault", "violation",
-        "state", "log", "command", "call", "print", "values", "request",
+        "state", "log", "command", "call", "print", "values", "request", "discard",
     }
 )  # fmt: skip
 QUIET_ROLES: Final = frozenset({"follower", "candidate", "observer", "down", "peer"})  # "peer": without a role
@@ -46,13 +46,16 @@ class _Line:
 
 
 class FeedWriter:
-    """Makes the feed from the rows of a run, which it takes in order. It holds about ``most`` lines."""
+    """Makes the feed from the rows of a run, which it takes in order, ``with_discards``.
+
+    It holds about ``most`` lines."""
 
     def __init__(self, most: int) -> None:
         self._most = most
         self._values: dict[str, dict[str, Any]] = {}  # the attributes of each of a user's nodes
         self._pending: dict[tuple[str, int], Any] = {}  # (peer, number) -> commands that have no outcome yet
         self._lines: list[_Line] = []
+        self._discarding: Row | None = None  # the row "log" for which the last row "discard" stands
         self._omitted: tuple[float, float] | None = None  # the first and the last time of the lines that are left out
 
     def continuation(self, most: int) -> FeedWriter:
@@ -63,8 +66,10 @@ class FeedWriter:
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
-        if not is_in_feed(row):
+        if not is_in_feed(row) or row is self._discarding:
             return
+        if row[KIND] == "discard":
+            _, _, _, (self._discarding, _) = row
         if row[KIND] == "values":
             self._lines += map(_Line, only_changes([row], self._values))
         else:
@@ -138,8 +143,8 @@ def whole_feed(rows: Sequence[Row], inputs: Iterable[Input], most: int) -> list[
 def is_in_feed(row: Row) -> bool:
     """Whether the feed shows this row.
 
-    It shows writes, commits, new leaders, the reasons for them, and what goes wrong. Of a user's protocol it also shows
-    other roles, changed attributes, and printed lines.
+    It shows writes, commits, discards, new leaders, the reasons for them, and what goes wrong. Of a user's protocol it
+    also shows other roles, changed attributes, and printed lines.
     """
     kind = row[KIND]
     if kind not in FEED_KINDS:
@@ -205,6 +210,8 @@ def _line_as_json(line: _Line) -> list[Any]:
             peers = violators
         case (_, "fault", _, "add_peer", _):
             kind = "change"
+        case (_, "discard", _, (_, entries)):
+            kind, shown_term = "log", entries[-1].term
     about = [str(name) for name in peers if name]
     if kind not in WRITE_KINDS:
         return [round(time, 6), kind, about, feed_sentence(row), int(shown_term)]

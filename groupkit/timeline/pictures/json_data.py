@@ -34,6 +34,7 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.sim.verbs import Description
 from groupkit.timeline.analysis.ballots import with_ballots
+from groupkit.timeline.analysis.entries import Discard, discards_of, with_discards
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
@@ -45,7 +46,7 @@ from groupkit.timeline.pictures.feed import whole_feed
 from groupkit.timeline.pictures.health import Health, HealthReader
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
-from groupkit.timeline.schema import CALLED_AT, KIND, SENT_AT, TIME
+from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME
 from groupkit.timeline.short_texts import command_text, value_text
 from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of, undo
 
@@ -61,7 +62,7 @@ ENTRIES_SHOWN = 60  # of one row, the newest ones
 PICTURED_KINDS = frozenset(
     {"state", "applied", "log", "committed", "bond", "fault", "violation", "values", "voters", "leave"}
 )
-_WRITTEN = PICTURED_KINDS | {"timer", "ballot"}
+_WRITTEN = PICTURED_KINDS | {"timer", "ballot", "discard"}
 
 
 def whole_run(timeline: Recording) -> Frame:
@@ -79,6 +80,7 @@ def whole_run(timeline: Recording) -> Frame:
     timers_from = newest_timers_from(recorder, end, TIMERS)
     if timers_from > start:
         notes.append(f"To stay small, it shows election timers from {timers_from:.4g} s on.")
+    rows = list(with_discards(rows, recorder))
     state = RunState.after(progress.counted(before, "reading events"), peers, Latencies.of_run(recorder.meta))
     shown = with_timers(
         with_ballots(progress.counted(rows, "writing events"), recorder, end), recorder, start, end, state
@@ -167,6 +169,12 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
         name: _peer_as_json(peer, has, shown_role(name, peer.role or protocol.first_role, peer.leader), bonded - {name})
         for name, peer in state.peers.items()
     }
+    newest: dict[str, Discard] = {}
+    for discard in discards_of(recorder).values():  # the panel of the logs shows the newest one of each peer
+        if discard.row[TIME] <= start and discard.row[PEER] in peers:
+            newest[discard.row[PEER]] = discard
+    for name, discard in newest.items():
+        peers[name]["discard"] = _discard_as_json(discard)
     committed = {"group": state.group.index, "peers": {name: peer.committed for name, peer in state.peers.items()}}
     periods = [period.as_json(number) for number, period in periods_of(recorder).since(start).items()]
     return {"base": peers, "wires": state.links.as_lists(), "committed": committed, "found": periods}
@@ -190,6 +198,13 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
         entries = peer.log.newest(ENTRIES_SHOWN)
         data |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries, {}), "last": peer.log.last}
     return data
+
+
+def _discard_as_json(discard: Discard) -> Frame:
+    """Returns its ``time``, its ``first`` index, and the last ``entries`` as ``[index, term, text, was committed]``."""
+    first, newest = discard.entries[0], discard.entries[-ENTRIES_SHOWN:]
+    entries = [[one.at, int(one.term), command_text(one.command), one.was_committed] for one in newest]
+    return {"time": round(discard.row[TIME], 6), "first": first.at, "entries": entries}
 
 
 def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
@@ -293,6 +308,8 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
             skipped = max(0, len(entries) - ENTRIES_SHOWN)
             newest = entries_as_json(entries[skipped:], texts)
             return [round(time, 6), "log", peer, first_index, skipped, newest, int(last_term), last_index]
+        case (time, "discard", peer, discard):
+            return [round(time, 6), "discard", peer, _discard_as_json(discard)]
         case (time, "committed", peer, index):
             return [round(time, 6), "committed", peer, index]
         case (time, "state", peer, role, term, leader):

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.ballots import with_ballots
+from groupkit.timeline.analysis.entries import with_discards
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.analysis.timers import with_timers
 from groupkit.timeline.pictures.json_data import (
@@ -53,7 +54,7 @@ def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
     header = {**beginning(state, recorder, start), "since": shown_since, "until": until}
     chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
     since = _row_time(chosen[0]) if chosen else until
-    remaining = with_timers(chosen, recorder, since, until + ROUNDING, state)
+    remaining = with_timers(with_discards(chosen, recorder), recorder, since, until + ROUNDING, state)
     writer, is_last = RowWriter.after(recorder, kept[:first]), False
     shown = writer.first_rows(start)
     while not is_last:

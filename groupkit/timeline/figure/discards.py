@@ -1,0 +1,40 @@
+"""The marks of discarded log entries, such as "a, d discard 2 entries".
+
+The peers of one side of a partition are repaired one after another. So a mark also counts the discards that follow it
+within the time of an election.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+from groupkit.timeline.figure.bars import DISCARD, LISTED, MARK, Board, Sign, short_name
+from groupkit.timeline.sentences import counted
+
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Row
+
+
+class DiscardMarks:
+    """A reader for the rows "discard", which puts marks on a ``board``. A mark collects for ``seconds``."""
+
+    def __init__(self, board: Board, seconds: float) -> None:
+        self._board, self._seconds = board, seconds
+        # Of the newest mark:
+        self._number: int | None = None
+        self._time = -math.inf
+        self._peers: set[str] = set()
+        self._entries: set[tuple[int, int]] = set()  # index and term
+
+    def take(self, row: Row) -> None:
+        """Applies the next row "discard"."""
+        time, _, peer, discard = row
+        if time - self._time > self._seconds:
+            self._number, self._time, self._peers, self._entries = None, time, set(), set()
+        self._peers.add(peer)
+        self._entries.update((entry.at, entry.term) for entry in discard.entries)
+        peers, entries = sorted(self._peers), counted(len(self._entries), "entry", ",")
+        who = ", ".join(map(short_name, peers)) if len(peers) <= LISTED else counted(len(peers), "peer")
+        labels = f"{who} {'discards' if len(peers) == 1 else 'discard'} {entries}", f"{len(self._entries):,} discarded"
+        self._number = self._board.put(self._number, DISCARD, self._time, self._time, Sign(MARK, None, labels))
