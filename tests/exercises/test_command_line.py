@@ -73,7 +73,7 @@ FILES = [
 ]
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("text, printed", FILES)
 def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, capsys, tmp_path):
     file = tmp_path / "grade.json"

@@ -27,7 +27,7 @@ def solution(draw):
     return Mine
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("draw", "way_out"),
     [

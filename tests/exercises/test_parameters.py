@@ -30,7 +30,7 @@ def renamed(names):
     return short, short
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["commit", "vote", "append"])
 def test_other_names_get_full_marks(name):
     grade = getattr(exercises, name).check(with_parameters(name, renamed))

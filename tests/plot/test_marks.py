@@ -36,6 +36,7 @@ async def crashed(load):
     return cluster.timeline, leader
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("load", ["loop", "client"])
 @virtual
 async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load, tmp_path):

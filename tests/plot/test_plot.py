@@ -342,6 +342,7 @@ def _one_entry(timeline: Any) -> Any:
     return timeline
 
 
+@pytest.mark.slow
 def test_spacetime_shows_a_window_and_says_what_it_left_out(story: Make) -> None:
     s = story("abc").everybody(1, "a")
     for i in range(1000):

@@ -210,6 +210,7 @@ def test_explore_finds_what_is_compared_with_tlc():
     ]
 
 
+@pytest.mark.slow
 def test_the_calls_after_a_run_are_divided_by_the_run():
     lines = run(long_run.table, 0.1, 1).splitlines()
     assert [line.split("  ")[0] for line in lines[4:]] == ["first fork", "replay", "to_html", "save", "load"]

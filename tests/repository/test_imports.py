@@ -61,6 +61,7 @@ def test_check_stands_alone_on_the_standard_library():
     assert answer.stdout.strip() == "False", answer.stderr
 
 
+@pytest.mark.slow
 def test_importing_groupkit_is_light_and_every_public_name_is_there():
     answer = subprocess.run([sys.executable, "-c", ASK], capture_output=True, text=True, cwd=tree.ROOT, timeout=600)
     assert answer.returncode == 0, answer.stderr

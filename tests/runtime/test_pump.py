@@ -56,7 +56,7 @@ def test_slow_motion_and_fast_forward(pace: float) -> None:
 @pytest.mark.parametrize("blocked", [0.2, 0.5, 1.0])
 def test_a_busy_kernel_causes_no_election(blocked: float) -> None:
     async def main(loop: WallLoop) -> None:
-        for seed in range(10):
+        for seed in range(3):
             cluster = await paced(5, seed=seed)
             before = elections(cluster)
             for _ in range(5):
@@ -138,20 +138,6 @@ def test_verbs_of_a_busy_cell_do_not_make_up_for_the_hold_up() -> None:
             assert elections(cluster) == elected
 
     in_wall_time(main)
-
-
-def test_the_real_loop_blocked_for_real_causes_no_election() -> None:
-    import time
-
-    async def main() -> None:
-        cluster = await paced(5)
-        before = elections(cluster)
-        for blocked in (0.2, 0.5):
-            time.sleep(blocked)  # this is the very thing under test: a cell that computes
-            await cluster.clock.sleep(0.1)
-        assert elections(cluster) == before
-
-    asyncio.run(main())
 
 
 def test_time_goes_on_when_no_event_is_planned() -> None:

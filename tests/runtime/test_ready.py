@@ -19,6 +19,7 @@ def test_programs_take_the_time_that_arithmetic_gives(place):
     assert run(programs.late, range(100), [place]) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pace", [1, 50])
 def test_programs_at_a_finite_pace(pace):
     async def main(loop):
@@ -38,7 +39,7 @@ async def test_programs_of_several_clusters_at_once():
     assert all(await asyncio.gather(*[programs.is_on_time(n, place) for n in range(5) for place in programs.PLACES]))
 
 
-@pytest.mark.central
+@pytest.mark.in_ci
 @pytest.mark.slow
 def test_programs_in_a_kernel_and_under_nest_asyncio():
     from nbclient import NotebookClient

@@ -30,6 +30,7 @@ def read_by_plots(timeline: Timeline) -> dict[str, Any]:
     return {"led": rounded(led), **{n: rounded(history.bands(k, end)) for n, k in (("down", DOWN), ("failed", FAILED))}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_a_storm_is_shown_alike_by_all(quorum: str) -> None:
     for seed in range(5):

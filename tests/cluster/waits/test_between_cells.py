@@ -120,7 +120,7 @@ def test_pauses_change_no_answer(kernel, seed):
     assert len(leaders) == 1 or cells[0] not in FAULTS  # a pause before the fault changes the run
 
 
-@pytest.mark.central
+@pytest.mark.in_ci
 def test_one_line_says_when_it_happened(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()

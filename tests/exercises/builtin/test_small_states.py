@@ -12,6 +12,7 @@ from tests.exercises.builtin.test_solutions import AlwaysAborts, only
 from tests.exercises.solutions import acceptor, two_phase_commit, vote
 
 
+@pytest.mark.slow
 def test_a_mistake_that_no_run_shows_keeps_the_last_run_of_its_part():
     (part,) = only("vote", "one vote in each term").check(mistakes.IgnoresTheTerm).parts
     assert part.text.startswith("The smallest wrong case: ") and not part.passed

@@ -26,7 +26,7 @@ def correct() -> list:
     return found
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name, solution", correct())
 def test_a_correct_solution_passes(name, solution):
     grade = getattr(exercises, name).check(*solution)
@@ -69,6 +69,7 @@ def test_a_mistake_beyond_the_task_gives_a_warning_and_costs_no_points(name, sol
     assert grade.points() == 1 and all(word in warning for word in words) and warning in str(grade)
 
 
+@pytest.mark.slow
 def test_5_3_a_rule_that_commits_only_while_no_command_arrives_loses_marks():
     (failed,) = only("commit", "commands are committed").check(mistakes.ExactMatch).parts
     assert not failed.passed and "committed none of" in failed.text

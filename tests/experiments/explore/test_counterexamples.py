@@ -40,6 +40,7 @@ def search(requests, **limits):
     return explore(Lazy, 2, requests=requests, invariants=LINEARIZABLE, progress=False, ordered=False, **limits)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 def test_the_steps_of_calls_and_answers_are_those_of_a_live_run(seed):
     random = Random(seed)

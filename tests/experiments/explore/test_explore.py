@@ -727,6 +727,7 @@ def interrupted(calls):
     return explore(Paxos, invariants=[pressed], requests=PROPOSALS, progress=False)
 
 
+@pytest.mark.slow
 def test_the_stop_button_keeps_what_was_found():
     async def cell():
         return interrupted(300)

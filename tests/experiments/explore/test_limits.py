@@ -79,6 +79,7 @@ def on_a_thread(call):
     return results[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("where", [lambda call: call(), on_a_thread])
 def test_a_handler_that_never_returns_ends_with_the_search(where):
     class Endless(Node):

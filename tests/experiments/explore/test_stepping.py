@@ -131,6 +131,7 @@ def test_a_wrong_step_changes_nothing(step, text):
     assert play.steps == []
 
 
+@pytest.mark.slow
 def test_wrong_arguments():
     class Endless(Node):
         def on_client_request(self, request, value):

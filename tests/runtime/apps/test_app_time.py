@@ -78,6 +78,7 @@ async def test_libraries_work_unchanged(body):
     assert ends == [7]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("app_time", ["real", "virtual"])
 def test_a_run_with_apps_is_the_same_at_every_pace(app_time):
     digests = set()

@@ -20,6 +20,7 @@ def next_frame(writer, cluster):
     return frame
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(4))
 def test_frames_add_up_to_what_the_group_is(seed):
     async def main():
