@@ -41,11 +41,16 @@ class Kernel:
         return len(self.frames) > before
 
 
-def test_a_page_that_confirms_nothing_gets_eight_frames_and_then_two_a_second(monkeypatch):
+@pytest.mark.parametrize("front_end, ticks", [("jupyter", 40), ("old kernel", 4), ("marimo", 4)])
+def test_a_page_that_confirms_nothing_gets_eight_frames_and_then_few(monkeypatch, front_end, ticks):
+    if front_end != "marimo":
+        monkeypatch.setattr(live_widget, "jupyter_shell", lambda: SimpleNamespace(user_ns={}))
+        monkeypatch.setattr(live_widget.old_kernels, "holds_messages", lambda: front_end == "old kernel")
+
     async def main():
         kernel = Kernel(monkeypatch, "slow")
-        sent = [await kernel.tick() for _ in range(16)]
-        assert sent == [True] * 8 + [False, False, False, True] * 2
+        sent = [await kernel.tick() for _ in range(8 + 2 * ticks)]
+        assert sent == [True] * 8 + ([False] * (ticks - 1) + [True]) * 2
         kernel.confirm("slow", len(kernel.frames) - 8)
         assert not await kernel.tick()
         kernel.confirm("slow", len(kernel.frames) - 7)
