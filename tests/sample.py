@@ -22,7 +22,7 @@ class Kind(NamedTuple):
     seconds: float  # for a case that was not measured
 
 
-KINDS = {"registry": Kind(1, 10.0), "long": Kind(1, 10.0), "browser": Kind(1, 5.0), "slow": Kind(2, 1.0)}  # by marker
+KINDS = {"registry": Kind(1, 10.0), "long": Kind(1, 15.0), "browser": Kind(1, 5.0), "slow": Kind(2, 1.0)}  # by marker
 BUDGET = 1140  # seconds of all tests together; two processes need half of that
 MOST_UNMEASURED = 50  # tests in the sample; with more, or beyond MOST_OVERRUN, it asks for new times
 MOST_OVERRUN = 1.25
@@ -119,6 +119,7 @@ class Sample:
             write_seconds(self.took if is_whole else self.known | self.took)  # only a whole run shows what is gone
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        # Say nothing if no test has run: .ci/tests reads the names in the output of --collect-only.
         if self.measures or not self.took or "not exhaustive" not in self.config.option.markexpr:
             return
         terminalreporter.section("the sample")

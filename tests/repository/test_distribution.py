@@ -36,6 +36,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return out
 
 
+@pytest.mark.in_ci
 @pytest.mark.registry
 def test_the_wheel_holds_both_packages_whole(built):
     (wheel,) = built.glob("*.whl")
@@ -47,6 +48,7 @@ def test_the_wheel_holds_both_packages_whole(built):
     assert any(name.endswith("licenses/LICENSE") for name in names)
 
 
+@pytest.mark.in_ci
 @pytest.mark.registry
 def test_the_sdist_holds_what_is_needed_to_work_on_it(built):
     (sdist,) = built.glob("*.tar.gz")
@@ -74,6 +76,7 @@ print(run(main))
 """
 
 
+@pytest.mark.in_ci
 @pytest.mark.registry
 def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tmp_path):
     environment = Environment(tmp_path / "venv")
