@@ -113,7 +113,7 @@ class InvariantMonitor:
         """Check ``invariants`` now and after every event."""
         self._invariants = invariants
         if checks_each_step(check for check, _ in invariants):
-            self._committed = CommittedEntries(self._run.world)
+            self._committed = CommittedEntries(self._protocol.host)
         self.check()
         self._update_hook()
 

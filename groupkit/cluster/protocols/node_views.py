@@ -72,8 +72,3 @@ class RaftNode:
 
     def __repr__(self) -> str:
         return f"<{self.id}: {self.role} of term {self.term}>"
-
-
-def snapshot_index(node: Any) -> int:
-    """Returns how many entries a ``RaftNode`` has in a snapshot, before its ``log``; 0 for a user's node."""
-    return node._host.node.log.base if type(node) is RaftNode else 0
