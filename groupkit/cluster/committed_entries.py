@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.protocols.node_views import RaftNode, raft_host
 from groupkit.invariants import ChangedEntry, changed_entry, committed_entries
 from groupkit.nodes.host import NodeHost, kept_copy
 
@@ -29,8 +30,8 @@ class CommittedEntries:
     def changes(self, nodes: Nodes) -> Iterator[ChangedEntry]:
         """Yields the first entry of each node that has changed since the last call, and keeps the present ones."""
         for node in nodes:
-            name = node.id
-            host, in_snapshot = self._host_of(name), 0
+            name, in_snapshot = node.id, 0
+            host = raft_host(node) if type(node) is RaftNode else self._host_of(name)
             if not isinstance(host, NodeHost):
                 in_snapshot = host.node.log.base
             elif (handled := host.handled) == self._handled.get(name):

@@ -72,3 +72,8 @@ class RaftNode:
 
     def __repr__(self) -> str:
         return f"<{self.id}: {self.role} of term {self.term}>"
+
+
+def raft_host(node: RaftNode) -> RaftHost:
+    """Returns the host that ``node`` shows. Its peer may have further hosts, in other groups."""
+    return node._host

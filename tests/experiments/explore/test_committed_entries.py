@@ -185,14 +185,18 @@ def test_the_violation_is_in_no_digest_so_that_earlier_runs_keep_theirs():
     groupkit.run(main)
 
 
-def test_a_snapshot_of_groupkits_raft_is_no_change():
+def test_a_snapshot_or_a_second_group_of_groupkits_raft_is_no_change():
     async def main():
         config = ConsensusConfig(snapshot_every=4)
         cluster = Cluster(1, machine=Counter, config=config, invariants=RAFT_SAFETY, seed=1, pace=math.inf)
         await cluster.when().leader_elected()
+        group = cluster["a"].group
         for number in range(12):
-            await cluster["a"].group.execute(Counter.Increment(number))
-        assert len(cluster["a"].node.log) < 12 and not cluster.violations
+            await group.execute(Counter.Increment(number))
+        assert len(cluster["a"].node.log) < 12
+        cluster["a"].groups().with_key(groupkit.GroupKey.from_secret("other")).join()
+        await group.execute(Counter.Increment(1))
+        assert not cluster.violations
 
     groupkit.run(main)
 
