@@ -1,0 +1,124 @@
+"""Every view shows the same discards of log entries: sentences, marks, and the data of the panel of the logs."""
+
+import re
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit.timeline.figure.bursts import discards_among
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.shapes import Label, Scale
+from groupkit.timeline.figure.words import in_words
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets.dashboard import past, updates
+from tests.page import Page
+from tests.timeline.analysis.test_entries import played
+from tests.timeline.pictures.test_chart import flat, measure, shapes_of
+
+SENTENCE = re.compile(r"(\w) discarded (\d+) entr\w+ of terms? (\d+)(?:–(\d+))? at index\w* (\d+)(?:–(\d+))?, and ")
+
+
+@pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
+def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
+    timeline, live = played(kind, seed)
+    events = timeline.events().query("text.str.contains(' discarded ')")
+    assert len(events) == len(live.discards) > 0 and set(events["kind"]) == {"log"}
+    for event, (time, peer, entries) in zip(events.itertuples(), live.discards):
+        name, count, low, high, first, last = SENTENCE.match(event.text).groups()
+        indexes, terms = zip(*entries)
+        assert (event.time, name, int(count)) == (time, peer, len(entries))
+        assert (int(low), int(high or low)) == (min(terms), max(terms))
+        assert (int(first), int(last or first)) == (indexes[0], indexes[-1])
+    feed = [(time, text) for time, kind, _, text, *_ in whole_run(timeline)["says"] if kind == "log"]
+    assert [text for _, text in feed if " discarded " in text] == events["text"].tolist()
+    assert len(set(feed)) == len(feed)
+    for event in events.itertuples():  # a snapshot gets no second line
+        assert not any(time == round(event.time, 6) and f"{event.peer}'s log" in text for time, text in feed)
+
+
+async def repair(cluster, after_each_step=lambda: None):
+    """Cuts off the leader d with a and two commands. The others commit three, and the links are healed at 14 s."""
+    for until, step in {
+        5: lambda: cluster.partition({"a", "d"}),
+        5.001: lambda: cluster["d"].group.feed_many([Counter.Increment(1), Counter.Increment(2)]),
+        11: lambda: cluster["e"].group.feed_many([Counter.Increment(10)] * 3),
+        14: cluster.heal,
+        20: lambda: cluster["e"].group.feed(Counter.Increment(10)),
+        21: lambda: None,
+    }.items():
+        await cluster.clock.advance(until - cluster.clock.now)
+        step()
+        after_each_step()
+
+
+def test_a_live_page_a_late_one_and_the_past_have_the_discard(monkeypatch):
+    def discards(page):
+        return {name: peer["discard"]["entries"] for name, peer in page.peers.items() if "discard" in peer}
+
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            writer = updates.FrameWriter(cluster, says=True, messages=False)
+            live = Page(writer.full(cluster))
+            await repair(cluster, lambda: live.take(writer.delta(cluster)))
+            reloaded = Page(writer.full(cluster))
+            monkeypatch.setattr(updates, "ROWS_AT_START", 5)
+            late = Page(writer.full(cluster))
+            (piece,) = past.past_rows(cluster, 0, 15)
+            return cluster.timeline, [live, reloaded, late], Page({**piece, "k": "full", "t": 15})
+
+    timeline, pages, earlier = run(main)
+    lost = [[1, 1, "+1", False], [2, 1, "+2", False]]
+    for page in [*pages, earlier, Page(whole_run(timeline)), Page(whole_run(timeline.last(8)))]:
+        assert discards(page) == {"a": lost, "d": lost}
+    assert discards(Page(whole_run(timeline.until(14)))) == {}
+    for page in pages:
+        assert "a discarded 2 entries of term 1 at indexes 1–2, and logged 3" in [line[3] for line in page.feed]
+    assert "At 14.08 s: a, d discard 2 entries" in in_words(timeline, 0, 21)
+    assert ">a, d discard 2 entries<" in timeline._repr_html_()
+    figure = Layout(content_of(timeline, 0, 21), Scale(0, 21, 60, 800), 400).bars(measure)
+    labels = [(shape.text, shape.colour) for shape in figure if isinstance(shape, Label)]
+    assert ("logs", "quiet") in labels and labels.count(("a, d discard 2 entries", "ink")) == 1
+
+
+def discarding(story, times):
+    """At each time, the next peer discards its entry. An election takes 1 s, and the run 120 s."""
+    s = story("abcdefg", config={"election_timeout": 1.0, "election_timeout_jitter": 0.0}).everybody(1, "g")
+    for peer in "abcdef":
+        s.put(peer, 1, (1, "x"))
+    for peer, time in zip("abcdef", times):
+        s.at(time).put(peer, 1, (2, "y"))
+    return s.at(120.0)
+
+
+@pytest.mark.parametrize(
+    ("times", "labels"),
+    [
+        ([10.0, 11.0], ["a, b discard 1 entry"]),
+        ([10.0, 11.0, 11.25], ["a, b discard 1 entry", "c discards 1 entry"]),
+        ([10.0] * 5, ["a, b, c, d, e discard 1 entry"]),
+        ([10.0] * 6, ["6 peers discard 1 entry"]),
+        ([10.0, 20.0, 30.0, 40.0], ["entries discarded 4 times"]),
+        ([10.0, 20.0, 30.0, 40.5], [f"{peer} discards 1 entry" for peer in "abcd"]),
+    ],
+)
+def test_marks_that_are_close_merge(story, times, labels):
+    marks = discards_among(content_of(discarding(story, times).timeline, 0, 120).marks, 0, 120)
+    assert [mark.labels[0] for mark in marks] == labels and marks[0].start == 10.0
+
+
+@pytest.mark.parametrize("height", [100, 160])
+@pytest.mark.parametrize("times", [[10.0, 20.0, 30.0, 40.0, 100.0], [50.0, 52.0, 54.0]])
+def test_in_the_chart_a_mark_is_not_red_and_takes_no_label_from_a_fault(story, times, height):
+    s = discarding(story, times)
+    s.recorder.rows += [(49.0, "fault", "f", "freeze", ()), (55.0, "fault", "f", "thaw", ())]
+    s.recorder.rows.sort(key=lambda row: row[0])
+    shapes = shapes_of(s.timeline, 0, 120, 600, height)
+    for shape, other in zip(
+        shapes, Page({**whole_run(s.timeline), "chart": [0, 120, 600, height]}).shapes, strict=True
+    ):
+        assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
+    colours = {shape.text: shape.colour for shape in shapes if isinstance(shape, Label)}
+    assert any(text.startswith("f frozen") for text in colours)
+    marks = {colour for text, colour in colours.items() if "discard" in text}
+    assert marks == {"quiet"} or (not marks and height == 100)
