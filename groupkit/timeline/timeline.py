@@ -291,10 +291,12 @@ class Timeline(Recording):
 
         The rows never overlap, so the sum of ``duration`` is the downtime. The first election is no outage, unless it
         takes more than three election timeouts, or faults leave no majority for it. A leader has a majority while more
-        than half of its voters run, are in no later term, and have whole links to it. So slow disks and lossy links
-        count only once they cost the leadership: ``clients=True`` shows them.
+        than half of its voters run, have whole links to it, and have not given up on it: they are in no later term, and
+        have not stood for election. Slow disks and lost messages count once they cost the leader its majority, and then
+        from the last message on. ``clients=True`` also shows shorter stops.
 
-        A protocol without leaders has no rows. In one of your own, the election timeout is taken to be 1 s.
+        A protocol without leaders has no rows. In one of your own, the election timeout is taken to be 1 s, and the
+        outage of a silent leader begins only when its voters give up.
 
         Parameters
         ----------
@@ -308,8 +310,8 @@ class Timeline(Recording):
         -------
         pandas.DataFrame
             ``start``, ``end``, ``duration`` (s), ``open``, ``why`` it began, the ``reason`` for that as a code, and
-            ``faults``: a list of the rows of ``faults()`` that lasted during it. In ``why``, faults after the word
-            "while" lasted at that time, and need not be the cause.
+            ``faults``: a list of the rows of ``faults()`` that lasted during it, or that ``why`` names. In ``why``,
+            faults after the word "while" lasted at that time, and need not be the cause.
 
             The ``reason`` is the verb of a fault, such as kill or partition; or leave, transfer, removed, voters,
             bonds, rivals, no_quorum, later_term, start (no leader so far), earlier (before the rows of ``last()``), or

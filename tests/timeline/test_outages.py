@@ -25,6 +25,7 @@ from groupkit import (
 from groupkit.sim import world
 from groupkit.timeline import old_versions
 from groupkit.timeline.analysis.outages import longest_outage, outages_of
+from groupkit.timeline.pictures.still import still
 from tests.timeline.eventful_runs import KINDS, cluster_of, play, quietly
 
 SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 12))]
@@ -111,7 +112,8 @@ def test_without_its_faults_an_outage_does_not_begin(kind, seed):
     for outage in timeline.outages().itertuples():
         lasted = faults.query("duration > 0 and start < @outage.end and end > @outage.start")
         assert set(lasted.index) <= set(outage.faults)
-        assert (faults.loc[outage.faults, "end"] >= outage.start).all()
+        is_named = (faults["verb"] == "timeout_now") & (outage.reason == "timeout_now")  # its election came later
+        assert ((faults["end"] >= outage.start) | is_named)[outage.faults].all()
         assert (faults.loc[outage.faults, "start"] <= outage.end).all()
         if outage.reason in ("kill", "freeze", "isolate", "cut", "partition"):
             named = faults.loc[outage.faults].query("start == @outage.start and verb == @outage.reason")
@@ -261,6 +263,58 @@ def test_causes(steps, reason, words):
     assert words in outage.why
 
 
+def spans_of(timeline):
+    return [(round(outage.start, 6), round(outage.end, 6)) for outage in outages_of(timeline)]
+
+
+def test_it_begins_when_the_last_needed_follower_enters_a_later_term():
+    timeline = story(5, lambda c: (c.set_latency(0.01), c.cut("a", "b"), c.timeout_now("b")))
+    assert spans_of(timeline) == [(5.01, 5.02)]  # c gets the request, and b its vote
+
+
+@pytest.mark.parametrize(("down", "words"), [(["b"], "b was down and a had a slow disk"), ([], "a had a slow disk")])
+def test_a_leader_that_waits_for_its_disk_has_an_outage_from_its_last_message_on(down, words):
+    def write(cluster):
+        quietly(cluster["a"].group.execute(Counter.Increment(1)))
+
+    steps = 4, lambda c: c.kill(down), 5, lambda c: c.slow_disk("a", 1000), 8, write
+    timeline = story(*steps)
+    (outage,) = timeline.outages().itertuples()
+    sent = timeline.messages().query("src == 'a' and kind in ('heartbeat', 'append')")
+    assert outage.start == pytest.approx(sent["arrived"].max())
+    assert outage.end == (20 if down else timeline.leadership()["start"].max())
+    assert (outage.why, outage.reason) == (f"the leader a heard from no majority while {words}", "no_quorum")
+
+
+def test_a_voter_that_restarts_and_hears_from_no_leader_does_not_end_it():
+    def stall(cluster):
+        cluster.kill("b")
+        cluster.slow_disk("a", 1000)
+        quietly(cluster["a"].group.execute(Counter.Increment(1)))
+
+    for time in 6, 10:  # before it has given up, and after
+        steps = 5, stall, time, lambda c: c.kill("c"), time + 0.5, lambda c: c.restart("c")
+        assert spans_of(story(*steps))[-1] == (6 if time == 6 else 5, 20)
+    assert spans_of(story(*steps, end=11)) == [(5, 11)]
+
+
+@pytest.mark.parametrize(("end", "is_last"), [(6, False), (9, True)])
+def test_a_voter_that_has_given_up_is_no_spare_also_after_a_defeat(end, is_last):
+    def lose_heartbeats(cluster):
+        cluster.drop(lambda message: message.dst == "c" and message.kind == "heartbeat")
+
+    timeline = story(5, lose_heartbeats, end=end)
+    assert ("lost" in set(timeline.elections()["outcome"])) == is_last
+    assert ("one more failure stops it" in still(timeline, ring=True)) == is_last
+    assert timeline.outages().empty
+
+
+@pytest.mark.parametrize("fault", [lambda c: (c.kill("a"), c.restart("a")), lambda c: c.timeout_now("b")])
+def test_it_has_the_fault_that_began_it_and_took_no_time(fault):
+    timeline = story(4, lambda c: c.timeout_now("a"), 5, fault)
+    assert timeline.outages()["faults"].tolist() == [[1]]
+
+
 def test_an_election_of_a_returning_peer_is_named():
     timeline = story(5, lambda c: c.isolate("c"), 12, lambda c: c.heal(), rules=Rules(pre_vote=False))
     assert timeline.outages().loc[0, ["reason", "faults"]].tolist() == ["later_term", []]
@@ -308,6 +362,40 @@ def test_a_client_that_only_reads_counts_and_one_that_has_stopped_does_not():
     assert (outage.reason, outage.open) == ("kill", False)
     assert 5 <= outage.start < 5.3
     assert 8 < outage.end < 14
+
+
+def test_a_weak_read_does_not_end_the_outage_of_its_client():
+    def write(cluster):
+        quietly(cluster["c"].group.execute(Counter.Increment(1)))
+
+    def read(cluster):
+        quietly(cluster["c"].group.query(Counter.Value(), consistency="weak"))
+
+    timeline = story(5, lambda c: c.isolate("c"), 6, write, 7, read, end=8)
+    assert timeline.outages(clients=True)[SPAN].to_numpy().tolist() == [[6, 8, True]]
+
+
+@pytest.mark.parametrize(("time", "reason"), [(5.5, "transfer"), (7.5, "unknown")])
+def test_a_call_waits_for_a_transfer_to_a_peer_that_is_behind(time, reason):
+    def write(cluster):
+        cluster.slow_disk("a", 0.1)
+        quietly(cluster["a"].group.execute(Counter.Increment(1)))
+
+    def transfer(cluster):
+        quietly(cluster["a"].group.transfer_leadership("b"))  # it is given up at 7 s
+
+    timeline = story(4, lambda c: c.freeze("b"), 5, transfer, time, write)
+    assert timeline.outages(clients=True)["reason"].tolist() == [reason]
+
+
+def test_a_call_that_dies_with_a_follower_has_its_kill_also_after_a_restart_at_once():
+    def write_and_kill(cluster):
+        quietly(cluster["b"].group.execute(Counter.Increment(1)))
+        cluster.kill("b")
+        cluster.restart("b")
+
+    outages = story(5, write_and_kill).outages(clients=True)
+    assert outages[["reason", "faults"]].to_numpy().tolist() == [["peer_down", [0]]]
 
 
 def test_a_call_that_dies_with_the_leader_has_the_cause_of_the_outage():
@@ -386,3 +474,18 @@ def test_protocols_of_ones_own(node, spans):
     timeline = story(*steps, node=node, machine=None, clients=[{"peer": "a", "command": 1}])
     assert timeline.outages()[SPAN].to_numpy().tolist() == spans
     assert timeline.outages(clients=True)["why"].str.contains("a was frozen").tolist() == [True]
+
+
+class WithoutLeader(Store):
+    def __init__(self):
+        self.term, self.role = 1, "leader" if self.id == "a" else "candidate"
+
+
+class WithoutTerm(Store):
+    def __init__(self):
+        self.role, self.leader = ("leader", "a") if self.id == "a" else ("candidate", None)
+
+
+@pytest.mark.parametrize("node", [WithoutLeader, WithoutTerm])
+def test_the_losers_of_an_election_of_ones_own_may_stay_candidates(node):
+    assert story(node=node, machine=None).outages().empty

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 from collections import OrderedDict
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
@@ -34,7 +34,7 @@ Call = tuple[str, int]  # its peer and its number
 
 @dataclass(slots=True, eq=False)
 class Stretch:
-    """A stretch without a success of one client, which began at ``peer``. It is an outage once it has a ``cause``."""
+    """A stretch without a success of one client, which began at ``peer``."""
 
     client: str
     peer: str
@@ -43,16 +43,21 @@ class Stretch:
     first_faults: FaultMark
     end: float = 0.0  # while it is open: the time of its last failure
     last_faults: FaultMark | None = None
-    open: bool = True
+    closed_at: float = math.inf  # the time of the success, or at which rule 3 has ended it
     failure: str = ""  # the outcome of the first call that failed
-    cause: Any = None
-    review_at: float = math.inf  # if it lasts beyond this time, its cause is reviewed
-    failed_at: float | None = None  # the time of a failure that has made it an outage
+    counts_from: float = math.inf  # the time at which it has become an outage
     waits: bool = True  # false while its calls fail sooner than rule 4 lets a call take
     is_idle: bool = False  # all of its calls have failed, and rule 3 has not ended it yet
 
+    @property
+    def open(self) -> bool:
+        """Whether it still lasts."""
+        return self.closed_at == math.inf
 
-Explainer = Callable[[Stretch], Any]  # returns its cause
+    @property
+    def counts(self) -> bool:
+        """Whether it is an outage."""
+        return self.counts_from < math.inf
 
 
 class _Client:
@@ -62,14 +67,10 @@ class _Client:
 
 
 class Attempts:
-    """A reader for the rows of ``ATTEMPT_KINDS``.
+    """A reader for the rows of ``ATTEMPT_KINDS``. It finds the ``outages`` of clients, but not their causes."""
 
-    It calls ``find_cause`` at the moment that a stretch becomes an outage, and ``review`` if the stretch lasts an
-    election timeout longer than an outage of the group.
-    """
-
-    def __init__(self, meta: Mapping[str, Any], faults: FaultHistory, find_cause: Explainer, review: Explainer) -> None:
-        self._faults, self._find_cause, self._review = faults, find_cause, review
+    def __init__(self, meta: Mapping[str, Any], faults: FaultHistory) -> None:
+        self._faults = faults
         self._pause = election_time(meta)
         # A user's node may answer only with its next heartbeat, and its run does not say how often these come.
         self._shortest_wait = SHORTEST_WAIT if meta.get("quorum") else self._pause / 2
@@ -78,7 +79,7 @@ class Attempts:
         self._callers: dict[Call, int] = {}  # the number of the client, until its call begins
         self._owners: dict[Call, _Client] = {}  # of the calls that count and have no outcome
         self._stretches: dict[_Client, Stretch] = {}  # the open ones
-        self._outages: list[Stretch] = []
+        self.outages: list[Stretch] = []  # in the order in which they have become one
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -101,35 +102,20 @@ class Attempts:
                 self._fail(time, (peer, number), "unanswered", reason_code(why))
 
     def reach(self, time: float) -> None:
-        """Applies rules 3 and 4 for the time before ``time``. Call it before the state of the run changes."""
+        """Applies rules 3 and 4 for the time before ``time``."""
         for client, stretch in list(self._stretches.items()):
-            if stretch.cause is None and time > stretch.deadline:
-                self._count(stretch)
+            if not stretch.counts and time > stretch.deadline:
+                self._count(stretch, stretch.deadline)
             stretch.is_idle = not client.calls
             if not stretch.waits and client.calls:
                 stretch.waits = time - next(iter(client.calls.values())) > stretch.deadline - stretch.start
-            given_up = math.inf if client.calls else stretch.end + self._pause
-            if stretch.cause is not None and min(time, given_up) > stretch.review_at:
-                stretch.cause, stretch.review_at = self._review(stretch), math.inf
-            if time > given_up:
-                self._stretches.pop(client).open = False
+            if not client.calls and time > stretch.end + self._pause:
+                self._stretches.pop(client).closed_at = stretch.end + self._pause
 
-    def serve(self, time: float) -> None:
-        """Notes that the group works again. A client that is still stuck an election timeout later has other causes."""
-        for stretch in self._stretches.values():
-            stretch.review_at = max(time + self._pause, stretch.deadline)
-
-    def explain_again(self, time: float) -> None:
-        """Asks again for the causes of this moment. Call it after the state has changed: a call fails before that."""
-        for stretch in self._stretches.values():
-            if stretch.failed_at == time:
-                stretch.cause = self._find_cause(stretch)
-
-    def outages(self, now: float, most: int | None) -> list[Stretch]:
-        """Returns the stretches that are outages at the time ``now``, or the newest ``most`` and the open ones."""
-        self.reach(now)
-        newest = self._outages[-most:] if most else self._outages
-        still_open = [stretch for stretch in self._stretches.values() if stretch.cause is not None]
+    def newest(self, most: int | None) -> list[Stretch]:
+        """Returns the newest ``most`` outages and the open ones; for None all."""
+        newest = self.outages[-most:] if most else self.outages
+        still_open = [stretch for stretch in self._stretches.values() if stretch.counts]
         return list(dict.fromkeys([*newest, *still_open]))
 
     def _begin(self, time: float, call: Call) -> None:
@@ -158,7 +144,7 @@ class Attempts:
             oldest, _ = client.calls.popitem(last=False)
             del self._owners[oldest]
         stretch = self._stretches.pop(client)
-        stretch.end, stretch.last_faults, stretch.open = time, self._faults.mark(), False
+        stretch.end, stretch.last_faults, stretch.closed_at = time, self._faults.mark(), time
         if client.calls:
             peer, _ = next(iter(client.calls))
             self._begin_stretch(time, client, peer)
@@ -171,11 +157,10 @@ class Attempts:
         stretch = self._stretches[client]
         stretch.waits = time - client.calls.pop(call) > stretch.deadline - stretch.start
         stretch.end, stretch.last_faults = time, self._faults.mark()
-        if stretch.cause is None:
+        if not stretch.counts:
             stretch.failure = "timed out" if reason == "no_answer" else outcome
-            stretch.failed_at = time
-            self._count(stretch)
+            self._count(stretch, time)
 
-    def _count(self, stretch: Stretch) -> None:
-        stretch.cause = self._find_cause(stretch)
-        self._outages.append(stretch)
+    def _count(self, stretch: Stretch, time: float) -> None:
+        stretch.counts_from = time
+        self.outages.append(stretch)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import math
+from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
@@ -37,6 +40,7 @@ class Fault:
     open: bool
     pairs: set[Pair] = field(default_factory=set)  # the directions that it cut, and that are still cut
     all_pairs: frozenset[Pair] = frozenset()  # the same, with those that were healed since
+    number: int | None = None  # its position in ``faults()``, once a ``FaultHistory`` has taken it
 
     @property
     def subject(self) -> str | None:
@@ -90,9 +94,10 @@ class Faults:
 
 
 class FaultMark(NamedTuple):
-    """A moment of a ``FaultHistory``: the numbers of the faults that lasted then, and how many had begun."""
+    """A moment of a ``FaultHistory``: the faults that lasted from ``time`` on, and how many had begun."""
 
-    lasting: tuple[int, ...]
+    time: float
+    lasting: tuple[Fault, ...]
     begun: int
 
 
@@ -107,15 +112,14 @@ class FaultHistory:
     def __init__(self, faults: Faults) -> None:
         self._faults = faults
         self._count = 0  # of the rows so far
-        self._begun: list[int] = []
-        self._lasting: dict[int, Fault] = {}
-        self._mark = FaultMark((), 0)
+        self._begun: list[Fault] = []
+        self._marks = [FaultMark(-math.inf, (), 0)]  # one after each fault or repair
         self.longest_latency = max(faults.links.built.extremes())  # of any link, now
 
     @property
-    def lasting(self) -> list[Fault]:
+    def lasting(self) -> tuple[Fault, ...]:
         """The faults that last now."""
-        return list(self._lasting.values())
+        return self.mark().lasting
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -123,12 +127,13 @@ class FaultHistory:
         new, links = self._faults.newest, self._faults.links
         if row[KIND] == "stall" or new is None:
             return
-        candidates = {old: fault for old, fault in self._lasting.items() if not _sets_same_value(new, fault)}
-        candidates[number] = new
-        self._lasting = {one: fault for one, fault in candidates.items() if self._lasts(fault)}
-        if number in self._lasting or new.verb in MOMENTARY:
-            self._begun.append(number)
-        self._mark = FaultMark(tuple(self._lasting), len(self._begun))
+        new.number = number
+        lasting = [old for old in self.lasting if not _sets_same_value(new, old) and self._lasts(old)]
+        if self._lasts(new):
+            lasting.append(new)
+        if self._lasts(new) or new.verb in MOMENTARY:
+            self._begun.append(new)
+        self._marks.append(FaultMark(new.start, tuple(lasting), len(self._begun)))
         if new.verb in ("link", "set_latency"):
             tuned = [max(settings["latency"]) for settings in links.tuned.values()]
             self.longest_latency = max([*links.built.extremes(), *tuned])
@@ -147,11 +152,19 @@ class FaultHistory:
 
     def mark(self) -> FaultMark:
         """Returns this moment, for ``between``."""
-        return self._mark
+        return self._marks[-1]
 
-    def between(self, first: FaultMark, last: FaultMark | None) -> tuple[int, ...]:
-        """Returns the numbers of the faults that lasted at any time between two marks. None is now."""
-        return (*first.lasting, *self._begun[first.begun : (last or self._mark).begun])
+    def mark_at(self, time: float) -> FaultMark:
+        """Returns an earlier moment, after its last row."""
+        return self._marks[bisect_right(self._marks, time, key=attrgetter("time")) - 1]
+
+    def between(self, first: FaultMark, last: FaultMark | None) -> list[Fault]:
+        """Returns the faults that lasted at any time between two marks. None is now."""
+        return [*first.lasting, *self._begun[first.begun : (last or self.mark()).begun]]
+
+    def begun_between(self, start: float, end: float) -> list[Fault]:
+        """Returns the faults that began after ``start``, and not after ``end``."""
+        return self._begun[self.mark_at(start).begun : self.mark_at(end).begun]
 
 
 def _sets_same_value(new: Fault, old: Fault) -> bool:

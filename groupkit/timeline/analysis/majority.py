@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.timeline.analysis.state import RunState, shown_role
+from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import sentence, with_majority
 
@@ -44,8 +44,8 @@ class Quorum(NamedTuple):
 def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bool) -> Quorum:
     """Returns how many of its voters the peer ``name`` reaches; during a joint change, of the set that lacks more.
 
-    ``as_leader``: peers in a later term do not count, since they refuse its entries. Under bonded quorum a leader
-    needs no peer that has not reached its term, such as one that was down at its election.
+    ``as_leader``: peers that have given up on it do not count. Under bonded quorum a leader needs no peer that has not
+    reached its term, such as one that was down at its election.
     """
     peers, links, own = state.peers, state.links, state.peers[name]
     reached = {
@@ -53,7 +53,7 @@ def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bo
         for other, peer in peers.items()
         if peer.role not in ("", "down")
         and "freeze" not in peer.faults
-        and not (as_leader and (peer.term or 0) > (own.term or 0))
+        and not (as_leader and _has_given_up(peer, own))
         and links.carries((name, other))
         and links.carries((other, name))
     }
@@ -65,6 +65,14 @@ def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bo
         sets = [[other for other in voters if other not in behind] for voters in sets]
     quorums = [Quorum(len(reached.intersection(voters)), len(voters)) for voters in sets]
     return min(quorums, key=lambda one: one.share)
+
+
+def _has_given_up(voter: PeerState, leader: PeerState) -> bool:
+    """Whether a voter is in a later term than a leader, or has stood for election. A pre-vote keeps its term."""
+    if (voter.term or 0) > (leader.term or 0):
+        return True
+    # In a protocol without ``term`` or ``leader``, no row shows that the loser of an election follows the winner.
+    return voter.has_stood and bool(leader.term) and leader.leader is not None
 
 
 def serves(state: RunState, name: str, meta: Mapping[str, Any]) -> bool:

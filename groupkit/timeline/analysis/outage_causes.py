@@ -8,14 +8,14 @@ they lasted then.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.sentences import counted, reason_code
-from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, DISABLING, pairs_cut
+from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, DISABLING
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -45,9 +45,9 @@ class Cause(NamedTuple):
         return f"{why}, then {_faults_text(self.later, HAPPENED)}" if self.later else why
 
     @property
-    def named(self) -> tuple[tuple[str, str | None, float], ...]:
-        """The verb, the peer and the start of each fault in the sentence."""
-        return tuple((fault.verb, fault.peer, fault.start) for fault in (*self.lasted, *self.blows, *self.later))
+    def faults(self) -> tuple[Fault, ...]:
+        """The faults in the sentence."""
+        return (*self.lasted, *self.blows, *self.later)
 
 
 FIRST_ELECTION: Final = Cause("no leader had been elected yet", "start")
@@ -81,7 +81,21 @@ class Leader(NamedTuple):
 
     name: str
     term: float
-    voters: frozenset[str]
+    voter_sets: Sequence[Sequence[str]]  # two during a joint change
+
+
+class Election(NamedTuple):
+    """An election, and ``why`` it began. ``timeout_now`` is the last such fault of its candidate, if there was one."""
+
+    candidate: str
+    term: int
+    why: Any
+    timeout_now: Fault | None
+
+
+def of_silence(leader: Leader, lasting: Sequence[Fault]) -> Cause:
+    """Returns the cause if ``leader`` and its voters have lost contact. Either side may notice that first."""
+    return Cause(f"the leader {leader.name} heard from no majority", "no_quorum", lasting)
 
 
 def of_blows(leader: Leader, blows: Sequence[Fault], lasting: Sequence[Fault], has_majority: bool) -> Cause:
@@ -93,18 +107,18 @@ def of_blows(leader: Leader, blows: Sequence[Fault], lasting: Sequence[Fault], h
     return Cause(_faults_text(blows, HAPPENED, leader.name), (own or blows)[0].verb, earlier, blows)
 
 
-def of_protocol(leader: Leader, moment: Sequence[Row], election: Row | None, lasting: Sequence[Fault]) -> Cause:
+def of_protocol(leader: Leader, moment: Sequence[Row], election: Election | None, lasting: Sequence[Fault]) -> Cause:
     """Returns the cause if no blow has ended the service of ``leader``, by the rows of that ``moment``.
 
-    ``election`` is the row that began the highest term.
+    ``election`` has begun the highest term.
     """
-    name, later_term = leader.name, None
+    name, later_term, has_given_up = leader.name, None, False
     for row in moment:
         match row:
             case (_, "unseated", peer, _, why) if peer == name and reason_code(why) == "removed":
                 return Cause(f"the leader {name} was removed from the voters", "removed")
             case (_, "unseated", peer, _, why) if peer == name and reason_code(why) == "no_quorum":
-                return Cause(f"the leader {name} heard from no majority", "no_quorum", lasting)
+                return of_silence(leader, lasting)
             case (_, "voters", peer, _, _) if peer == name:
                 return Cause("the voters changed", "voters", lasting)
             case (_, "bond", peer, _, _, _) if peer == name:
@@ -113,21 +127,26 @@ def of_protocol(leader: Leader, moment: Sequence[Row], election: Row | None, las
                 return Cause("two leaders of one term met", "rivals")
             case (_, "state", _, _, term, _) if (term or 0) > leader.term:
                 later_term = term
+            case (_, "state", _, "candidate", _, _):
+                has_given_up = True
+    if later_term is None and has_given_up:
+        return of_silence(leader, lasting)
     if later_term is None:
         return Cause(f"{name} no longer led a majority", "unknown", lasting)
-    match election:
-        case (_, "election", candidate, term, _, why) if term == later_term:
-            if reason_code(why) == "handed_over":
-                return Cause(f"{name} handed its leadership over to {candidate}", "transfer")
-            if reason_code(why) == "timeout_now":
-                return Cause(f"{candidate} was made to stand for election", "timeout_now")
-            return Cause(f"an election of {candidate} unseated {name}", "later_term", lasting)
-    return Cause(f"a later term unseated {name}", "later_term", lasting)
+    if election is None or election.term != later_term:
+        return Cause(f"a later term unseated {name}", "later_term", lasting)
+    if reason_code(election.why) == "handed_over":
+        return Cause(f"{name} handed its leadership over to {election.candidate}", "transfer")
+    if reason_code(election.why) == "timeout_now":
+        faults = [election.timeout_now] if election.timeout_now else []
+        return Cause(f"{election.candidate} was made to stand for election", "timeout_now", blows=faults)
+    return Cause(f"an election of {election.candidate} unseated {name}", "later_term", lasting)
 
 
 def absent_voters(leader: Leader, state: RunState, left: Mapping[str, float]) -> list[Fault]:
     """Returns the voters of ``leader`` that are not in the group, as faults. ``left`` has the time of each leave."""
-    names = sorted(name for name in leader.voters if name not in state.peers or not state.peers[name].role)
+    voters = {name for voters in leader.voter_sets for name in voters}
+    names = sorted(name for name in voters if name not in state.peers or not state.peers[name].role)
     return [Fault("leave", name, (), left.get(name, 0.0), math.inf, open=True) for name in names]
 
 
@@ -142,17 +161,14 @@ def of_earlier(lasting: Sequence[Fault]) -> Cause:
     return Cause("no leader had a majority", "earlier", lasting)
 
 
-def blows_in(moment: Iterable[Row], peers: Sequence[str]) -> list[Fault]:
-    """Returns the blows among these rows."""
-    faults = []
-    for row in moment:
-        match row:
-            case (time, "fault", peer, verb, args):
-                pairs = frozenset(pairs_cut(verb, peer, args, peers))
-                faults.append(Fault(verb, peer, args, time, time, open=False, all_pairs=pairs))
-            case (time, "leave", peer):
-                faults.append(Fault("leave", peer, (), time, time, open=False))
-    return [fault for fault in faults if _is_blow(fault)]
+def is_blow_row(row: Row) -> bool:
+    """Whether a row is a blow."""
+    match row:
+        case (time, "fault", peer, verb, args):
+            return _is_blow(Fault(verb, peer, args, time, time, open=False))
+        case (_, "leave", _):
+            return True
+    return False
 
 
 def _is_blow(fault: Fault) -> bool:
@@ -165,13 +181,19 @@ def _is_blow(fault: Fault) -> bool:
 # Clients
 
 
-def of_own_peer(state: RunState, name: str, leaders: Sequence[str], lasting: Sequence[Fault]) -> Cause | None:
-    """Returns what keeps the peer ``name`` from serving a client, if that is certain. ``leaders`` have a majority."""
+def of_own_peer(
+    state: RunState, name: str, leaders: Sequence[str], lasting: Sequence[Fault], blows: Sequence[Fault]
+) -> Cause | None:
+    """Returns what keeps the peer ``name`` from serving a client, if that is certain.
+
+    ``leaders`` have a majority. ``blows`` are those of this moment, which may be undone already.
+    """
     peer, links = state.peers.get(name), state.links
     if peer is None:
         return None
-    if peer.role == "down" or "kill" in peer.faults:  # its calls fail before its role changes
-        return Cause(f"{name} was down", "peer_down")
+    kills = [fault for fault in (*lasting, *blows) if (fault.verb, fault.peer) == ("kill", name)]
+    if peer.role == "down" or kills:
+        return Cause(f"{name} was down", "peer_down", blows=kills[:1])
     if not peer.role:
         return Cause(f"{name} was not in the group", "peer_down")
     if "freeze" in peer.faults:
@@ -183,6 +205,11 @@ def of_own_peer(state: RunState, name: str, leaders: Sequence[str], lasting: Seq
             return Cause(_faults_text(own, HAPPENED), "peer_cut_off", blows=own)
         return Cause(f"{name} could not reach the leader", "peer_cut_off", cuts)
     return None
+
+
+def of_transfer(leader: str, target: str) -> Cause:
+    """Returns the cause for a call that waits because a leader takes no commands until ``target`` has caught up."""
+    return Cause(f"{leader} was handing its leadership over to {target}", "transfer")
 
 
 def of_attempts(failure: str, lasting: Sequence[Fault]) -> Cause:

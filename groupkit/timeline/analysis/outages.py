@@ -1,54 +1,46 @@
 """The one definition of an outage, for ``Timeline.outages`` and for all pictures. ``outages_of`` returns them.
 
-**Of the group:** a stretch in which no leader has a majority (``serves`` in ``majority.py``). Stretches that touch are
-one, and a stretch without a length is none. Nor is an ordinary first election: one that is over within three election
-timeouts, and that no fault has made impossible. Before the first peer joins and after the last one leaves, there is no
-group, and so no outage.
+**Of the group:** a stretch in which no leader has a majority; ``gaps.py`` has the rules. An ordinary first election is
+none: one that is over within three election timeouts, and that no fault has made impossible. Before the first peer
+joins and after the last one leaves, there is no group, and so no outage.
 
-**Of a client:** a stretch in which it tries and does not succeed; ``attempts.py`` has the rules.
+**Of a client:** a stretch in which it tries and does not succeed; ``attempts.py`` has the rules. Its cause is what
+holds at the end of the moment at which it becomes an outage.
 
-``Outages`` reads each row once, while the run goes on. It notes the circumstances in which an outage begins, and
-``outage_causes.py`` words them.
+``Outages`` gives each row once to the readers of these two files, while the run goes on. They do not call back.
 """
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from groupkit.sim.places import Latencies
-from groupkit.sim.world import SAME
 from groupkit.timeline.analysis import outage_causes as causes
 from groupkit.timeline.analysis.attempts import ATTEMPT_KINDS, Attempts, Stretch
-from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark
+from groupkit.timeline.analysis.faults import FaultMark
+from groupkit.timeline.analysis.gaps import Gap, Gaps
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
-from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
-from groupkit.timeline.analysis.outage_causes import Cause, Leader
-from groupkit.timeline.analysis.state import NOT_LEADING, RunState
-from groupkit.timeline.analysis.timers import election_time, election_timeouts
+from groupkit.timeline.analysis.outage_causes import Cause
+from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.schema import KIND, PEER, TIME
-from groupkit.timeline.verbs import DISABLING
+from groupkit.timeline.schema import KIND, TIME
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
-
-FIRST_ELECTION: Final = 3  # a first election counts as an outage if it takes more election timeouts than this
-CHANGING_KINDS: Final = frozenset({"state", "fault", "voters", "leave"})  # of the rows that can change who serves
-EXPLAINING_KINDS: Final = frozenset({"election", "unseated", "rivals"})  # they follow such a row, and say why
 
 
 class Outage(NamedTuple):
     """An outage from ``start`` to ``end``, in virtual seconds. If it is ``open``, ``end`` is the end of the run.
 
     ``why`` is a short sentence, and ``reason`` its code. ``faults`` are the numbers of the rows of
-    ``Timeline.faults()`` that lasted during it. That of a client also has the ``peer`` that it tried first, and its
-    name; ``client`` is "" for calls that are not from ``cluster.client()``.
+    ``Timeline.faults()`` that lasted during it, or that ``why`` names. That of a client also has the ``peer`` that it
+    tried first, and its name; ``client`` is "" for calls that are not from ``cluster.client()``.
 
-    For pictures, ``brief`` is the beginning of ``why`` without the faults that only lasted or came later. ``named``
-    has the verb, the peer and the start of each fault in ``why``. ``waits`` is false if the calls of the client fail
-    at once. ``idle_since`` is the time of its last failure, while it is open and no call waits.
+    For pictures, ``brief`` is the beginning of ``why`` without the faults that only lasted or came later. ``waits`` is
+    false if the calls of the client fail at once. ``idle_since`` is the time of its last failure, while it is open and
+    no call waits.
     """
 
     start: float
@@ -60,7 +52,6 @@ class Outage(NamedTuple):
     client: str = ""
     peer: str = ""
     brief: str = ""
-    named: tuple[tuple[str, str | None, float], ...] = ()
     waits: bool = True
     idle_since: float | None = None
 
@@ -86,15 +77,12 @@ def _needs_leader(run: Recording) -> bool:
 
 
 @dataclass(slots=True)
-class _Gap:
-    """A stretch in which no leader has a majority. ``leader`` is the one that had it before."""
+class _Transfer:
+    """A transfer of the leadership. Until its ``end`` the leader takes no commands."""
 
-    start: float
-    leader: Leader | None
-    first_faults: FaultMark
-    cause: Cause = causes.FIRST_ELECTION
-    end: float | None = None
-    last_faults: FaultMark | None = None
+    leader: str
+    target: str
+    end: float = math.inf
 
 
 class Outages:
@@ -102,194 +90,126 @@ class Outages:
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
-        self._meta, self._start = run.meta, run.start
-        longest_timeout = max(election_timeouts(run.meta), default=election_time(run.meta))
-        self._first_election = FIRST_ELECTION * longest_timeout + run.meta.get("config", {}).get("bootstrap_delay", 0)
         self._names_leaders = bool(run.meta.get("quorum")) or "leader" in run.meta.get("attributes", ())
-        self._state = RunState(run.peers, Latencies.of_run(run.meta))
-        self._faults = FaultHistory(self._state.faults)
-        self._attempts = Attempts(run.meta, self._faults, self._cause_for_client, self._review)
-        self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
-        self._gaps: list[_Gap] = []
-        self._longest: _Gap | None = None  # of the outages before the newest gap
-        self._leader: Leader | None = None  # the last one that had a majority
-        self._left: dict[str, float] = {}  # when each peer last left the group
-        self._election: Row | None = None  # the first election of the highest term
-        self._highest_term = 0
-        self._time = run.start  # of the last row that changes or explains
-        self._moment: list[Row] = []  # those rows of that time
-        self._had_majority = False  # whether any peer had one before the first blow of that time, during a gap
+        self._election_time = election_time(run.meta)
+        self._group = Gaps(run)
+        self._attempts = Attempts(run.meta, self._group.faults)
+        self._transfer: _Transfer | None = None  # the newest
+        # For the first outages of ``_attempts``, in their order. A gap stands for its cause, which may still grow.
+        self._causes: dict[Stretch, Cause | Gap] = {}
+        self._in_gap: list[Stretch] = []  # those that have a gap for their cause, and may outlast it
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         kind = row[KIND]
         if kind in ATTEMPT_KINDS:
             self._attempts.take(row)
-        elif kind == "stall":
-            self._faults.take(row)
-        elif kind in self._changing or kind in EXPLAINING_KINDS:
-            time = row[TIME]
-            self._attempts.reach(time)
-            self._add_to_moment(row)
-            may_change = kind in self._changing and not self._is_routine(row)
-            self._state.take(row)
-            self._note(row)
-            if may_change:
-                self._judge(time)
-            if gap := self._open_gap():
-                self._explain(gap, time)
-            self._attempts.explain_again(time)
-
-    def _add_to_moment(self, row: Row) -> None:
-        if row[TIME] > self._time + SAME:
-            self._time, self._moment, self._had_majority = row[TIME], [], False
-        if self._open_gap() and self._blows([row]) and not self._blows(self._moment):
-            self._had_majority = self._has_majority()
-        self._moment.append(row)
-
-    def _blows(self, rows: list[Row]) -> list[Fault]:
-        return causes.blows_in(rows, list(self._state.peers))
-
-    def _is_routine(self, row: Row) -> bool:
-        """Whether a row can neither begin nor end a gap. To judge the state after each row would be slow."""
-        match row:
-            case (_, "fault", _, "heal" | "restart" | "thaw", _):
-                return self._open_gap() is None
-            case (_, "fault", _, verb, _) if verb in DISABLING or verb == "cut":
-                return self._open_gap() is not None
-            case (_, "state", name, "follower" | "candidate", term, _) if peer := self._state.peers.get(name):
-                return peer.role in ("follower", "candidate") and peer.term == term
-        return False
-
-    def _note(self, row: Row) -> None:
-        if row[KIND] == "fault":
-            self._faults.take(row)
-        elif row[KIND] == "leave":
-            self._left[row[PEER]] = row[TIME]
-        elif row[KIND] == "election":
-            _, _, _, term, pre_vote, _ = row
-            if not pre_vote and term > self._highest_term:
-                self._election, self._highest_term = row, term
-
-    def _open_gap(self) -> _Gap | None:
-        return self._gaps[-1] if self._gaps and self._gaps[-1].end is None else None
-
-    def _has_majority(self) -> bool:
-        """Whether any peer has a majority, and so could be elected."""
-        return any(quorum(self._state, name, self._meta, as_leader=False).is_majority for name in self._state.peers)
-
-    def _serving(self) -> list[str]:
-        may_lead = [name for name, peer in self._state.peers.items() if peer.role not in NOT_LEADING]
-        return [name for name in may_lead if serves(self._state, name, self._meta)]
-
-    def _judge(self, time: float) -> None:
-        """Begins or ends a gap after a change of the state. The last row of a moment decides."""
-        gap, serving = self._open_gap(), self._serving()
-        if serving:
-            name = serving[0]
-            voters = frozenset().union(*voter_sets(self._state, name, self._meta))
-            self._leader = Leader(name, self._state.peers[name].term or 0, voters)
-        if serving or not any(peer.role for peer in self._state.peers.values()):
-            if gap is not None and time <= gap.start + SAME:
-                self._gaps.pop()
-            elif gap is not None:
-                gap.end, gap.last_faults = time, self._faults.mark()
-                self._attempts.serve(time)
             return
-        if gap is None:
-            if not self._gaps or time > (self._gaps[-1].end or 0.0) + SAME:
-                self._longest = self._longest_gap(time)
-                self._gaps.append(_Gap(time, self._leader, self._faults.mark()))
-            gap = self._gaps[-1]
-            gap.end = gap.last_faults = None
+        is_change = kind in self._group.kinds or kind == "transfer"
+        if is_change:
+            self._explain_clients(row[TIME])
+        self._group.take(row)
+        if is_change:
+            self._note_transfer(row)
 
-    def _explain(self, gap: _Gap, time: float) -> None:
-        """Notes the cause of an open gap, if it has begun at this moment, or the majority was lost at this moment."""
-        if time <= gap.start + SAME:
-            gap.first_faults = self._faults.mark()
-            gap.cause = self._first_cause(gap.leader, time)
-        elif self._had_majority and not self._has_majority():
-            gap.cause = gap.cause._replace(later=self._blows(self._moment))
+    def _note_transfer(self, row: Row) -> None:
+        transfer = self._transfer
+        match row:
+            case (_, "transfer", leader, target, ()):
+                self._transfer = _Transfer(leader, target)
+            case (time, kind, *_) if transfer and (kind == "transfer" or transfer.leader not in self._group.serving):
+                transfer.end = min(time, transfer.end)
 
-    def _first_cause(self, leader: Leader | None, time: float) -> Cause:
-        lasting = self._faults.lasting
-        if time == self._start != 0 and not self._may_be_first_election(time):
-            return causes.of_earlier(lasting)
-        if leader is None:
-            return causes.of_first_election(lasting, self._has_majority())
-        lasting += causes.absent_voters(leader, self._state, self._left)
-        if blows := self._blows(self._moment):
-            return causes.of_blows(leader, blows, lasting, self._has_majority())
-        return causes.of_protocol(leader, self._moment, self._election, lasting)
+    # -- the causes of clients
 
-    def _may_be_first_election(self, time: float) -> bool:
-        """Whether it is early in the run, and no peer shows a trace of a leader. The rows before ``time`` are gone."""
-        has_trace = any(peer.leader or peer.log.last for peer in self._state.peers.values())
-        return time <= self._first_election and not has_trace
+    def _explain_clients(self, time: float) -> None:
+        """Finds the causes that belong to moments before ``time``. Call it before the state of the run changes."""
+        self._attempts.reach(time)
+        for stretch in self._attempts.outages[len(self._causes) :]:
+            if stretch.counts_from >= time:  # more rows of its moment may follow
+                break
+            cause = self._causes[stretch] = self._cause_now(stretch)
+            if isinstance(cause, Gap):
+                self._in_gap.append(stretch)
+        if self._in_gap and self._group.open_gap() is None:
+            self._in_gap = [stretch for stretch in self._in_gap if not self._settle(stretch, time)]
 
-    def _cause_for_client(self, stretch: Stretch) -> Cause | _Gap:
-        """Returns why a client does not succeed now. For a gap that is the gap, whose cause may still grow."""
-        own = causes.of_own_peer(self._state, stretch.peer, self._serving(), self._faults.lasting)
-        gap = self._gaps[-1] if self._gaps else None
-        if gap is not None and (gap.end is None or gap.end > stretch.start):
-            if gap.leader is None:
+    def _cause_now(self, stretch: Stretch) -> Cause | Gap:
+        """Returns why a client does not succeed now."""
+        own, gaps = self._own_cause(stretch), self._group.gaps
+        if gaps and gaps[-1].until(math.inf) > stretch.start:
+            leader = gaps[-1].leader
+            if leader is None:
                 is_cause = self._names_leaders and own is None
             else:
-                is_cause = own is None or gap.leader.name == stretch.peer
+                is_cause = own is None or leader.name == stretch.peer
             if is_cause:
-                return gap
-        return own or causes.of_attempts(stretch.failure, self._faults.lasting)
-
-    def _review(self, stretch: Stretch) -> Cause | _Gap:
-        """Returns the cause for a client that is still stuck, some time after the group has begun to work again."""
-        cause: Cause | _Gap = stretch.cause
-        if not isinstance(cause, _Gap) or self._open_gap() is not None:
-            return cause
-        if own := causes.of_own_peer(self._state, stretch.peer, self._serving(), self._faults.lasting):
+                return gaps[-1]
+        if own is not None:
             return own
-        if cause.cause == causes.FIRST_ELECTION:
-            return causes.of_attempts(stretch.failure, self._faults.lasting)
-        return cause  # a call that was lost in the gap may wait for its timeout
+        if self._transfer is not None and self._transfer.end > stretch.start:
+            return causes.of_transfer(self._transfer.leader, self._transfer.target)
+        return causes.of_attempts(stretch.failure, self._group.faults.lasting)
 
-    def _is_outage(self, gap: _Gap, now: float) -> bool:
-        """Whether a gap is no ordinary first election, as far as is known ``now``."""
-        start = 0.0 if gap.start == self._start else gap.start  # the rows of its beginning may be gone
-        end = now if gap.end is None else gap.end
-        return gap.cause != causes.FIRST_ELECTION or end - start > self._first_election
+    def _own_cause(self, stretch: Stretch) -> Cause | None:
+        group = self._group
+        blows = [blow for blow in group.blows if blow.start == stretch.counts_from]
+        return causes.of_own_peer(group.state, stretch.peer, group.serving, group.faults.lasting, blows)
 
-    def _longest_gap(self, now: float) -> _Gap | None:
-        gaps = [gap for gap in (self._longest, *self._gaps[-1:]) if gap is not None and self._is_outage(gap, now)]
-        return max(gaps, key=lambda gap: (now if gap.end is None else gap.end) - gap.start, default=None)
+    def _settle(self, stretch: Stretch, time: float) -> bool:
+        """Whether a client has ceased to wait for the group before ``time``, now that the group works again.
 
-    def _outage(self, gap: _Gap, now: float) -> Outage:
-        faults = self._faults.between(gap.first_faults, gap.last_faults)
-        return _with_cause(gap.start, now if gap.end is None else gap.end, gap.end is None, gap.cause, faults)
+        If it is still stuck an election timeout after the gap, it gets the cause that holds then.
+        """
+        gap, gaps = self._causes[stretch], self._group.gaps
+        due = max(gaps[-1].until(time) + self._election_time, stretch.deadline) if gaps else stretch.deadline
+        if min(time, stretch.closed_at) <= due:
+            return not stretch.open
+        if own := self._own_cause(stretch):
+            self._causes[stretch] = own
+        elif isinstance(gap, Gap) and gap.cause == causes.FIRST_ELECTION:
+            self._causes[stretch] = causes.of_attempts(stretch.failure, self._group.faults.lasting)
+        return True  # otherwise a call that was lost in the gap waits for its timeout
+
+    def _cause_of(self, stretch: Stretch) -> Cause:
+        cause = self._causes.get(stretch) or self._cause_now(stretch)
+        if isinstance(cause, Cause) and cause.reason == "unknown":  # a silent leader shows only later as a gap
+            gap = self._group.gap_at(stretch.counts_from)
+            cause = gap if gap is not None and gap.leader is not None else cause
+        return cause.cause if isinstance(cause, Gap) else cause
+
+    # -- results
 
     def longest(self, now: float) -> Outage | None:
         """Returns the longest outage of the group until ``now``."""
-        gap = self._longest_gap(now)
-        return None if gap is None else self._outage(gap, now)
+        gap = self._group.longest(now)
+        return None if gap is None else self._of_gap(gap, now)
 
     def of_group(self, now: float, most: int | None) -> list[Outage]:
         """Returns the outages of the group until ``now``, or the newest ``most``."""
-        gaps = self._gaps[-most:] if most else self._gaps
-        return [self._outage(gap, now) for gap in gaps if self._is_outage(gap, now)]
+        gaps = self._group.gaps[-most:] if most else self._group.gaps
+        return [self._of_gap(gap, now) for gap in gaps if self._group.is_outage(gap, now)]
 
     def of_clients(self, now: float, most: int | None) -> list[Outage]:
         """Returns the outages of all clients until ``now``, or the newest ``most`` and the open ones."""
+        self._explain_clients(now)
         outages = []
-        for stretch in self._attempts.outages(now, most):
-            cause = stretch.cause.cause if isinstance(stretch.cause, _Gap) else stretch.cause
-            end = now if stretch.open else stretch.end
-            faults = self._faults.between(stretch.first_faults, None if stretch.open else stretch.last_faults)
-            outage = _with_cause(stretch.start, end, stretch.open, cause, faults)
-            outage = outage._replace(client=stretch.client, peer=stretch.peer, waits=stretch.waits)
-            outages.append(outage._replace(idle_since=stretch.end) if stretch.open and stretch.is_idle else outage)
+        for stretch in self._attempts.newest(most):
+            end, last_faults = (now, None) if stretch.open else (stretch.end, stretch.last_faults)
+            outage = Outage(stretch.start, end, stretch.open, client=stretch.client, peer=stretch.peer)
+            idle_since = stretch.end if stretch.open and stretch.is_idle else None
+            outage = outage._replace(waits=stretch.waits, idle_since=idle_since)
+            outages.append(self._with_cause(outage, self._cause_of(stretch), stretch.first_faults, last_faults))
         return sorted(outages, key=lambda outage: (outage.start, outage.client, outage.peer))
 
+    def _of_gap(self, gap: Gap, now: float) -> Outage:
+        outage = Outage(gap.start, gap.until(now), gap.end is None)
+        return self._with_cause(outage, gap.cause, gap.first_faults, gap.last_faults)
 
-def _with_cause(start: float, end: float, is_open: bool, cause: Cause, faults: tuple[int, ...]) -> Outage:
-    return Outage(start, end, is_open, cause.why, cause.reason, faults, brief=cause.text, named=cause.named)
+    def _with_cause(self, outage: Outage, cause: Cause, first: FaultMark, last: FaultMark | None) -> Outage:
+        numbers = {fault.number for fault in (*self._group.faults.between(first, last), *cause.faults)}
+        faults = tuple(sorted(number for number in numbers if number is not None))
+        return outage._replace(why=cause.why, reason=cause.reason, faults=faults, brief=cause.text)
 
 
 _OUTAGES: Final = ReaderCache(Outages)

@@ -177,12 +177,15 @@ class GroupIndex:
 class PeerState:
     """The state of one peer at one time."""
 
-    __slots__ = ("bonds", "committed", "faults", "leader", "log", "online", "role", "term", "values", "voters")
+    __slots__ = (
+        "bonds", "committed", "faults", "has_stood", "leader", "log", "online", "role", "term", "values", "voters",
+    )  # fmt: skip
 
     def __init__(self) -> None:
         self.role = ""  # "" before the first row about it, and after it has left the group
         self.term: int | None = 0  # None if its protocol has no terms
         self.leader: str | None = None
+        self.has_stood = False  # for election, and has found no leader and no later term since
         self.committed = 0  # stays while the peer is down, and begins at 0 after a restart
         self.log = PeerLog()
         self.online = False
@@ -205,6 +208,7 @@ class PeerState:
             _, _, _, role, term, leader = row
             if self.role == "down" and role != "down":
                 self.committed = 0
+            self.has_stood = leader is None and (role == "candidate" or (self.has_stood and term == self.term))
             self.role, self.term, self.leader = role, term, leader
         elif kind == "leave":
             self.role, self.leader, self.voters = "", None, None
