@@ -10,7 +10,7 @@ from html import escape
 from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.views import peer_view
-from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.pictures.colours import ALARM, term_colour
 from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def cluster_table(run: Run, caption: str, columns: Iterable[str], rows: list[str
     if caption:
         heading += f" · {caption}"
     if run.violations:
-        heading += f' · <b style="color:#d62728">{counted(len(run.violations), "safety violation")}</b>'
+        heading += f' · <b style="{ALARM}">{counted(len(run.violations), "safety violation")}</b>'
     if obstacle:
         heading += f'<div style="white-space:normal"><b>{escape(obstacle)}</b></div>'
     return table(heading, rows, columns)
@@ -92,7 +92,7 @@ def _bonds_cell(host: RaftHost) -> str:
 def rules_off(rules: Rules) -> str:
     """Returns the part of a caption that names the safety rules that are switched off; "" if all are on."""
     off = rules.off()
-    return f' · <b style="color:#d62728">rules off: {escape(", ".join(off))}</b>' if off else ""
+    return f' · <b style="{ALARM}">rules off: {escape(", ".join(off))}</b>' if off else ""
 
 
 def table(caption: str, rows: list[str], columns: Iterable[str]) -> str:

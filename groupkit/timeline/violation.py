@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
-from groupkit.timeline.pictures.colours import LIGHT
+from groupkit.timeline.pictures.colours import ALARM
 from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import (
     AFTER_OTHER_COMMANDS,
@@ -172,7 +172,7 @@ class Violation(BrokenProperty):
 
     def _repr_html_(self) -> str:
         head = (
-            f'<strong style="color:{LIGHT.red}">{escape(self.property)} violated</strong> at {self.time:.3f} s'
+            f'<strong style="{ALARM}">{escape(self.property)} violated</strong> at {self.time:.3f} s'
             f"{escape(self._where())}<div>{escape(self.text)}</div>"
         )
         if self.recorder is None:

@@ -70,7 +70,7 @@ def test_it_leaves_a_still_picture_and_words():
     assert lines[0].startswith("5 peers, 0 to ") and "2 terms led by 2 peers" in lines[0]
     assert lines[1] == f"  {first.leader} led term 1 from {first.start:.4g} to {first.end:.4g} s"
     assert lines[2].startswith(f"  {second.leader} led term 2 ")
-    assert lines[-1] == "(a replay: run the notebook to see it move)"
+    assert lines[-1] == "(a replay: it moves only in a running notebook)"
 
 
 def test_of_many_leaderships_the_text_names_some():

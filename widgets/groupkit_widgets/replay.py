@@ -57,4 +57,4 @@ def _text(timeline: Timeline) -> str:
         lines.append(f"  … and {len(leaderships) - MOST_LEADERSHIPS} more")
     if timeline.note:
         lines.append(timeline.note)
-    return "\n".join([*lines, "(a replay: run the notebook to see it move)"])
+    return "\n".join([*lines, "(a replay: it moves only in a running notebook)"])

@@ -58,6 +58,9 @@ DARK = Theme(
     green="#6fd39a",
 )
 
+# The CSS of an alarm in HTML. It has its own background, since no red can be read on both white and dark grey.
+ALARM: Final = f"color:#fff;background:{LIGHT.red};border-radius:3px;padding:0 .4em"
+
 
 def theme(dark: bool) -> Theme:
     """Returns the theme for a dark or a light background."""
