@@ -1,5 +1,5 @@
-// Writes the palette and the bundles; with --check it only compares them. Run it by `python3 dev.py bundle`, which gives it
-// the themes of colours.py on standard input.
+// Writes the palette, the measures and the bundles; with --check it only compares them. Run it by `python3 dev.py bundle`, which gives it
+// the values of colours.py and measures.py on standard input.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, relative } from "node:path";
@@ -32,11 +32,13 @@ function write(path, content) {
   }
 }
 
-const themes = Object.entries(JSON.parse(readFileSync(0, "utf-8")));
+const given = JSON.parse(readFileSync(0, "utf-8"));
+const themes = Object.entries(given.themes);
 const constants = themes.map(([name, theme]) => `export const ${name} = ${JSON.stringify(theme, null, 2)};\n`);
 const variables = themes.flatMap(([name, theme]) => ["red", "amber", "amber_text", "green", "accent"].map((key) => `  --gk-${name.toLowerCase()}-${key.replace("_", "-")}: ${theme[key]};\n`));
 write(`${PICTURES}/palette.js`, constants.join(""));
 write(`${PICTURES}/palette.css`, `.gk, .gk-side, .gk-page {\n${variables.join("")}}\n`);
+write(`${PICTURES}/measures.js`, Object.entries(given.measures).map(([name, value]) => `export const ${name} = ${value};\n`).join(""));
 
 for (const { from, to, format, files } of BUNDLES) {
   const { outputFiles } = buildSync({

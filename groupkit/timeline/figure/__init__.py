@@ -11,4 +11,5 @@ It is made in three steps:
 3. The shapes are painted: by ``svg.py``, and by matplotlib in ``groupkit/plot/lanes.py``.
 
 The chart of widgets and pages has the same content in a smaller layout: see ``pictures/chart.py``.
+``measures.py`` has its sizes and thresholds, for Python and JavaScript.
 """

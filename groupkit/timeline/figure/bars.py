@@ -47,7 +47,8 @@ class Sign(NamedTuple):
 class Bar(NamedTuple):
     """A ``Sign`` from ``start`` to ``end`` (virtual seconds). Its ``subject`` is its kind.
 
-    ``stops`` are the parts of a fault in which it stops the service.
+    ``stops`` are the parts of a fault in which it stops the service. It ``lasts`` if nothing has ended it up to the
+    end of the picture. Its ``end`` cannot show that, since a repair may come at that very moment.
     """
 
     subject: str
@@ -58,6 +59,7 @@ class Bar(NamedTuple):
     labels: Sequence[str]
     members: Sequence[str] = ()
     stops: Sequence[Stretch] = ()
+    lasts: bool = False
 
     @property
     def has_length(self) -> bool:

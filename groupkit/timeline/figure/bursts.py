@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final
 
 from groupkit.timeline.figure.bars import DISCARD, FAULT, MARK, Bar
+from groupkit.timeline.figure.measures import BURST_PAUSE, FEWEST_IN_BURST, SHORT_FAULT
 from groupkit.timeline.sentences import counted
-
-SHORT: Final = 1 / 10  # of the time in a picture: a shorter bar has no room for its label
-PAUSE: Final = 1 / 12  # a longer pause ends a burst
-FEWEST: Final = 4  # bars in a burst
 
 
 def with_bursts(faults: Iterable[Bar], start: float, end: float) -> list[Bar]:
@@ -38,15 +34,15 @@ def _merged(given: Iterable[Bar], start: float, end: float, merge: Callable[[Seq
     chains: list[list[Bar]] = []
     reached = start
     for bar in sorted(given, key=lambda bar: bar.start):
-        if bar.end - bar.start >= SHORT * (end - start):
+        if bar.end - bar.start >= SHORT_FAULT * (end - start):
             bars.append(bar)
             continue
-        if not chains or bar.start - reached > PAUSE * (end - start):
+        if not chains or bar.start - reached > BURST_PAUSE * (end - start):
             chains.append([])
         chains[-1].append(bar)
         reached = max(reached, bar.end)
     for chain in chains:
-        bars += [merge(chain)] if len(chain) >= FEWEST else chain
+        bars += [merge(chain)] if len(chain) >= FEWEST_IN_BURST else chain
     return bars
 
 

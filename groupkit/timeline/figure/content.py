@@ -122,6 +122,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         name = str(period.peer)
         if period.kind == BAR:
             bar = Bar(name, period.start, run.end if period.end is None else period.end, *period.details)
+            bar = bar._replace(lasts=period.end is None or period.end > end)
             if bar.end > bar.start or bar.look in INSTANT or period.end is None:
                 lanes[LANES[bar.look]].append(bar)
         elif period.kind == PEER_DOWN and period.end is not None:

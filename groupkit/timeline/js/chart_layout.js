@@ -2,6 +2,10 @@
 // explanations. A test compares both.
 
 import { NO_TERM, firstAfter, plural } from "./drawing.js";
+import {
+  APART, AXIS, BURST_PAUSE, FAULT_ROW, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS, MOST_LABELLED, NARROW_BAND, NARROW_BAR,
+  SHORT_FAULT, SIZE, THINNEST,
+} from "./measures.js";
 import { Scale, area, colourOfTerm, fitting, label, line, range, rectangle, textsOf, timeText, timeTicks } from "./shapes.js";
 
 /** @import {Measure, Point, Shape} from "./shapes.js" */
@@ -17,17 +21,7 @@ import { Scale, area, colourOfTerm, fitting, label, line, range, rectangle, text
 /** @typedef {[left: number, right: number]} Span */
 /** @typedef {{bar: Bar, row: number, text: string, x: number}} Placed */
 
-export const SIZE = 11;
-const LEADER_ROW = 18;
-const LABEL_ROW = 16;
-export const FAULT_ROW = 19;
-const AXIS = 20;
-const LEAST_LANE = 22;
-const THINNEST = 2;
-const APART = 8;
-
-const MOST_FAULT_ROWS = 4;
-const MOST_LABELLED = 16;
+export { FAULT_ROW, SIZE };
 
 /** @type {(steps: Steps, time: number) => number} */
 export function indexAt(steps, time) {
@@ -124,7 +118,7 @@ export class Chart {
     for (const band of this.bands) {
       const [left, right] = this.ends(band.start, band.end);
       const colour = band.look === "outage" ? "red" : "amber";
-      yield area(rectangle(left, top, right, bottom), colour, right - left > 4 ? 0.18 : 0.45);
+      yield area(rectangle(left, top, right, bottom), colour, right - left > NARROW_BAND ? 0.18 : 0.45);
       yield line([[left, top], [right, top]], colour, 2);
     }
     /** @type {Span[]} */
@@ -156,8 +150,8 @@ export class Chart {
   /** @param {number} rows */
   placeFaults(rows) {
     const visible = this.visible(this.content.faults);
-    const faults = [...visible.filter((bar) => this.lasts(bar)), ...withBursts(visible.filter((bar) => !this.lasts(bar)), this.time.high - this.time.low, burstOf)];
-    const rank = (/** @type {Bar} */ bar) => [!["violation", "reverted"].includes(bar.look), !this.lasts(bar), !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
+    const faults = [...visible.filter((bar) => bar.lasts), ...withBursts(visible.filter((bar) => !bar.lasts), this.time.high - this.time.low, burstOf)];
+    const rank = (/** @type {Bar} */ bar) => [!["violation", "reverted"].includes(bar.look), !bar.lasts, !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
     const marks = this.visible(this.content.marks);
     const discards = withBursts(marks.filter(isDiscard), this.time.high - this.time.low, burstOfDiscards);
     const placed = this.placeAll([...sortedBy([...faults, ...marks.filter((bar) => !isDiscard(bar))], rank), ...discards.toReversed()], rows);
@@ -206,20 +200,15 @@ export class Chart {
     return null;
   }
 
-  /** @param {Bar} bar */
-  lasts(bar) {
-    return Boolean(bar.lasts); // not by its end: Recover ends a fault now, also while the clock is paused
-  }
-
   *faultShapes() {
     for (const { bar, row, text, x } of this.faults) {
       const y = this.bottom + FAULT_ROW * (row + 1) - 3.5;
       const [left, right] = this.ends(bar.start, bar.end);
-      let [colour, ink] = this.lasts(bar) ? ["amber", "amber_text"] : ["none", "quiet"];
+      let [colour, ink] = bar.lasts ? ["amber", "amber_text"] : ["none", "quiet"];
       if (bar.look === "violation" || bar.look === "reverted") colour = ink = "red";
-      if (this.lasts(bar) && bar.stops.some(([, end]) => end >= this.content.now)) ink = "red";
+      if (bar.lasts && bar.stops.some(([, end]) => end >= this.content.now)) ink = "red";
       if (bar.look === "violation") yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
-      yield line([[left, y], [right, y]], colour === "none" && right - left < 6 ? "faint" : colour, 3);
+      yield line([[left, y], [right, y]], colour === "none" && right - left < NARROW_BAR ? "faint" : colour, 3);
       for (const [start, end] of bar.stops) {
         if (start > this.time.high || end < this.time.low) continue;
         const [first, last] = this.ends(start, end);
@@ -244,7 +233,7 @@ export class Chart {
     const times = this.columns();
     const [own, other] = indexesOf(commits, times);
     const low = Math.min(...own, ...other);
-    const index = new Scale(low, Math.max(low + 3, ...own, ...other), bottom - 1, this.top + 4);
+    const index = new Scale(low, Math.max(low + FEWEST_INDEXES, ...own, ...other), bottom - 1, this.top + 4);
     const pointsOf = (/** @type {number[]} */ indexes) => indexes.map((value, step) => /** @type {Point} */ ([time.pixel(times[step]), index.pixel(value)]));
     const points = pointsOf(own);
     yield area([...points, [points[points.length - 1][0], bottom], [time.first, bottom]], "ink", 0.05);
@@ -282,15 +271,15 @@ function withBursts(faults, span, merge) {
   const [bars, chains] = [/** @type {Bar[]} */ ([]), /** @type {Bar[][]} */ ([])];
   let reached = -Infinity;
   for (const bar of faults.toSorted((one, other) => one.start - other.start)) {
-    if (bar.end - bar.start >= span / 10) {
+    if (bar.end - bar.start >= SHORT_FAULT * span) {
       bars.push(bar);
       continue;
     }
-    if (bar.start - reached > span / 12) chains.push([]);
+    if (bar.start - reached > BURST_PAUSE * span) chains.push([]);
     chains[chains.length - 1].push(bar);
     reached = Math.max(reached, bar.end);
   }
-  return [...bars, ...chains.flatMap((chain) => (chain.length >= 4 ? [merge(chain)] : chain))];
+  return [...bars, ...chains.flatMap((chain) => (chain.length >= FEWEST_IN_BURST ? [merge(chain)] : chain))];
 }
 
 /** @type {(faults: Bar[]) => Bar} */

@@ -3,18 +3,34 @@
 From top to bottom: the leaders, the labels of the bands, the bands with the line of the commits, the faults, and the
 time axis. Each label stands centred on what it names. One that has no room gets shorter, or goes.
 
-A page zooms and changes its size without a kernel, so it has to repeat this layout. A test compares the shapes of both.
+A page zooms and changes its size without a kernel, so it has to repeat this layout. Both take their sizes and
+thresholds from ``figure/measures.py``, and a test compares their shapes.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from groupkit.timeline.figure.bars import DISCARD, DURATION, LEADS, OUTAGE, REVERTED, VIOLATION, Bar
 from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import Commits, Content
+from groupkit.timeline.figure.measures import (
+    APART,
+    AXIS,
+    FAULT_ROW,
+    FEWEST_INDEXES,
+    LABEL_ROW,
+    LEADER_ROW,
+    LEAST_LANE,
+    MOST_FAULT_ROWS,
+    MOST_LABELLED,
+    NARROW_BAND,
+    NARROW_BAR,
+    SIZE,
+    THINNEST,
+)
 from groupkit.timeline.figure.shapes import (
     Area,
     Label,
@@ -32,19 +48,6 @@ from groupkit.timeline.figure.shapes import (
 )
 from groupkit.timeline.pictures.bands import Band
 from groupkit.timeline.sentences import counted
-
-# Pixels
-SIZE: Final = 11.0  # of all labels
-LEADER_ROW: Final = 18.0
-LABEL_ROW: Final = 16.0  # above the bands
-FAULT_ROW: Final = 19.0
-AXIS: Final = 20.0
-LEAST_LANE: Final = 22.0  # for the bands and the commits
-THINNEST: Final = 2.0
-APART: Final = 8.0  # between two labels
-
-MOST_FAULT_ROWS: Final = 4
-MOST_LABELLED: Final = 16  # faults or bands that try to get a label
 
 Span = tuple[float, float]  # left and right
 
@@ -128,7 +131,9 @@ class Chart:
         for band in self.bands:
             left, right = self._ends(band.start, band.end)
             colour = "red" if band.look == OUTAGE else "amber"
-            yield Area(rectangle(left, self.top, right, self.bottom), colour, 0.18 if right - left > 4 else 0.45)
+            yield Area(
+                rectangle(left, self.top, right, self.bottom), colour, 0.18 if right - left > NARROW_BAND else 0.45
+            )
             yield Line([(left, self.top), (right, self.top)], colour, 2.0)
         taken: list[Span] = []
         ranked = sorted(self.bands, key=lambda band: (band.look != OUTAGE, -round(band.duration, 4)))
@@ -163,15 +168,15 @@ class Chart:
 
         Marks of discarded entries come last. Without room they have no label, and move no fault."""
         content = self.content
-        lasting = [bar for bar in self._visible(content.faults) if self._lasts(bar)]  # no burst may hide these
-        over = [bar for bar in self._visible(content.faults) if not self._lasts(bar)]
+        lasting = [bar for bar in self._visible(content.faults) if bar.lasts]  # no burst may hide these
+        over = [bar for bar in self._visible(content.faults) if not bar.lasts]
         faults = [*lasting, *with_bursts(over, self.time.low, self.time.high)]
         others = self._visible([*without_discards(content.marks), *content.writes])
 
         def rank(bar: Bar) -> tuple[bool, bool, bool, float, float]:
             length = round(bar.end - bar.start, 4)
             is_loss = bar.look in (VIOLATION, REVERTED)
-            return not is_loss, not self._lasts(bar), not bar.stops, -length, round(bar.start, 4)
+            return not is_loss, not bar.lasts, not bar.stops, -length, round(bar.start, 4)
 
         discards = discards_among(content.marks, self.time.low, self.time.high)
         bars = [*sorted([*faults, *others], key=rank), *reversed(discards)]  # the newest first
@@ -211,22 +216,21 @@ class Chart:
                     return Placed(bar, row, text, (first + last) / 2)
         return None
 
-    def _lasts(self, bar: Bar) -> bool:
-        return bar.end >= self.content.now and bar.look != REVERTED and bar.subject != DISCARD
-
     def _faults(self) -> Iterator[Shape]:
         """Yields a thin bar for each fault: amber while it lasts, then grey, and red where it stops the group."""
         for bar, row, text, x in self.faults:
             y = self.bottom + FAULT_ROW * (row + 1) - 3.5
             left, right = self._ends(bar.start, bar.end)
-            colour, ink = ("amber", "amber_text") if self._lasts(bar) else ("none", "quiet")
+            colour, ink = ("amber", "amber_text") if bar.lasts else ("none", "quiet")
             if bar.look in (VIOLATION, REVERTED):
                 colour = ink = "red"
-            if any(end >= self.content.now for _, end in bar.stops):
+            if bar.lasts and any(end >= self.content.now for _, end in bar.stops):
                 ink = "red"
             if bar.look == VIOLATION:
                 yield Line([(left + 1, self.top), (left + 1, self.bottom)], "red", 1.5)
-            yield Line([(left, y), (right, y)], "faint" if colour == "none" and right - left < 6 else colour, 3.0)
+            if colour == "none" and right - left < NARROW_BAR:
+                colour = "faint"
+            yield Line([(left, y), (right, y)], colour, 3.0)
             for start, end in bar.stops:
                 if start <= self.time.high and end >= self.time.low:
                     first, last = self._ends(start, end)
@@ -244,7 +248,7 @@ class Chart:
         own = [commits.group.at(moment) for moment in times]
         other = [original.at(moment) for moment in times if moment <= original.times[-1]] if original else []
         low = min(own + other)
-        index = Scale(low, max(low + 3, *own, *other), self.bottom - 1, self.top + 4)
+        index = Scale(low, max(low + FEWEST_INDEXES, *own, *other), self.bottom - 1, self.top + 4)
         points = [(time.pixel(moment), index.pixel(value)) for moment, value in zip(times, own)]
         yield Area([*points, (points[-1][0], self.bottom), (time.first, self.bottom)], "ink", 0.05)
         if other and other != own[: len(other)]:

@@ -14,10 +14,11 @@ from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import STUCK, short_name
 from groupkit.timeline.figure.commit_lane import CommitLane, index_range
 from groupkit.timeline.figure.content import Commits, content_of
+from groupkit.timeline.figure.measures import SIZE
 from groupkit.timeline.figure.shapes import Label, Line, Scale, Shape, fitting, index_ticks
 from groupkit.timeline.figure.words import in_words
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.chart import SIZE, Chart
+from groupkit.timeline.pictures.chart import Chart
 from groupkit.timeline.pictures.clients import Clients, ClientSign, client_stops
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.health import HURT, STOPPED, WELL, Health, HealthReader

@@ -1,0 +1,28 @@
+"""The sizes and thresholds of the chart, for still pictures and for pages.
+
+``python3 dev.py bundle`` writes each of them to ``js/measures.js``. It runs this file alone, so this imports nothing of
+groupkit.
+"""
+
+from typing import Final
+
+# Pixels
+SIZE: Final = 11.0  # of all labels
+LEADER_ROW: Final = 18.0
+LABEL_ROW: Final = 16.0  # above the bands
+FAULT_ROW: Final = 19.0
+AXIS: Final = 20.0
+LEAST_LANE: Final = 22.0  # for the bands and the commits
+THINNEST: Final = 2.0
+APART: Final = 8.0  # between two labels
+NARROW_BAND: Final = 4.0  # a band up to this width needs a stronger colour
+NARROW_BAR: Final = 6.0  # the same for a narrower bar of a fault
+
+MOST_FAULT_ROWS: Final = 4
+MOST_LABELLED: Final = 16  # faults or bands that try to get a label
+FEWEST_INDEXES: Final = 3  # in the height of the lane, so that a single commit is a small step
+
+# Bursts of faults. The shares are of the time in the picture.
+SHORT_FAULT: Final = 1 / 10  # a shorter bar has no room for its label
+BURST_PAUSE: Final = 1 / 12  # a longer pause ends a burst
+FEWEST_IN_BURST: Final = 4
