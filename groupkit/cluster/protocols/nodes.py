@@ -156,8 +156,8 @@ class NodeProtocol:
             elif outcome == "failed":
                 wait.fail(result)
             else:
-                why = reason_text(result)
-                wait.fail(OutcomeUnknown(f"{text} was not answered: {why}. It may have taken effect", (value,)))
+                unknown = f"the request {text} was not answered: {reason_text(result)}. It may have taken effect"
+                wait.fail(OutcomeUnknown(unknown, (value,)))
 
         number = self.ask(host, value, key, report)
         if after is not None:
@@ -165,7 +165,8 @@ class NodeProtocol:
             def time_out() -> BaseException:
                 self.give_up(number)
                 host.record("call", number, "unknown", ("no_answer", after))
-                return OutcomeUnknownTimeout(f"{text} was not answered within {after:g} virtual seconds", (value,))
+                late = f"the request {text} was not answered within {after:g} virtual seconds"
+                return OutcomeUnknownTimeout(late, (value,))
 
             set_timeout(run.pump, wait, after, time_out)
         run.touched()

@@ -32,9 +32,11 @@ class Atomicity:
                 raise AssertionError(f"{node.id}.decision is {decision!r}; it must be None, 'commit' or 'abort'")
             if decision == "commit" and self.must_abort:
                 raise AssertionError(f"{node.id} decided to commit, but {self.must_abort}")
+            if own := self.decided.get(node.id):
+                raise AssertionError(f"{node.id} decided to {own}, and later changed its decision to {decision}")
             for other, earlier in self.decided.items():
                 if earlier != decision:
-                    raise AssertionError(f"{other} decided to {earlier}, and {node.id} to {decision}")
+                    raise AssertionError(f"{other} decided to {earlier}, but {node.id} decided to {decision}")
             self.decided[node.id] = decision
 
 
