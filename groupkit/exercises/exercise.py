@@ -8,7 +8,8 @@ through the runs of each part. A run has one of three outcomes:
 - It ends without a mistake. It is repeated with the next seed, until it has passed as often as there are ``SEEDS``.
 
 A part of a built-in exercise may also have ``SmallCases``. They follow the runs: a run shows the harm of a mistake, and
-the smallest wrong case shows where it is. Either of them fails the part.
+the smallest wrong case shows where it is. Either of them fails the part. Without a verdict on the small
+cases (``NoVerdict``) the solution is not graded.
 
 A run that does not repeat fails the whole solution, see ``repeatable.py``. Warnings become notes of the grade.
 
@@ -34,10 +35,10 @@ from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of
-from groupkit.exercises.grade import Grade, Part
+from groupkit.exercises.grade import NOT_GRADED, Grade, Part
 from groupkit.exercises.parameters import adapted, wrong_parameters
 from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
-from groupkit.exercises.small_cases import SmallCases
+from groupkit.exercises.small_cases import NoVerdict, SmallCases
 from groupkit.exercises.trial import Mistake, NotReached, Trial
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.unchecked import cannot_fail
@@ -301,6 +302,10 @@ class Exercise:
             try:
                 with seeded(0):
                     case = cases.smallest(trial)
+            except NoVerdict as error:
+                if result.passed:
+                    result = Part(part.name, False, f"{NOT_GRADED}{error}", result.cluster, (str(error),))
+                continue
             except NotReached as error:
                 if result.passed:
                     result = replace(result, missed=(*result.missed, str(error)))

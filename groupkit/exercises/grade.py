@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 # The exercises that runs judge. A small rule can be tried in all its small states, but a whole protocol cannot.
 WHOLE_PROTOCOLS: Final = ("disk", "two_phase_commit", "paxos", "raft")
+NOT_GRADED: Final = "Not graded: "  # begins the text of a part that could be neither passed nor failed
 
 
 class NotGraded(GroupkitError):
@@ -129,6 +130,9 @@ class Grade:
         if self.shared and self.score:
             return self._sharing_text
         failed = [part for part in self.parts if not part.passed]
+        for part in failed:
+            if part.missed and part.text.startswith(NOT_GRADED):
+                return part.text.removeprefix(NOT_GRADED).splitlines()[0]
         if failed and all(part.missed for part in failed):
             return failed[0].text
         return next((part.text.splitlines()[0] for part in failed if "ModuleNotFoundError" in part.text), "")

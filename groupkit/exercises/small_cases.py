@@ -4,23 +4,41 @@ A rule such as "may this candidate have my vote?" is a function of a small state
 such state, and compare what it does with a specification. It needs no cluster: the node stands on a ``Bench``.
 
 A specification has two bounds: what a node must do, and what it may do. Each right style lies between them.
+
+Small values hide mistakes, so a search goes through its states again with other values
+(``builtin/raft/renamings.py``).
 """
 
 from __future__ import annotations
 
+import marshal
 from collections.abc import Callable, Iterator
 from copy import deepcopy
-from typing import Any, Final, cast
+from typing import Any, Final, NamedTuple, cast
 
 from groupkit.exercises.error_texts import line_of
-from groupkit.exercises.trial import Mistake, Trial
+from groupkit.exercises.trial import Mistake, NotReached, Trial
 from groupkit.nodes.mistakes import attribute_names
 from groupkit.nodes.node import Node, host_of_new_node
 from groupkit.plain import Names
 from groupkit.sim.world import PeerRandom
 
 PAUSE: Final = 10.0  # seconds before each message, so that a rule may wait for some time after an earlier one
-Search = Callable[[type[Node]], Iterator[tuple[str, str]]]  # yields each wrong case with its topic, the smallest first
+
+
+class Case(NamedTuple):
+    """A state in which a solution does not do what the specification says."""
+
+    topic: str
+    text: str
+    unsafe: bool = False  # the solution did what it may not do, and did not only leave something out
+
+
+Search = Callable[[type[Node]], Iterator[Case]]  # yields each wrong case, the smallest first
+
+
+class NoVerdict(NotReached):
+    """The small cases cannot show whether a solution is right, so it is not graded. The text says why."""
 
 
 class SmallCases:
@@ -41,14 +59,21 @@ class SmallCases:
             raise Mistake(case)
 
     def smallest(self, trial: Trial) -> str:
-        """Returns the smallest wrong case of this topic, or "" if there is none. All topics share one search."""
-        if self.search.__name__ not in trial.shared:
-            smallest: dict[str, str] = {}
-            for topic, case in self.search(trial.solution[0]):
-                smallest.setdefault(topic, case)
-            trial.shared[self.search.__name__] = smallest
-        case = trial.shared[self.search.__name__].get(self.topic)
-        return f"{self.label}: {case}" if case else ""
+        """Returns the smallest wrong case of this topic, or "" if there is none."""
+        return self._first(self._of_topic(self._wrong_cases(trial, trial.solution[0])))
+
+    def _wrong_cases(self, trial: Trial, solution: type[Node], variant: str = "") -> list[Case]:
+        """Returns the wrong cases of all topics. These share one search for each variant of the solution."""
+        key = f"{self.search.__name__} {variant}"
+        if key not in trial.shared:
+            trial.shared[key] = list(self.search(solution))
+        return cast(list[Case], trial.shared[key])
+
+    def _of_topic(self, cases: list[Case]) -> list[Case]:
+        return [case for case in cases if case.topic == self.topic]
+
+    def _first(self, cases: list[Case]) -> str:
+        return f"{self.label}: {cases[0].text}" if cases else ""
 
 
 class Bench:
@@ -64,7 +89,9 @@ class Bench:
         self.groups: dict[str, Names] = {}
         self._now = 0.0
         self._random: PeerRandom | None = None
-        self._sent: list[tuple[Any, str, dict[str, Any]]] = []
+        self._sender = ""  # of the message that the node is handling
+        self._answers: dict[str, dict[str, Any]] = {}
+        self.fields: dict[str, Any] = {}  # of the last message, as the node has left them
         self.node: Any = None
         self._start({})
 
@@ -85,10 +112,12 @@ class Bench:
 
     def deliver(self, sender: str, kind: str, **fields: Any) -> dict[str, dict[str, Any]]:
         """Gives the node a message. Returns its answers to the sender: the fields, by the kind of the message."""
-        self._sent = []
+        self._sender, self._answers = sender, {}
         self._now += PAUSE
-        self.node.receive(sender, kind, **fields)
-        return {kind: fields for receivers, kind, fields in self._sent if sender in receivers}
+        self.fields = distinct(fields)
+        self.node.receive(sender, kind, **self.fields)
+        self._sender = ""
+        return self._answers
 
     # -- what ``Node`` needs of a host
 
@@ -97,9 +126,12 @@ class Bench:
         self.node = node
 
     def send(self, to: Any, kind: str, fields: dict[str, Any]) -> None:
-        """Collects a message. Its lists are copied, since the node may still change them."""
-        fields = {name: list(value) if isinstance(value, list) else value for name, value in fields.items()}
-        self._sent.append(([to] if isinstance(to, str) else to, kind, fields))
+        """Collects a message if it is an answer. Its lists are copied, since the node may still change them."""
+        if self._sender in ([to] if isinstance(to, str) else to):
+            self._answers[kind] = fields
+            for name, value in fields.items():
+                if isinstance(value, list):
+                    fields[name] = list(value)
 
     def clock(self) -> float:
         """Returns the time."""
@@ -115,6 +147,11 @@ class Bench:
         """Does nothing."""
 
     set_timer = cancel_timer = reply = _ignore
+
+
+def distinct(value: Any) -> Any:
+    """Returns a copy of plain data in which numbers and texts are new objects too, as if they came over a network."""
+    return marshal.loads(marshal.dumps(value, 2))  # later versions of the format keep what is shared
 
 
 def raised(error: Exception) -> str:

@@ -1104,3 +1104,71 @@ class FewClients(paxos.Paxos):
         self.asked += 1
         if self.asked <= 10:
             super().on_client_request(request, value)
+
+
+@fails("two_phase_commit", "the coordinator fails", "boss decided to commit, and later changed", after=[Worker])
+class AbortsAfterEachRestart(Coordinator):
+    def on_start(self):
+        self.decision = self.decision and "abort"
+
+
+# -- mistakes that small numbers, true values or one proposer for each ballot hide
+
+
+@fails("paxos", "competing proposals", "Agreement", "old messages of a reach b", "not the sender")
+class TrustsItsLastProposer(paxos.Quiet):
+    def on_accept(self, sender, ballot, value):
+        promised = self.promised
+        if sender == promised[1]:
+            self.promised = min(promised, ballot)
+        super().on_accept(sender, ballot, value)
+        self.promised = max(self.promised, promised)
+
+
+@fails("paxos", "competing proposals", "Agreement", "from 9 to 10")
+class SortsNumbersAsText(paxos.Paxos):
+    def on_promise(self, sender, number, accepted, value):
+        super().on_promise(sender, number, str(accepted), value)
+
+
+@fails("paxos", "one value", "c answered None", "never proposed")
+@fails("paxos", "competing proposals", "is chosen, but answered a client")
+class AnswersWhatItAccepted(paxos.Paxos):
+    def on_client_request(self, request, value):
+        if self.chosen is None:
+            super().on_client_request(request, value)
+        else:
+            self.answer(request, self.value)
+
+
+@fails("paxos", "crashes", "a answered None")
+class AnswersWhatItProposed(paxos.Quiet):
+    durable = (*paxos.Quiet.durable, "chosen")
+
+    def on_client_request(self, request, value):
+        if self.chosen is None:
+            super().on_client_request(request, value)
+        else:
+            self.answer(request, self.wish)
+
+
+@fails("raft", "elections", "Leader Completeness", "120 commands")
+class JoinsTermAndIndex(raft.Server):
+    def last(self):
+        term, index = super().last()
+        return 100 * term + index
+
+
+@fails("raft", "elections", "Leader Completeness", "entry 10")
+class ComparesIndexesAsText(raft.Server):
+    def last(self):
+        term, index = super().last()
+        return term, str(index)
+
+
+@fails("raft", "log", "message with 0")
+class OverwritesZero(raft.Server):
+    def on_append(self, sender, term, prev, entries, committed):
+        if term == self.term and entries and self.log[prev[0] :][:1] == [(term, 0)]:
+            del self.log[prev[0] :]
+        super().on_append(sender, term, prev, entries, committed)

@@ -1,15 +1,16 @@
 """What the checks on all small states add to a grade, and whom they do not judge."""
 
+from copy import copy
 from itertools import combinations
 
 import pytest
 
 from groupkit import exercises
-from groupkit.exercises.builtin.raft.small_states import needless_attributes
+from groupkit.exercises.builtin.raft.small_states import Rule, needless_attributes
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
 from tests.exercises.builtin.test_solutions import AlwaysAborts, only
-from tests.exercises.solutions import acceptor, two_phase_commit, vote
+from tests.exercises.solutions import acceptor, commit, two_phase_commit, vote
 
 
 @pytest.mark.slow
@@ -53,10 +54,91 @@ class Loyal(vote.StepByStep):
             super().on_request_vote(sender, **fields)
 
 
+class Prints:
+    def on_request_vote(self, sender, **fields):
+        print(sender, fields)
+        super().on_request_vote(sender, **fields)
+
+
+class PreVote:
+    """Begins a term only if a majority would vote for it (dissertation 9.6). So a search cannot make it a candidate."""
+
+    def start_election(self):
+        self.wait_for_leader()
+        self.polls = {self.id}
+        self.broadcast("poll", end=(self.term_at(len(self.log)), len(self.log)))
+
+    def on_poll(self, sender, end):
+        if end >= (self.term_at(len(self.log)), len(self.log)):
+            self.send(sender, "polled")
+
+    def on_polled(self, sender):
+        self.polls.add(sender)
+        if len(self.polls) == len(self.peers) // 2 + 1:
+            super().start_election()
+
+
+class OnlyItsOwnLength(vote.StepByStep):
+    """Safe, but refuses a log that is much longer than its own."""
+
+    def grants_vote(self, candidate, term, last_index, last_term):
+        return super().grants_vote(candidate, term, last_index, last_term) and last_index < len(self.log) + 1000
+
+
+class GivesUpItsOwnVote(mistakes.Vote):
+    def grants_vote(self, candidate, term, last_index, last_term):
+        return term == self.term and self.vote in (None, candidate, self.id) and self.is_complete(last_index, last_term)
+
+
+class RaisesOldTerms:
+    def on_request_vote(self, sender, term, **fields):
+        super().on_request_vote(sender, max(term, self.term), **fields)
+
+
+class Adds:
+    total = 0
+
+    def apply(self, index, command):
+        self.total += command
+
+
+def small_states_only(name, *bases):
+    """The grade of a class with these bases, without the runs."""
+    exercise = copy(getattr(exercises, name))
+    parts = [part._replace(runs=[run for run in part.runs if isinstance(run, Rule)]) for part in exercise._parts]
+    exercise._parts, exercise._advice = [part for part in parts if part.runs], ()
+    return exercise.check(type("Mine", bases, {}))
+
+
 @pytest.mark.slow
-def test_a_solution_that_changes_more_of_raft_keeps_its_marks_and_the_grade_says_what_was_not_judged():
-    grade = exercises.vote.check(Loyal)
-    assert grade and "since the class replaces on_append_entries and on_request_vote" in str(grade)
+@pytest.mark.parametrize("rule", [mistakes.IgnoresTheTerm, OnlyItsOwnLength, vote.StepByStep])
+def test_a_handler_that_only_calls_the_textbook_changes_no_grade(rule):
+    assert small_states_only("vote", Prints, rule) == small_states_only("vote", rule)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name, bases, points, words",
+    [
+        ("vote", (Loyal,), 3, "3 of 3"),
+        ("vote", (PreVote, vote.StepByStep), 3, "Not reached: a verdict on the class as a whole"),
+        ("vote", (PreVote, mistakes.IgnoresTheTerm), 2, "The request is of an earlier term"),
+        ("vote", (RaisesOldTerms, vote.StepByStep), 2, "The request is of an earlier term"),
+        ("commit", (Adds, commit.Counted), 3, "3 of 3"),
+    ],
+)
+def test_a_class_that_changes_more_of_raft_is_judged_by_what_it_does(name, bases, points, words):
+    grade = small_states_only(name, *bases)
+    assert grade.points(3) == points and words in str(grade)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name, rule", [("vote", GivesUpItsOwnVote), ("commit", mistakes.ThreeAreEnough)])
+def test_a_wrong_rule_in_states_that_were_not_reached_is_not_graded(name, rule):
+    grade = small_states_only(name, PreVote, rule)
+    with pytest.raises(exercises.NotGraded, match="not all reached, since the class replaces start_election"):
+        grade.points()
+    assert not grade and "Not graded: " in str(grade) and "The smallest wrong case" in str(grade)
 
 
 @pytest.mark.slow

@@ -57,7 +57,7 @@ class ConfirmsFirst(exercises.vote.Start):
     def grants_vote(self, candidate, term, last_index, last_term):
         if self.vote == candidate:
             return True
-        behind = last_term * 1000 + last_index < self.term_at(len(self.log)) * 1000 + len(self.log)
+        behind = last_term << 64 | last_index < self.term_at(len(self.log)) << 64 | len(self.log)
         if self.vote is None and term == self.term and not behind:
             self.vote = candidate
         return self.vote == candidate

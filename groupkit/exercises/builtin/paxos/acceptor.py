@@ -1,6 +1,7 @@
 """The exercise ``acceptor``: the rules of a Paxos acceptor, tried on all short sequences of messages and crashes.
 
-Only the answers are judged, so a solution may keep its state in any form.
+Only the answers are judged, so a solution may keep its state in any form. Small values hide mistakes, so the sequences
+are tried again under each of ``RENAMINGS``.
 """
 
 from __future__ import annotations
@@ -9,10 +10,8 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from groupkit.exercises.exercise import Exercise, Section
-from groupkit.exercises.small_cases import Bench, SmallCases, raised
+from groupkit.exercises.small_cases import Bench, Case, SmallCases, raised
 from groupkit.nodes.node import Node
-
-LONGEST: Final = 5  # events: enough to accept two values, to crash, and to be asked about them
 
 
 class Event(NamedTuple):
@@ -20,7 +19,8 @@ class Event(NamedTuple):
 
     kind: str
     ballot: int = 0
-    value: str = ""
+    value: Any = None
+    sender: str = ""
 
     def __str__(self) -> str:
         if self.kind == "crash":
@@ -30,9 +30,34 @@ class Event(NamedTuple):
         return f"accept(ballot={self.ballot}, value={self.value!r})"
 
 
-MESSAGES: Final = (
-    *[Event("prepare", ballot) for ballot in (1, 2, 3)],
-    *[Event("accept", ballot, value) for ballot in (1, 2, 3) for value in "xy"],
+class Renaming(NamedTuple):
+    """The ballots, values and proposers of which sequences are made."""
+
+    hint: str = ""  # follows a wrong case, which is only shown if the renamings before have none
+    ballots: tuple[int, ...] = (1, 2, 3)
+    values: tuple[Any, ...] = ("x", "y")
+    proposers: str = "bcd"  # of each ballot
+    longest: int = 4  # events: enough to accept two values, to crash, and to be asked about them
+
+    def messages(self) -> list[Event]:
+        """Returns all messages that an acceptor can get."""
+        sent = list(zip(self.ballots, self.proposers))
+        prepares = [Event("prepare", ballot, sender=sender) for ballot, sender in sent]
+        return prepares + [Event("accept", ballot, value, sender) for ballot, sender in sent for value in self.values]
+
+
+# The simplest first, since the first wrong case is the one that the student reads.
+RENAMINGS: Final = (
+    Renaming(longest=5),
+    Renaming("0 is a value like any other, though `if value:` takes it for false.", values=(0, 1)),
+    Renaming("A value may be any text, also the empty one.", values=("", "word")),
+    Renaming("One proposer has sent all these messages. Only the ballot counts, not the sender.", proposers="bbb"),
+    Renaming("Ballots of one digit get the right answer. Do you treat ballots as text?", ballots=(9, 10, 11)),
+    Renaming(
+        "Small numbers get the right answer. Do you compare with `is` instead of ==, or assume a highest number?",
+        ballots=(257, 1000, 10_000_000),
+        values=(1000, 2000),
+    ),
 )
 
 
@@ -42,7 +67,7 @@ class Past(NamedTuple):
     heard: int = 0  # the highest ballot of a message
     promised: int = 0  # the highest ballot that it has answered with "promise"
     accepted: int = 0  # the highest ballot that it has answered with "accepted"
-    offers: frozenset[tuple[int, str]] = frozenset()  # the ballot and the value of each message "accept"
+    offers: frozenset[tuple[int, Any]] = frozenset()  # the ballot and the value of each message "accept"
 
     def after(self, event: Event, answers: dict[str, Any]) -> Past:
         """Returns the past after one more event."""
@@ -116,8 +141,7 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
     """Plays the events with a new acceptor. Returns its state as text, and its answers to the last event."""
     bench = Bench(solution, "a", "abcd")
     answers: dict[str, Any] = {}
-    for kind, ballot, value in events:
-        proposer = bench.peers[ballot]
+    for kind, ballot, value, proposer in events:
         if kind == "crash":
             bench.restart()
             answers = {}
@@ -128,8 +152,9 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
     return repr(vars(bench.node)), answers
 
 
-def _shortest_mistake(solution: type[Node], possible: tuple[Event, ...]) -> str:
-    """Returns the shortest sequence of these events that the solution answers wrongly, or "" if there is none."""
+def _shortest_mistake(solution: type[Node], renaming: Renaming, crashes: bool) -> str:
+    """Returns the shortest sequence of events that the solution answers wrongly, or "" if there is none."""
+    possible = [*renaming.messages(), Event("crash")] if crashes else renaming.messages()
     queue: list[tuple[tuple[Event, ...], Past]] = [((), Past())]
     seen = set()
     for before, past in queue:  # grows while it is read
@@ -146,22 +171,27 @@ def _shortest_mistake(solution: type[Node], possible: tuple[Event, ...]) -> str:
                 mistake = f"your class {raised(error)}"
             if mistake:
                 earlier = f"First {', '.join(map(str, before))}; then" if before else "At the start comes"
-                return f"{earlier} {event}: {mistake}."
+                return f"{earlier} {event}: {mistake}. {renaming.hint}".rstrip()
             later = past.after(event, answers)
-            if len(events) < LONGEST and (state, later) not in seen:
+            if len(events) < renaming.longest and (state, later) not in seen:
                 seen.add((state, later))
                 queue.append((events, later))
     return ""
 
 
-def sequences(solution: type[Node]) -> Iterator[tuple[str, str]]:
-    """Tries each short sequence of messages, first without crashes and then with them."""
-    without_crashes = _shortest_mistake(solution, MESSAGES)
-    with_crashes = _shortest_mistake(solution, (*MESSAGES, Event("crash")))
-    if with_crashes and with_crashes == without_crashes:
-        with_crashes += " This needs no crash, so the same mistake fails both parts."
-    yield "messages", without_crashes
-    yield "crashes", with_crashes
+def sequences(solution: type[Node]) -> Iterator[Case]:
+    """Tries each short sequence of messages, with crashes and without them, under each renaming."""
+    for renaming in RENAMINGS:
+        with_crashes = _shortest_mistake(solution, renaming, crashes=True)
+        if not with_crashes:
+            continue
+        without_crashes = _shortest_mistake(solution, renaming, crashes=False)
+        if with_crashes == without_crashes:
+            with_crashes += " This needs no crash, so the same mistake fails both parts."
+        yield Case("crashes", with_crashes)
+        if without_crashes:
+            yield Case("messages", without_crashes)
+            return
 
 
 READ = "Paxos Made Simple, sections 2.2 and 2.5"
@@ -171,8 +201,9 @@ acceptor = Exercise(
     """
     # Paxos acceptor
 
-    Write the acceptor of Paxos. A ballot is a whole number from 1 on, and has only one value. Messages may arrive in
-    any order, and twice. An acceptor that refuses sends nothing. Begin with `from groupkit import Node`.
+    Write the acceptor of Paxos. A ballot is a whole number from 1 on, and has only one value, which is never None.
+    Messages may arrive in any order, and twice. An acceptor that refuses sends nothing. Begin with
+    `from groupkit import Node`.
 
     - `on_prepare(self, sender, ballot)`: to promise, call `self.send(sender, "promise", ballot=ballot, accepted=...)`.
       `accepted` is the pair `(ballot, value)` with the highest ballot that you have accepted, or None.

@@ -51,6 +51,7 @@ paxos = Exercise(
                 runs.lost_messages,
                 runs.empty_values,
                 runs.same_peer,
+                runs.late_client,
             ),
         ),
         Section(
@@ -73,6 +74,8 @@ paxos = Exercise(
                 generated.repeated_turns,
                 generated.disturbed_turns,
                 generated.old_refusals,
+                generated.overtaken_proposal,
+                generated.high_numbers,
                 generated.take_turns,
             ),
         ),

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.exercises.builtin.paxos.steps import Peers
-from groupkit.exercises.builtin.turns import Turns
+from groupkit.exercises.builtin.turns import STEP, Turns
 from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 
 GOAL: Final = "a proposer and a bare majority choose a value"
@@ -67,7 +67,20 @@ class OldAnswers(NamedTuple):
         return f"old messages of {self.peer} reach {self.echo} again, and then {text}" if self.echo else text
 
 
-Step = Turn | Restart | OldAnswers
+class OldMessages(NamedTuple):
+    """A step between two turns: all messages that are left of a proposer's earlier proposals reach one peer."""
+
+    peer: str
+    reaches: str
+
+
+class Retries(NamedTuple):
+    """A step before the turns: each peer begins so many proposals that reach no other peer. This raises its number."""
+
+    proposals: int
+
+
+Step = Turn | Restart | OldAnswers | OldMessages | Retries
 
 
 class Proposals(Turns):
@@ -118,6 +131,11 @@ class Proposals(Turns):
                     await self._play_turn(step)
                 elif isinstance(step, OldAnswers):
                     await self._play_old_answers(step)
+                elif isinstance(step, OldMessages):
+                    self.steps.append(f"old messages of {step.peer} reach {step.reaches}")
+                    await self.repeat_old(step.peer, step.reaches)
+                elif isinstance(step, Retries):
+                    await self._play_retries(step.proposals)
                 else:
                     for name in step.peers:
                         self._restart(name)
@@ -127,9 +145,31 @@ class Proposals(Turns):
                         self._restart(name)
             await self.deliver(announcements, self.names)
             self.run.check()
+            await self._ask_late()
         except SafetyViolated as error:
-            raise Mistake(f"{error.violation.text}, after these turns: {'; '.join(self.steps)}") from None
+            raise self._mistake(error.violation.text) from None
         return self.run.agreement.chosen is not None
+
+    def _mistake(self, text: str) -> Mistake:
+        return Mistake(f"{text}, after these turns: {'; '.join(self.steps)}")
+
+    async def _ask_late(self) -> None:
+        """Lets a client ask each peer that knows the chosen value, whatever it has proposed or accepted itself."""
+        knowing = [name for name in self.names if self.node(name).chosen is not None]
+        answers = {name: self.run.propose(name, "late value") for name in knowing}
+        await self.run.wait(STEP)
+        for name, answer in answers.items():
+            chosen = self.run.agreement.chosen
+            if answer.done() and not answer.exception() and answer.result() != chosen:
+                raise self._mistake(f"{name} knew that {chosen!r} is chosen, but answered a client {answer.result()!r}")
+
+    async def _play_retries(self, proposals: int) -> None:
+        self.steps.append(f"each peer begins {proposals} proposals that reach no other peer")
+        for peer in self.names:
+            self._ask(peer)
+            for _ in range(proposals):
+                await self.sends(peer, TIME_LIMIT)
+                self.take_new(peer)  # they are lost
 
     async def _play_turn(self, turn: Turn) -> None:
         peer = turn.peer
@@ -253,6 +293,30 @@ async def old_refusals(run: Peers) -> None:
     a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
     before = [Turn(e, b, None), Turn(a, b, None), Turn(a, c + d, ""), Turn(e, a, None)]
     await _play_each(run, 5, [[*before, Turn(a, b + c + d, b + c + d, earlier=b), Turn(e, a + b, a + b)]])
+
+
+def _overtaken(a: str, b: str, c: str) -> list[list[Step]]:
+    """Returns plans in which the first proposal of a reaches b after a later one of a, with one of c in between."""
+    return [
+        [Turn(a, b, ""), Turn(c, b, b), Turn(a, b, None), OldMessages(a, b), Turn(a, b, b)],
+        [Turn(a, b, ""), Turn(c, b, ""), Turn(a, b, b), OldMessages(a, b), Turn(c, b, b)],
+    ]
+
+
+async def overtaken_proposal(run: Peers) -> None:
+    """Three peers. The messages of a proposal arrive after a later proposal of the same peer. An acceptor must refuse
+    them: only the number counts, not the sender."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    for twice in (False, True):
+        await _play_each(run, 3, _overtaken(a, b, c), twice)
+
+
+async def high_numbers(run: Peers) -> None:
+    """Three peers have tried for a while, so the numbers of their proposals go from 9 to 10. Compared as text, 10 is
+    less than 9."""
+    a, b, c = "cba" if run.seed % 2 else "abc"
+    plans = [[Turn(a, b, ""), Turn(b, c, c), Turn(a, c, c)], *_overtaken(a, b, c)]
+    await _play_each(run, 3, [[Retries(8), *turns] for turns in plans])
 
 
 async def turns_of_two_lives(run: Peers) -> None:

@@ -33,6 +33,20 @@ async def one_after_another(run: Peers) -> None:
         )
 
 
+async def late_client(run: Peers) -> None:
+    """A client asks a. For some time its messages to c are lost, so c may learn the chosen value without having
+    accepted it. Much later, clients ask c and b, which have never proposed."""
+    for moment in range(0, 70, 10):
+        cluster = run.start()
+        cluster.cut("a", "c")
+        await run.begin("a", "x")
+        await run.wait(moment / 1000)
+        cluster.heal()
+        await run.wait(3.0)
+        await run.ask("c", "y")
+        await run.ask("b", "z")
+
+
 async def in_reverse_order(run: Peers) -> None:
     """A client asks c, which crashes after its first message. Then clients ask b and a: each must find a number that
     is higher than those before."""
@@ -290,7 +304,7 @@ async def forgotten_promise(run: Peers) -> None:
 
 
 async def restarts(run: Peers) -> None:
-    """A value is chosen. All peers crash and restart, and another client asks."""
+    """A value is chosen. All peers crash and restart, and other clients ask."""
     cluster = run.start()
     await run.ask("a", "x")
     for peer in cluster:
@@ -301,6 +315,7 @@ async def restarts(run: Peers) -> None:
     answer = await run.ask("b", "y")
     if answer != run.value("x"):
         raise Mistake(f"{run.value('x')!r} was chosen before the crash, and {answer!r} after it")
+    await run.ask("a", "z")
 
 
 async def restarted_proposer(run: Peers) -> None:

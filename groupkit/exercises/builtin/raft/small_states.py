@@ -1,6 +1,6 @@
 """The specifications of ``vote``, ``append``, ``commit`` and ``disk``, and the small states on which they are tried.
 
-Each search yields the wrong cases of a solution, each with a topic. See ``small_cases.py``.
+Each search yields the wrong cases of a solution, each with a topic. See ``small_cases.py`` and ``renamings.py``.
 
 A state is reached by the messages of ``textbook.Raft``, and is never set: a solution may keep a record of its own. What
 counts is what the server then does, not what the student's method returns. For example, ``can_commit`` need not be true
@@ -9,54 +9,90 @@ of the entries before the last one that is committed.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
-from itertools import combinations_with_replacement, product
+from itertools import combinations_with_replacement, groupby, product
 from typing import Any, Final, NamedTuple
 
-from groupkit.exercises.builtin.raft.properties import Entry, names_of
+from groupkit.exercises.builtin.raft.properties import names_of
+from groupkit.exercises.builtin.raft.renamings import RENAMINGS, UNCHANGED, Log, Renaming
 from groupkit.exercises.empty_or_copied import owner
-from groupkit.exercises.small_cases import Bench, SmallCases, raised
+from groupkit.exercises.small_cases import Bench, Case, NoVerdict, SmallCases, distinct, raised
 from groupkit.exercises.trial import NotReached, Trial
 from groupkit.nodes.mistakes import attribute_names
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
-
-Log = tuple[Entry, ...]
-LENGTH: Final = 3  # of the longest log
-TERMS: Final = 3  # the highest term of an entry
 
 # A solution may replace these methods, and the specifications still hold for it.
 FREE: Final = (
     "__init__", "on_start", "apply", "wait_for_leader", "term_at", "election_timeout", "grants_vote", "fits", "take",
     "can_commit",
 )  # fmt: skip
+# The other methods. Each message of a search passes through them.
+REST: Final = tuple(
+    [name for name, value in vars(Raft).items() if callable(value) and name not in FREE and not name.startswith("__")]
+)
 
 
 class Rule(SmallCases):
     """Small cases that assume the rest of ``textbook.Raft``.
 
     A solution that replaces more, for example to add a pre-vote, can be right although it differs in such a case. So
-    only the runs judge it, and the grade says so. A Raft with messages of its own is not searched at all.
+    its rules are tried again with the textbook's methods in place of its own:
+
+    - It fails if it does something unsafe, or if its own methods make no difference to the wrong cases.
+    - It passes if its rules are right then. The runs judge its own methods, and the grade says so.
+    - Otherwise only a person can judge it, and it is not graded.
+
+    A Raft with messages of its own is judged by the runs alone.
     """
 
     def smallest(self, trial: Trial) -> str:
         solution = trial.solution[0]
         if not issubclass(solution, Raft):
             return ""
-        case = super().smallest(trial)
-        methods = [name for name, value in vars(Raft).items() if callable(value) and not name.startswith("__")]
-        replaced = [
-            name
-            for name in (*methods, "send", "broadcast", "receive")
-            if name not in FREE and owner(solution, name) not in (Raft, Node)
-        ]
-        if case and replaced:
-            raise NotReached(f"a verdict on the small states, since the class replaces {names_of(replaced)}. {case}")
-        return case
+        # A state machine is no part of a rule, and may not understand the commands of a search.
+        solution = _with_textbook(solution, ["apply"])
+        of_all_topics = self._wrong_cases(trial, solution)
+        wrong = self._of_topic(of_all_topics)
+        methods = (*REST, "send", "broadcast", "receive")
+        replaced = [name for name in methods if owner(solution, name) not in (Raft, Node)]
+        # A state that was missed has one topic, but could have shown a mistake in any.
+        if not of_all_topics or not replaced:
+            return self._first(wrong)
+        if unsafe := [case for case in wrong if case.unsafe]:
+            return self._first(unsafe)
+        wrong_alone = self._of_topic(self._wrong_cases(trial, _with_textbook(solution, replaced), "alone"))
+        if wrong_alone == wrong:
+            return self._first(wrong)
+        since = f"since the class replaces {names_of(replaced)}"
+        if wrong_alone and not set(REST) <= set(replaced):  # or else it is a protocol of its own
+            raise NoVerdict(
+                f"the small states were not all reached, {since}. With the textbook's methods instead, the "
+                f"rule is wrong.\n{self._first(wrong_alone)}"
+            )
+        raise NotReached(f"a verdict on the class as a whole in the small states, {since}. {of_all_topics[0].text}")
 
 
-def _logs(commands: str = "x", length: int = LENGTH, terms: int = TERMS) -> Iterator[Log]:
+class StateMissed(Exception):
+    """The messages that should bring a server into a state have not. The text says what it has instead."""
+
+
+def _with_textbook(solution: type[Node], methods: Iterable[str]) -> type[Node]:
+    """Returns a subclass that has these methods of ``textbook.Raft`` again."""
+    return type(solution.__name__, (solution,), {name: getattr(Raft, name) for name in methods})
+
+
+def _under_each_renaming(
+    search: Callable[[type[Node], Renaming], Iterator[Case]], solution: type[Node]
+) -> Iterator[Case]:
+    """Yields the wrong cases of the small states as they are, and then those of each renaming, with its hint."""
+    for renaming in RENAMINGS:
+        for case in search(solution, renaming):
+            yield case._replace(text=f"{case.text} {renaming.hint}".rstrip())
+
+
+def _logs(length: int, terms: int, commands: str = "x") -> Iterator[Log]:
     """Yields all logs up to this length, the shortest first."""
     for size in range(length + 1):
         for entry_terms in combinations_with_replacement(range(1, terms + 1), size):
@@ -64,12 +100,33 @@ def _logs(commands: str = "x", length: int = LENGTH, terms: int = TERMS) -> Iter
                 yield tuple(zip(entry_terms, entry_commands))
 
 
+def _list_text(entries: Log) -> str:
+    """Returns entries as Python. A long list is written with ``*``: ``[(8, 'x')] * 8 + [(9, 'x')]``."""
+    if len(entries) <= 2 * UNCHANGED.length:
+        return str(list(entries))
+    groups = [(entry, len(list(equal))) for entry, equal in groupby(entries)]
+    return " + ".join([f"{[entry]} * {count}" if count > 1 else str([entry]) for entry, count in groups])
+
+
 def _log_text(log: Log) -> str:
-    return f"{list(log)}, a list of (term, command)" if log else "empty"
+    return f"{_list_text(log)}, a list of (term, command)" if log else "empty"
 
 
 def _last_term(log: Log) -> int:
     return int(log[-1][0]) if log else 0
+
+
+def _log_of(bench: Bench) -> tuple[Any, ...]:
+    return tuple([tuple(entry) if isinstance(entry, list) else entry for entry in bench.node.log])
+
+
+def _expect(bench: Bench, log: Log, **attributes: Any) -> None:
+    """Raises ``StateMissed`` unless the server has this log and these attributes."""
+    if tuple(bench.node.log) != log and _log_of(bench) != log:
+        raise StateMissed(f"On the way to this state your log became {_list_text(_log_of(bench))}")
+    for name, value in attributes.items():
+        if getattr(bench.node, name) != value:
+            raise StateMissed(f"On the way to this state self.{name} became {getattr(bench.node, name)!r}")
 
 
 def _follower(solution: type[Node], log: Log, committed: int = 0, peers: str = "abc") -> Bench:
@@ -111,10 +168,18 @@ PASTS: Final = (
 )
 
 
-def votes(solution: type[Node]) -> Iterator[tuple[str, str]]:
+def votes(solution: type[Node]) -> Iterator[Case]:
     """Tries each log, term and past of a server with each request for its vote."""
-    ends = sorted({(len(log), _last_term(log)) for log in _logs()})
-    for log, step, past, (last_index, last_term) in product(_logs(), (1, 0, -1, 2), PASTS, ends):
+    return _under_each_renaming(_votes, solution)
+
+
+def _votes(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
+    logs = [renaming.log(log) for log in _logs(renaming.length, renaming.terms)]
+    small_ends = sorted({(len(log), _last_term(log)) for log in _logs(len(renaming.indexes) - 1, renaming.terms)})
+    ends = [(renaming.indexes[index], renaming.term(term)) for index, term in small_ends]
+    # The pasts differ in no number but the term, so two of them are enough for a renaming.
+    pasts = PASTS if renaming is UNCHANGED else PASTS[:2]
+    for log, step, past, (last_index, last_term) in product(logs, (1, 0, -1, 2), pasts, ends):
         # The lowest term in which the server can have this log and past, and be asked by this candidate.
         own_term = max(_last_term(log) + (past != PASTS[0] or step < 1), last_term + 1 - step)
         term = own_term + step
@@ -134,21 +199,23 @@ def votes(solution: type[Node]) -> Iterator[tuple[str, str]]:
             topic, why = "log", "The log of a is less up to date than yours"
         else:
             topic, why = "term", "The request is of an earlier term" if step < 0 else "A server has one vote in a term"
+        asked = f"grants_vote('a', {term=}, {last_index=}, {last_term=})"
+        granted = False
         try:
             bench = _voter(solution, log, own_term, past)
-            if bench.node.vote != (past.voted_for or None):
-                continue  # it has refused the earlier vote, which another case shows
             answers = bench.deliver("a", "request_vote", term=term, last_index=last_index, last_term=last_term)
-            granted = answers["vote"]["granted"]
+            granted = "vote" in answers and bool(answers["vote"]["granted"])  # to send nothing is to refuse
             if must <= granted <= may:
                 continue
-            outcome = f"{'granted' if granted else 'refused'} the vote. {why}"
+            outcome = f"{asked} {'granted' if granted else 'refused'} the vote. {why}"
+        except StateMissed as missed:
+            topic, outcome = "granted", str(missed)  # it has refused the earlier vote
         except Exception as error:
-            outcome = raised(error)
+            outcome = f"{asked} {raised(error)}"
         state = f"Your log is {_log_text(log)}. You are in term {own_term}, and {past.text}"
         if step > 0:
             state += f". Then a request begins term {term}"
-        yield topic, f"{state}. grants_vote('a', {term=}, {last_index=}, {last_term=}) {outcome}."
+        yield Case(topic, f"{state}. {outcome}.", unsafe=granted)
 
 
 def _voter(solution: type[Node], log: Log, term: int, past: Past) -> Bench:
@@ -165,6 +232,7 @@ def _voter(solution: type[Node], log: Log, term: int, past: Past) -> Bench:
     elif past.led_by:
         heartbeat = {"prev_index": len(log), "prev_term": _last_term(log), "entries": [], "committed": 0}
         bench.deliver("c", "append_entries", term=term, **heartbeat)
+    _expect(bench, log, term=term, vote=past.voted_for or None)
     if past.restarted:
         bench.restart()
     return bench
@@ -183,15 +251,26 @@ class Append(NamedTuple):
     prev_term: int
     entries: Log
 
+    def renamed(self, renaming: Renaming) -> Append:
+        """Returns this case with other terms, indexes and commands."""
+        return Append(
+            renaming.log(self.log),
+            renaming.indexes[self.committed],
+            renaming.term(self.term),
+            renaming.indexes[self.prev_index],
+            renaming.term(self.prev_term),
+            renaming.entries(self.entries, self.prev_index),
+        )
+
 
 @cache
-def _appends() -> list[tuple[Append, int]]:
+def _messages(length: int, terms: int) -> list[tuple[Append, int]]:
     """Returns each message that a leader can send to a server, old ones too, the smallest first.
 
     The number beside it is how many entries of the server the leader can have, too. These must stay.
     """
     most_shared: dict[Append, int] = {}
-    for log, leader in product(_logs(), _logs("xy")):
+    for log, leader in product(_logs(length, terms), _logs(length, terms, "xy")):
         shared = sum(log[:size] == leader[:size] for size in range(1, min(len(log), len(leader)) + 1))
         if any(own[0] == other[0] for own, other in zip(log[shared:], leader[shared:])):
             continue  # Log Matching rules these two logs out
@@ -203,88 +282,111 @@ def _appends() -> list[tuple[Append, int]]:
     return sorted(most_shared.items(), key=lambda item: (len(item[0].log) + len(item[0].entries), item[0]))
 
 
-def appends(solution: type[Node]) -> Iterator[tuple[str, str]]:
+def appends(solution: type[Node]) -> Iterator[Case]:
     """Tries each log of a server with each message of each leader."""
-    for case, shared in _appends():
-        log, committed, term, prev_index, prev_term, entries = case
-        fits = prev_index <= shared
-        end = prev_index + len(entries)
-        right = log if end <= shared else log[:prev_index] + entries
-        if not fits and prev_index > len(log):
-            topic, why = "missing", f"Your log has no entry {prev_index}"
-        elif not fits:
-            topic, why = "differ", f"Your entry {prev_index} is of another term than the leader's"
-        elif right[: len(log)] != log:
-            topic, why = "differ", "An entry of another term than the leader's must go, with all that follow it"
-        elif end < len(log):
-            topic, why = "old", "No entry differs, so none may be removed: the message may be an old one"
-        else:
-            topic, why = "arrive", "Each entry must be in the log once, at its index"
-
-        state = f"Your log is {_log_text(log)}" + (f". It is committed up to index {committed}" if committed else "")
-        asked = f"fits({prev_index=}, {prev_term=})"
-        taken = f"take({prev_index=}, entries={list(entries)})"
-        try:
-            bench = _follower(solution, log, committed)
-            if _log_of(bench) != log:
-                continue  # a smaller case shows this mistake
-            given = list(entries)
-            fields = {"prev_index": prev_index, "prev_term": prev_term, "entries": given}
-            answer = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)["appended"]
-            accepted, found = answer["ok"], _log_of(bench)
-        except Exception as error:
-            yield topic, f"{state}. {asked}{f' or {taken}' if fits else ''} {raised(error)}."
-            continue
-        if fits and not accepted:
-            yield topic, f"{state}. {asked} refused the entries, though they fit."
-        elif accepted and not fits:
-            yield topic, f"{state}. {asked} accepted the entries. {why}."
-        elif fits and found != right:
-            yield topic, f"{state}. {taken} left {list(found)}, and must leave {list(right)}. {why}."
-        elif fits and len(given) != len(entries) and answer.get("index") != end:
-            yield topic, f"{state}. {taken} left entries={given}. Change a copy: the answer to the leader counts them."
-        elif not fits and (len(found) < shared or found != log[: len(found)]):  # it may remove what cannot be right
-            yield topic, f"{state}. {asked} changed it to {list(found)}. The leader may have what you removed."
+    return _under_each_renaming(_appends, solution)
 
 
-def _log_of(bench: Bench) -> tuple[Any, ...]:
-    return tuple([tuple(entry) if isinstance(entry, list) else entry for entry in bench.node.log])
+def _appends(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
+    for small, shared in _messages(renaming.length, renaming.terms):
+        case = small if renaming is UNCHANGED else small.renamed(renaming)
+        if wrong := _wrong_append(solution, case, renaming.indexes[shared]):
+            state = f"Your log is {_log_text(case.log)}"
+            if case.committed:
+                state += f". It is committed up to index {case.committed}"
+            yield wrong._replace(text=f"{state}. {wrong.text}.")
+
+
+def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | None:
+    """Sends the entries to the server b, of whose log the leader has ``shared`` entries. Returns what is wrong."""
+    log, committed, term, prev_index, prev_term, entries = case
+    fits = prev_index <= shared
+    end = prev_index + len(entries)
+    right = log if end <= shared else log[:prev_index] + entries
+    if not fits and prev_index > len(log):
+        topic, why = "missing", f"Your log has no entry {prev_index}"
+    elif not fits:
+        topic, why = "differ", f"Your entry {prev_index} is of another term than the leader's"
+    elif right[: len(log)] != log:
+        topic, why = "differ", "An entry of another term than the leader's must go, with all that follow it"
+    elif end < len(log):
+        topic, why = "old", "No entry differs, so none may be removed: the message may be an old one"
+    else:
+        topic, why = "arrive", "Each entry must be in the log once, at its index"
+
+    asked = f"fits({prev_index=}, {prev_term=})"
+    taken = f"take({prev_index=}, entries={_list_text(entries)})"
+    try:
+        bench = _follower(solution, log, committed)
+        _expect(bench, log)
+        fields = {"prev_index": prev_index, "prev_term": prev_term, "entries": list(entries)}
+        answers = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)
+        answer = answers.get("appended", {"ok": False})  # to send nothing is to refuse
+        accepted, found, given = answer["ok"], _log_of(bench), bench.fields["entries"]
+    except StateMissed as missed:
+        return Case("arrive", str(missed))
+    except Exception as error:
+        return Case(topic, f"{asked}{f' or {taken}' if fits else ''} {raised(error)}")
+
+    lost = found[:shared] != log[:shared]
+    if fits and not accepted:
+        return Case(topic, f"{asked} refused the entries, though they fit")
+    if accepted and not fits:
+        return Case(topic, f"{asked} accepted the entries. {why}", unsafe=True)
+    if fits and found != right:
+        return Case(topic, f"{taken} left {_list_text(found)}, and must leave {_list_text(right)}. {why}", lost)
+    if fits and len(given) != len(entries) and answer.get("index") != end:
+        return Case(topic, f"{taken} left entries={given}. Change a copy: the answer to the leader counts them")
+    if not fits and (lost or found != log[: len(found)]):  # it may remove what cannot be right
+        return Case(topic, f"{asked} changed it to {_list_text(found)}. The leader may have what you removed", lost)
+    return None
 
 
 # -- commit (5.3, 5.4.2)
 
 
-def commits(solution: type[Node]) -> Iterator[tuple[str, str]]:
+def commits(solution: type[Node]) -> Iterator[Case]:
     """Tries each log of a leader with each set of answers, in groups of three to seven servers."""
-    for peers, length in (("abc", LENGTH), ("abcd", LENGTH), ("abcde", LENGTH), ("abcdef", 1), ("abcdefg", 1)):
+    return _under_each_renaming(_commits, solution)
+
+
+def _commits(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
+    groups = dict.fromkeys(("abc", "abcd"), renaming.length)  # the longest log in each group
+    if renaming is UNCHANGED:  # no renaming changes how servers are counted
+        groups |= {"abcde": renaming.length, "abcdef": 1, "abcdefg": 1}
+    for peers, length in groups.items():
         others = peers.replace("b", "")
-        for log, term in product(_logs(length=length, terms=TERMS + 1), range(1, TERMS + 2)):
-            if not 0 < _last_term(log) <= term:
+        for small_log, small_term in product(_logs(length, renaming.terms + 1), range(1, renaming.terms + 2)):
+            if not 0 < _last_term(small_log) <= small_term:
                 continue
-            indexes = range(len(log) + 1)
+            log, term = renaming.log(small_log), renaming.term(small_term)
+            indexes = renaming.indexes[: len(small_log) + 1]
             if len(peers) == 3:
                 answers: Iterator[tuple[int, ...]] = product(indexes, repeat=2)
             else:  # the small group shows whether the order matters
                 answers = combinations_with_replacement(indexes, len(others))
             for stored in answers:
-                if wrong := _wrong_commit(solution, peers, log, term, dict(zip(others, stored))):
-                    yield wrong
+                match = dict.fromkeys(peers, len(log)) | dict(zip(others, stored))
+                if wrong := _wrong_commit(solution, log, term, match, before=indexes[0]):
+                    state = f"You are b and lead in term {term}. Your log is {_log_text(log)}. self.match is {match}"
+                    yield wrong._replace(text=f"{state}. {wrong.text}.")
 
 
-def _wrong_commit(
-    solution: type[Node], peers: str, log: Log, term: int, answers: dict[str, int]
-) -> tuple[str, str] | None:
-    """Lets the servers confirm these indexes to the leader b. Returns the topic and the case if it commits wrongly."""
-    match = dict.fromkeys(peers, 0) | answers | {"b": len(log)}
-    state = f"You are b and lead in term {term}. Your log is {_log_text(log)}. self.match is {match}"
+def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, int], before: int) -> Case | None:
+    """Lets the servers confirm these indexes to the leader b, which has committed up to ``before``.
+
+    Returns what is wrong with the index that it commits then.
+    """
     try:
-        bench = _leader(solution, peers, log, term)
-        for server, index in answers.items():
-            bench.deliver(server, "appended", term=term, ok=True, index=index)
+        bench = _leader(solution, "".join(match), log, term, before)
+        for server in bench.others:
+            bench.deliver(server, "appended", term=term, ok=True, index=match[server])
+    except StateMissed as missed:
+        return Case("committed", str(missed))
     except Exception as error:
-        return "committed", f"{state}. can_commit {raised(error)}."
+        return Case("committed", f"can_commit {raised(error)}")
 
-    on_majority = sorted(match.values())[(len(peers) - 1) // 2]
+    on_majority = sorted(match.values())[(len(match) - 1) // 2]
     its_term = _last_term(log[:on_majority])
     must = on_majority if its_term == term else 0
     # Two more kinds of entries are safe. All servers have the entry (5.4.2). Or a majority has it, and it is of the
@@ -294,17 +396,18 @@ def _wrong_commit(
     if must <= committed <= may:
         return None
     index = max(must, committed)
-    count = f"{sum(stored >= index for stored in match.values())} of {len(peers)} servers"
+    asked = f"can_commit({index})"
+    count = f"{sum(stored >= index for stored in match.values())} of {len(match)} servers"
     if committed < must:
-        return "committed", f"{state}. can_commit({index}) was false, though this entry of your term is on {count}."
+        return Case("committed", f"{asked} was false, though this entry of your term is on {count}")
     if committed > on_majority:
-        return "majority", f"{state}. can_commit({index}) was true, though this entry is only on {count}."
-    return "earlier", f"{state}. can_commit({index}) was true, though a later leader can still replace this old entry."
+        return Case("majority", f"{asked} was true, though this entry is only on {count}", unsafe=True)
+    return Case("earlier", f"{asked} was true, though a later leader can still replace this old entry", unsafe=True)
 
 
-def _leader(solution: type[Node], peers: str, log: Log, term: int) -> Bench:
+def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: int) -> Bench:
     """Returns the server b, which leads in this term. It has got the entries of this term from clients."""
-    bench = _follower(solution, tuple([entry for entry in log if entry[0] < term]), peers=peers)
+    bench = _follower(solution, tuple([entry for entry in log if entry[0] < term]), committed, peers)
     _enter_term(bench, term - 1)
     bench.node.start_election()
     for server in bench.others:
@@ -312,6 +415,8 @@ def _leader(solution: type[Node], peers: str, log: Log, term: int) -> Bench:
     for entry_term, command in log:
         if entry_term == term:
             bench.node.on_client_request(None, command)
+    _expect(bench, log, term=term, role="leader")
+    bench.node.term = distinct(bench.node.term)  # its entries have this very object, which Python does not promise
     return bench
 
 
@@ -328,12 +433,12 @@ NEEDLESS: Final = {  # ``committed`` is not needed either, but real systems save
 }
 
 
-def needless_attributes(solution: type[Node]) -> Iterator[tuple[str, str]]:
+def needless_attributes(solution: type[Node]) -> Iterator[Case]:
     """Yields the attributes of ``textbook.Raft`` that a solution saves without need."""
     durable = attribute_names(solution.durable, "durable", solution)
     for name, why in NEEDLESS.items():
         if name in durable and not (name == "applied" and saves_own_state(solution)):
-            yield "needless", f"{name!r} is durable, but {why}. Name as few attributes as possible."
+            yield Case("needless", f"{name!r} is durable, but {why}. Name as few attributes as possible.")
 
 
 def saves_own_state(solution: type[Node]) -> bool:

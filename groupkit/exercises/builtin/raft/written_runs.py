@@ -100,8 +100,23 @@ async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
 
 async def short_log(run: Servers) -> None:
     """One server was cut off while the others committed a command. Then the leader crashes, and it is back."""
-    cluster = run.start()
-    leader = await run.settled_leader()
+    run.start()
+    await _short_log(run, await run.settled_leader())
+
+
+async def tenth_entry(run: Servers) -> None:
+    """All logs have 9 entries. One server is cut off while the others commit entry 10. Then the leader crashes, and it
+    is back. Compared as text, 10 is less than 9."""
+    run.start()
+    index = 0
+    while index < 9:
+        index = await run.write()
+    await run.all_have(index)
+    await _short_log(run, await run.leader())
+
+
+async def _short_log(run: Servers, leader: str) -> None:
+    cluster = run.cluster
     away, other = run.others(leader)
     cluster.isolate(away)
     await run.write(leader, other)
@@ -114,12 +129,32 @@ async def short_log(run: Servers) -> None:
 async def long_old_log(run: Servers) -> None:
     """A leader is cut off and gets five commands that it cannot commit. The others elect a new leader, which commits
     one command and crashes. Then the old leader is back, with a log that is longer but older."""
+    run.start()
+    await _long_old_log(run, await run.leader(), commands=5)
+
+
+async def tenth_term(run: Servers) -> None:
+    """The leader of term 9 is cut off and gets 120 commands that it cannot commit. The leader of the next term commits
+    one command and crashes. Then the old leader is back. Its log is older, however long it is. Compared as text, term
+    10 is less than term 9."""
     cluster = run.start()
     old = await run.leader()
+    for _ in range(8):
+        if cluster[old].node.term >= 9:
+            break
+        await run.heartbeat()
+        run.crash_and_restart(old)
+        await run.elect(old)
+    run.start_clocks(*cluster)
+    await _long_old_log(run, old, commands=120)
+
+
+async def _long_old_log(run: Servers, old: str, commands: int) -> None:
+    cluster = run.cluster
     others = run.others(old)
     await run.heartbeat()
     cluster.isolate(old)
-    run.ask(old, 5)
+    run.ask(old, commands)
     await run.write(*others)
     leader = await run.leader(*others)
     cluster.kill(leader)
@@ -551,8 +586,21 @@ async def longer_log(run: Servers) -> None:
 async def old_message(run: Servers) -> None:
     """One server is down, and the others commit three commands. Then the follower gets a second copy of the messages
     that were sent before it had the first command."""
-    cluster = run.start()
+    run.start()
+    await _old_message(run, await run.settled_leader())
+
+
+async def command_zero(run: Servers) -> None:
+    """One server is down, and the others commit the commands 0, 1 and 2. Then the follower gets a second copy of the
+    message with 0. That is a command like any other, though `if command:` takes it for false."""
+    run.start()
     leader = await run.settled_leader()
+    run.last_command = -1
+    await _old_message(run, leader)
+
+
+async def _old_message(run: Servers, leader: str) -> None:
+    cluster = run.cluster
     follower, down = run.others(leader)
     cluster.kill(down)
     late = run.later()

@@ -1,0 +1,71 @@
+"""The renamings under which the small states of Raft's rules are tried again.
+
+Small states have the numbers 0 to 5 and the commands "x" and "y". That hides whole kinds of mistakes: ``is`` works for
+small numbers, one digit sorts as text does, and ``if command:`` is always true. A renaming gives the same states other
+terms, indexes and commands, in the same order.
+
+A specification is applied to the renamed state, which a real cluster can have. So a renaming cannot fail a right rule.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from groupkit.exercises.builtin.raft.properties import Entry
+
+Log = tuple[Entry, ...]
+
+
+class Renaming(NamedTuple):
+    """Other terms, indexes and commands for the small states.
+
+    A log has no gaps. So it begins with ``indexes[0]`` entries that all servers share, and an entry is repeated until
+    the log has reached its new index.
+    """
+
+    hint: str = ""  # follows a wrong case, which is only shown if the renamings before have none
+    indexes: tuple[int, ...] = (0, 1, 2)  # the new indexes. Those above ``length`` are only named in a vote request
+    first_term: int = 0  # the term of the shared entries
+    term_gap: int = 1
+    commands: tuple[Any, Any] = ("x", "y")  # of one type, since a right rule may compare entries with <
+    # Two entries and two terms show a mistake about a value, and take a twentieth of the time.
+    length: int = 2  # of the longest log
+    terms: int = 2  # the highest term of an entry, before it is renamed
+
+    def term(self, term: int) -> int:
+        """Returns the new number of a term."""
+        return self.first_term + self.term_gap * term
+
+    def entries(self, entries: Log, prev_index: int) -> Log:
+        """Returns the renamed entries that follow this index."""
+        renamed: Log = ()
+        for index, (term, command) in enumerate(entries, prev_index + 1):
+            entry = self.term(term), self.commands["xy".index(command)]
+            renamed += (entry,) * (self.indexes[index] - self.indexes[index - 1])
+        return renamed
+
+    def log(self, log: Log) -> Log:
+        """Returns the renamed log."""
+        return ((self.first_term, self.commands[0]),) * self.indexes[0] + self.entries(log, 0)
+
+
+UNCHANGED: Final = Renaming(indexes=(0, 1, 2, 3), length=3, terms=3)
+# The simplest first, since the first wrong case is the one that the student reads.
+RENAMINGS: Final = (
+    UNCHANGED,
+    Renaming("The command 0 is a command like any other, though `if command:` takes it for false.", commands=(0, 1)),
+    Renaming("The empty text is a command like any other.", commands=("", "y")),
+    Renaming(
+        "With one digit your rule is right. Do you compare numbers as text, or join two numbers into one?",
+        indexes=(8, 9, 10),
+        first_term=8,
+    ),
+    Renaming("With short logs your rule is right. An index can be any number.", indexes=(0, 1, 12, 10_000_000)),
+    Renaming(
+        "With small numbers your rule is right. Do you compare with `is` instead of ==, or assume a highest number?",
+        indexes=(256, 257, 258),
+        first_term=300,
+        term_gap=100,
+        commands=("xx", "yy"),  # Python has only one object for each single letter
+    ),
+)

@@ -1,0 +1,118 @@
+"""Mistakes that small values hide are found under the renamings, and right rules in any style are not blamed."""
+
+import json
+import statistics
+
+import pytest
+
+from groupkit import Node, exercises
+from groupkit.exercises.builtin.paxos.acceptor import sequences
+from groupkit.exercises.builtin.raft import small_states
+from groupkit.exercises.builtin.raft.renamings import RENAMINGS
+from groupkit.exercises.builtin.raft.small_states import appends, commits, votes
+from groupkit.textbook import Raft
+
+
+def voter(key):
+    """A Raft that compares the ends of logs by ``key(term, index)``."""
+
+    class Mine(Raft):
+        def grants_vote(self, candidate, term, last_index, last_term):
+            complete = key(last_term, last_index) >= key(self.term_at(len(self.log)), len(self.log))
+            return complete and term == self.term and self.vote in (None, candidate)
+
+    return votes, Mine
+
+
+def follower(differs):
+    """A Raft that removes its entry if ``differs(own, new)``."""
+
+    class Mine(Raft):
+        def take(self, prev_index, entries):
+            for place, entry in enumerate(entries, prev_index):
+                if place >= len(self.log) or differs(self.log[place], entry):
+                    self.log[place:] = [entry]
+
+    return appends, Mine
+
+
+def leader(has=lambda stored, index: stored >= index, own=lambda entry, term: entry[0] == term):
+    class Mine(Raft):
+        def can_commit(self, index):
+            on_majority = statistics.median_low([has(stored, index) for stored in self.match.values()])
+            return on_majority and own(self.log[index - 1], self.term)
+
+    return commits, Mine
+
+
+def acceptor(accepts=lambda self, sender, ballot: ballot >= self.promised, stores=lambda value: value):
+    class Mine(Node):
+        durable = ("promised", "proposer", "accepted")
+        promised, proposer, accepted = 0, None, None
+
+        def on_prepare(self, sender, ballot):
+            if ballot > self.promised:
+                self.promised, self.proposer = ballot, sender
+                self.send(sender, "promise", ballot=ballot, accepted=self.accepted)
+
+        def on_accept(self, sender, ballot, value):
+            if accepts(self, sender, ballot):
+                self.promised, self.proposer = max(self.promised, ballot), sender
+                self.accepted = ballot, stores(value)
+                self.send(sender, "accepted", ballot=ballot)
+
+    return sequences, Mine
+
+
+# Each with words of its smallest wrong case. "" stands for a right rule.
+RULES = {
+    "index as text": (voter(lambda term, index: (term, str(index))), "With one digit"),
+    "term as text": (voter(lambda term, index: (str(term), index)), "With one digit"),
+    "times 10": (voter(lambda term, index: term * 10 + index), "last_index=12, last_term=1) granted"),
+    "times a million": (voter(lambda term, index: term * 10**6 + index), "An index can be any number"),
+    "two digits": (voter(lambda term, index: (f"{term % 100:02}", index)), "assume a highest number"),
+    "64 bits": (voter(lambda term, index: term << 64 | index), ""),
+    "0 is an empty slot": (follower(lambda own, new: not own[1] or own != new), "[(1, 0), (1, 0)]"),
+    "'' is an empty slot": (follower(lambda own, new: own[1] == "" or own != new), "The empty text"),
+    "term is not": (follower(lambda own, new: own[0] is not new[0]), "[(300, 'xx')] * 256 + [(400, 'xx')] * 2"),
+    "command is not": (follower(lambda own, new: own[0] != new[0] or own[1] is not new[1]), "`is`"),
+    "entries in order": (follower(lambda own, new: own < new or own > new), ""),
+    "entries as JSON": (follower(lambda own, new: json.dumps(own) != json.dumps(new)), ""),
+    "match is index": (leader(has=lambda stored, index: stored > index or stored is index), "can_commit(257) was"),
+    "match as text": (leader(has=lambda stored, index: str(stored) >= str(index)), "With one digit"),
+    "term is": (leader(own=lambda entry, term: entry[0] is term), "`is`"),
+    "only true commands": (leader(own=lambda entry, term: entry[1] and entry[0] == term), "The command 0"),
+    "median": (leader(), ""),
+    "forgets 0": (acceptor(stores=lambda value: value or None), "you have accepted 0 in ballot 1"),
+    "first letter": (acceptor(stores=lambda value: value[:1] if isinstance(value, str) else value), "'word'"),
+    "ballot as text": (acceptor(lambda self, sender, ballot: str(ballot) >= str(self.promised)), "ballot=9"),
+    "ballot is": (acceptor(lambda self, sender, ballot: ballot > self.promised or ballot is self.promised), "257"),
+    "trusts": (acceptor(lambda self, sender, ballot: ballot >= self.promised or sender == self.proposer), "One prop"),
+    "own proposer": (acceptor(lambda self, sender, ballot: (ballot, sender) == (self.promised, self.proposer)), ""),
+}  # fmt: skip
+
+
+def first_wrong_case(name):
+    (search, solution), words = RULES[name]
+    return next((case.text for case in search(solution)), ""), words
+
+
+@pytest.mark.parametrize("name", [name for name, (_, words) in RULES.items() if words])
+def test_a_renaming_shows_the_mistake(name, monkeypatch):
+    monkeypatch.setattr(small_states, "RENAMINGS", RENAMINGS[1:])  # the unchanged states take most of the time
+    text, words = first_wrong_case(name)
+    assert words in text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", RULES)
+def test_the_smallest_wrong_case_is_a_renamed_one_and_a_right_rule_has_none(name):
+    text, words = first_wrong_case(name)
+    assert words in text and bool(text) == bool(words)
+
+
+@pytest.mark.slow
+def test_a_mistake_of_the_small_states_is_shown_without_a_renaming():
+    _, solution = voter(lambda term, index: str(index))
+    part = exercises.vote.check(solution).parts[2]
+    assert "Your log is [(2, 'x')]" in part.text and "digit" not in part.text
