@@ -286,6 +286,15 @@ def test_a_leader_that_waits_for_its_disk_has_an_outage_from_its_last_message_on
     assert (outage.why, outage.reason) == (f"the leader a heard from no majority while {words}", "no_quorum")
 
 
+def test_it_begins_after_the_last_commit_of_a_silent_leader():
+    def write(cluster):
+        quietly(cluster["a"].group.execute(Counter.Increment(1)))  # it arrives at 6.1 s, and the answers at 6.2 s
+
+    steps = 5, lambda c: c.set_latency(0.1), 6, write, 6.15, lambda c: c.drop(lambda message: message.src == "a")
+    ((start, _),) = spans_of(story(*steps))
+    assert start == 6.2
+
+
 def test_a_voter_that_restarts_and_hears_from_no_leader_does_not_end_it():
     def stall(cluster):
         cluster.kill("b")
