@@ -150,6 +150,7 @@ class Timeline(Recording):
         - *faults* (amber): peers share a bar if they share its times. It is red during the outage that it began, and
           while it is one of the faults that leave no majority. If labels lack room, four or more short faults in a
           row are one bar. Each is shorter than a tenth of the picture, and no pause is longer than a twelfth.
+        - *logs* (grey): peers discard entries, see ``entries()``. Four or more such marks in a row are one bar.
         - Writes that were reverted, changes of the members, violations, and the original of a fork.
 
         All axes are linear. An outage that is too narrow to read gets a numbered close-up below the whole run. Labels
@@ -475,7 +476,7 @@ class Timeline(Recording):
         Its columns are:
 
         - ``index``, ``term``, the ``leader`` that made it (missing if the run does not show that), and ``command``,
-          as text. The first entry of each leader has no command: ``BLANK``.
+          as text. ``BLANK`` is the empty entry with which a new leader commits earlier ones.
         - ``appended``: when a log first had it (s). ``committed``: when a peer first knew it as committed.
           ``discarded``: when its last copy went. NaN means "not so far".
         - ``copies``: the most peers that held it at once.

@@ -23,6 +23,6 @@ def test_the_logs_show_a_discard_while_it_is_in_view_or_recent(page, tmp_path):
         page.goto((tmp_path / f"{at}.html").as_uri())
         assert page.wait_for_selector(".gk-logs[data-discarded]").get_attribute("data-discarded") == shown
     logs = page.locator(".gk-logs")
-    logs.hover(position={"x": 50, "y": 52})  # the row below that of a
+    logs.hover(position={"x": 50, "y": 46})  # the row below that of a
     page.wait_for_selector(".gk-logs .gk-tip[data-open=yes]")
     assert logs.locator(".gk-tip").inner_text() == "a, index 1, term 1: +1 (discarded at 14.1 s)"

@@ -23,6 +23,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from weakref import WeakKeyDictionary
 
+from groupkit.internal.garbage import collector_paused
 from groupkit.plain import Stamp, short_repr
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import shown_role
@@ -354,6 +355,7 @@ def with_discards(rows: Iterable[Row], recorder: Recorder) -> Iterable[Row]:
     return merged() if discards else rows
 
 
+@collector_paused()
 def hand_over(recorder: Recorder, part: Recorder, start: float) -> None:
     """Gives ``part``, the end of a run from ``start`` on, the discards and the earlier entries that belong to it."""
     reader = _ENTRIES.of(recorder)

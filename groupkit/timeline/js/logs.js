@@ -55,15 +55,18 @@ export class LogsPanel extends CanvasPanel {
   draw(theme) {
     const cluster = this.store.cluster();
     const peers = [...cluster.peers.values()].filter((peer) => peer.entries);
-    const row = peers.length <= 9 ? 24 : peers.length <= 26 ? 13 : peers.length <= 50 ? 7 : 4;
+    const fullRow = peers.length <= 9 ? 24 : peers.length <= 26 ? 13 : peers.length <= 50 ? 7 : 4;
     const width = this.box.clientWidth;
     const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, width * 0.3));
-    const cell = this.cellWidth(this.canvas.getContext("2d"), theme, peers, row);
+    const cell = this.cellWidth(this.canvas.getContext("2d"), theme, peers, fullRow);
     const room = Math.max(1, Math.floor((width - left - 4) / cell));
     const last = Math.max(0, ...peers.map((peer) => peer.last));
     const end = Math.max(room, last + 1 - this.scrolledBack);
-    const grid = { left, cell, row, first: end - room + 1, end, last };
-    const rows = peers.flatMap((peer) => (this.showsDiscard(peer, grid) ? [{ peer }, { peer, discarded: placeDiscarded(peer.discard, grid) }] : [{ peer }]));
+    const columns = { first: end - room + 1, end };
+    const rows = peers.flatMap((peer) => (this.showsDiscard(peer, columns) ? [{ peer }, { peer, discarded: placeDiscarded(peer.discard, columns) }] : [{ peer }]));
+    // The side panel of a small screen has room for one more row. Further ones make all rows lower.
+    const row = clamp(Math.floor((fullRow * (peers.length + 1)) / rows.length), Math.min(fullRow, 18), fullRow);
+    const grid = { left, cell, row, ...columns, last };
     setAttribute(this.box, "style", `height:${rows.length * row + 20}px`);
     const context = this.begin();
     this.drawIndexes(context, theme, grid);
