@@ -255,8 +255,9 @@ def test_a_violation_is_marked_on_the_tape_and_a_click_in_the_feed_looks_there(s
     shown = show(timeline)
     shown.press("End")
     shown.until("r.state === 'ended'")
-    marked = shown.page.locator(f"{ROOT} .gk-timeline").get_attribute("data-violations")
-    assert f"{violation.property}:{violation.time:.3f}" in marked
+    marked = shown.page.locator(f"{ROOT} .gk-timeline").get_attribute("aria-description")
+    assert f"{violation.property} violated" in marked
+    assert shown.page.locator(".gk-outage").first.inner_text().startswith(f"{violation.property} was violated at ")
     row = shown.page.locator(".gk-sentences li[data-kind=violation]").last
     assert f"violation of {violation.property}" in row.inner_text()
     assert row.locator(".gk-reason").is_visible(), "the reason needs no click"

@@ -347,7 +347,7 @@ export class ChartPanel extends CanvasPanel {
    */
   describe({ content, time, bands, faults, top, bottom }) {
     const { store, box } = this;
-    const { leaderships, violations, steps, group } = store.history;
+    const { leaderships, steps, group } = store.history;
     const cluster = store.cluster();
     /** @type {(items: any[], text: (item: any) => string) => string} */
     const words = (items, text) => items.map(text).join(" ");
@@ -358,7 +358,6 @@ export class ChartPanel extends CanvasPanel {
       committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
       original: store.meta.fork.committed.at(-1)?.[1],
       leaderships: words(leaderships.slice(-20), ({ peer, term }) => `${peer}:${term}`),
-      violations: words(violations, ({ time, property }) => `${property}:${time.toFixed(3)}`),
     });
     const committed = steps.size ? `, committed index ${indexAt(group, store.clock())}` : "";
     setAttribute(box, "aria-valuemax", store.time.toFixed(1));

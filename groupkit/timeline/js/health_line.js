@@ -46,7 +46,7 @@ export class HealthLine {
     setData(this.element, { level });
     setText(this.head, head);
     const wanted = [head, rests, this.text.clientWidth].join();
-    for (const rest of wanted === this.fitted ? [] : ["", ...rests]) {
+    for (const rest of wanted === this.fitted ? [] : ["", ...rests, ...(level === "stopped" ? [""] : [])]) { // a red head needs no rest
       setText(this.rest, rest);
       if (rest && this.text.scrollWidth <= this.text.clientWidth) break; // the first wording that fits
     }

@@ -16,7 +16,6 @@ export class History {
     this.lists = new Map(); // kind -> those of this kind, until there are new ones
     this.steps = new Map(); // peer -> [[time, committed index]]; see `Steps` in chart_layout.js
     this.group = [[0, 0]]; // the same of the group
-    this.violations = []; // {time, property}
     this.changes = []; // {peer, time, text}: new values of the attributes that a user's node shows
   }
 
@@ -33,7 +32,6 @@ export class History {
     if (kind === "committed" && !isDown) this.addCommitted(time, name, details[0]);
     else if (kind === "state" && isDown && details[0] !== "down" && this.steps.has(name)) this.addCommitted(time, name, 0);
     else if (kind === "group") addStep(this.group, time, details[0]);
-    else if (kind === "violation") this.violations.push({ time, property: details[0] });
     else if (kind === "values") this.addChanges(time, cluster.peers.get(name), details[0]);
   }
 
@@ -95,7 +93,7 @@ export class History {
   // Removes what ended before `time`. What the chart needs stays until the next outline replaces it.
   trim(time) {
     this.start = Math.max(this.start, time);
-    for (const name of ["violations", "changes"]) this[name] = this[name].filter((one) => one.time >= time);
+    this.changes = this.changes.filter((one) => one.time >= time);
   }
 
   // See groupkit/timeline/pictures/outline.py.

@@ -120,7 +120,7 @@ export function wordsOf(store, cluster, namesInside, changing) {
       const role = ROLES_WITH_SIGNS.has(peer.role) ? (leads ? title : "") : peer.role;
       if (role) lines.push({ text: role, look: leads ? "bold" : "plain" });
       if (peer.role === "leader" && !leads && !signs[peer.name]) lines.push({ text: "no majority", look: "quiet" });
-      if (peer.ballot) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
+      if (peer.ballot && !crowd) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
       lines.push(...factLines(peer));
       if (peer.term > 0 && peer.term !== term) lines.push({ text: `term ${peer.term}`, look: "quiet" });
       if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "votes"} ${text}`, look: "quiet" }));

@@ -2,51 +2,82 @@
 // The space-time diagram: a line for each peer, and messages as arrows between them.
 
 import {
-  clamp, drawArrow, drawCircle, drawCross, firstAfter, formatTime, h, label, plural, setAttribute, setText, shorten, strokeLines,
-  termColour,
+  CanvasPanel, clamp, drawArrow, drawCircle, drawCross, firstAfter, formatTime, h, label, plural, pointIn, setAttribute, setText, shorten,
+  strokeLines, termColour,
 } from "./drawing.js";
 import { progressOf } from "./messages.js";
-import { TimePanel, drawCursor, niceStep, zoomButtons } from "./time_axis.js";
+import { Scale, timeText } from "./shapes.js";
+import { TimeAxis } from "./time_axis.js";
 
+const FAULT_ROW = 16; // pixels for the bar of a faulty peer and its text
+const SPANS = [0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20]; // virtual seconds that are shown unless the user zooms
 const MOST_ARROWS = 150; // more messages are pale lines
 export const MOST_NAMED = 40; // of more messages the kinds are not written
 
-export class SpaceTimePanel extends TimePanel {
-  constructor(store, requestDraw, axis) {
-    super(store, requestDraw, axis, { class: "gk-spacetime", role: "img", tabindex: "0", "aria-label": "Messages over time" });
+// A click or a drag shows the cluster as it was at that time.
+export class SpaceTimePanel extends CanvasPanel {
+  constructor(store, requestDraw, axis = new TimeAxis(store)) {
+    super(store, requestDraw, { class: "gk-spacetime", role: "img", tabindex: "0", "aria-label": "Messages over time" });
+    this.axis = axis;
     this.note = h("span", {});
-    this.element = h("div", { class: "gk-panel gk-spacetime-panel" },
-      h("div", { class: "gk-title" }, h("b", {}, "Messages"), this.note), zoomButtons(this.box, axis), this.box);
-    axis.usualSpan = () => this.fittingSpan(this.lastBeforeSilence()?.arrival);
-    axis.usualEnd = () => (this.lastBeforeSilence()?.arrival ?? Infinity) + axis.span / 20;
+    const zoom = (text, name, key, factor) => {
+      this.box.addEventListener("keydown", (event) => event.key === key && axis.zoom(factor));
+      return h("button", { type: "button", title: `${name} (${text})`, "aria-label": name, onclick: () => axis.zoom(factor) }, text);
+    };
+    this.element = h("div", { class: "gk-panel gk-spacetime-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Messages"), this.note),
+      h("div", { class: "gk-zoom" }, zoom("+", "Show less time", "+", 0.5), zoom("−", "Show more time", "-", 2)), this.box);
+    const look = (event) => {
+      const time = axis.time(pointIn(this.canvas, event)[0]);
+      store.lookAt(time >= axis.now ? null : time);
+    };
+    this.canvas.addEventListener("pointerdown", (event) => {
+      if (event.button !== 0) return;
+      this.canvas.setPointerCapture(event.pointerId);
+      axis.dragged = true;
+      look(event);
+    });
+    this.canvas.addEventListener("lostpointercapture", () => {
+      axis.dragged = false;
+      requestDraw();
+    });
+    this.canvas.addEventListener("pointermove", (event) => event.buttons & 1 && look(event));
   }
 
   draw(theme) {
     const { axis, store } = this;
     const context = this.begin();
-    axis.fit(this.width);
+    // After a long silence, the diagram stays at the last messages.
+    const last = store.messages.at(-1);
+    const isSilent = store.isLive && last?.arrival < store.now() - (axis.chosen ? axis.span : this.fittingSpan());
+    const end = isSilent && store.viewTime === null ? last.arrival + axis.span / 20 : Infinity;
+    axis.fit(this.width, this.fittingSpan(isSilent ? last.arrival : null), end);
     const names = [...store.latest.peers.keys()];
     const tall = (this.height - 24) / names.length;
     this.lanes = new Map(names.map((name, place) => [name, 4 + tall * (place + 0.55)]));
     this.texts = []; // where texts stand
     this.drawTimes(context, theme);
     this.drawNames(context, theme, names, tall);
-    this.clipToAxis(context, 5);
+    context.save();
+    context.beginPath();
+    context.rect(axis.left, 0, axis.right - axis.left + 5, this.height);
+    context.clip();
     this.drawLanes(context, theme);
     const known = store.isLive && store.viewTime !== null ? store.older.messagesAt(store.viewTime) : store.messages;
-    const isPart = this.shadeLeftOut(context, theme, known === store.messages ? { low: store.older.messagesSince } : store.older.messages);
+    // An empty stretch would claim that nothing was sent, so those are shaded of which the page lacks messages.
+    const { low, high } = known === store.messages ? { low: store.older.messagesSince } : (store.older.messages ?? { low: Infinity });
+    const leftOut = [{ start: 0, end: low }, { start: high ?? Infinity, end: Infinity }].filter(({ start, end }) => start < axis.end && end > axis.start);
+    this.drawPeriods(context, leftOut, 0, `${theme.faint}28`, this.height - 20);
     const from = firstAfter(known, axis.start - store.longestFlight, (message) => message.sent);
     const messages = known.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
     for (const message of messages) this.drawArrow(context, theme, message, messages.length);
     this.drawPeriods(context, store.history.cuts, this.height - 23, theme.faint);
-    this.drawFaulty(context, theme, (peer) => this.lanes.get(peer) + 1, tall);
+    this.drawFaulty(context, theme, tall);
     if (tall >= 20) this.drawChanges(context, theme);
     if (messages.length <= MOST_NAMED) for (const message of messages) this.drawKind(context, theme, message);
-    drawCursor(context, axis, theme, this.height - 20);
+    if (store.viewTime !== null) strokeLines(context, theme.accent, 2, [0, this.height - 20].map((y) => [axis.x(store.viewTime), y]));
     context.restore();
-    const last = store.isLive && this.lastBeforeSilence();
     const crowded = messages.length > MOST_ARROWS && store.rate > 0.1 ? "slow down to see single ones" : "";
-    setText(this.note, last ? `none was sent after ${formatTime(last.sent)}` : isPart ? "those in the shade are left out" : crowded);
+    setText(this.note, isSilent ? `none was sent after ${formatTime(last.sent)}` : leftOut.length ? "those in the shade are left out" : crowded);
     setAttribute(this.box, "aria-label", `Messages over time: ${plural(messages.length, "message")}. Plus and minus zoom`);
   }
 
@@ -67,37 +98,49 @@ export class SpaceTimePanel extends TimePanel {
   }
 
   // Single messages can be seen in slow motion, and while the clock is paused. With an `end`, the newest before it fill the span.
-  fittingSpan(end = undefined) {
+  fittingSpan(end = null) {
     const { store } = this;
     const first = store.messages.at(-MOST_NAMED / 2) ?? store.messages[0];
     const wanted = store.running && !end ? 8 * store.pace : first ? ((end ?? store.now()) - first.sent) * 1.1 : 1;
-    return clamp(niceStep(wanted), 0.02, 20);
+    return SPANS.find((span) => span >= wanted) ?? SPANS.at(-1);
   }
 
-  // The last message, if the diagram of the present would have none.
-  lastBeforeSilence() {
-    const { store, axis } = this;
-    const last = store.messages.at(-1);
-    return last?.arrival < store.now() - (axis.chosen ? axis.span : this.fittingSpan()) ? last : undefined;
+  // A bar for each of `periods`, {start, end}.
+  drawPeriods(context, periods, y, colour, height = 3) {
+    context.fillStyle = colour;
+    for (const { start, end } of periods) {
+      const place = this.axis.clip(start, end);
+      if (place) context.fillRect(place[0], y, Math.max(2, place[1] - place[0]), height);
+    }
   }
 
-  // The page has all messages only from `low` to `high`. Returns whether the diagram reaches beyond that.
-  shadeLeftOut(context, theme, complete) {
-    const { low = Infinity, high = Infinity } = complete ?? {};
-    const parts = [this.axis.clip(0, low), this.axis.clip(high, Infinity)].filter((part) => part && part[0] < part[1]);
-    context.fillStyle = theme.ink;
-    context.globalAlpha = 0.08;
-    for (const [left, right] of parts) context.fillRect(left, 0, right - left, this.height - 20);
-    context.globalAlpha = 1;
-    return parts.length > 0;
+  // A bar while a peer was faulty, in its row of height `tall`. Below it stand the faults where there is room, the newest first.
+  drawFaulty(context, theme, tall) {
+    const { axis } = this;
+    const free = new Map(); // peer -> where its leftmost text begins
+    context.font = `11px ${theme.font}`;
+    for (const period of [...this.store.history.faulty].reverse()) {
+      const { peer, start, end, labels } = period;
+      const [place, y] = [axis.clip(start, end), this.lanes.get(peer) + 1];
+      if (!place) continue;
+      this.drawPeriods(context, [period], y, theme.amber);
+      if (tall < FAULT_ROW) continue;
+      const text = shorten(context, `${peer}: ${Object.values(labels).join(", ")}`, axis.right - axis.left);
+      const { width } = context.measureText(text);
+      const left = Math.min(place[0], axis.right - width);
+      if (left + width + 6 > (free.get(peer) ?? Infinity)) continue;
+      free.set(peer, left);
+      label(context, text, left, y + 10, context.font, theme.ink, "left", theme.paper);
+    }
   }
 
   drawTimes(context, theme) {
-    for (const [exact, text] of this.axis.ticks()) {
-      const x = Math.round(exact);
+    const { start, end, left, right } = this.axis;
+    for (const tick of new Scale(start, end, left, right).ticks(Math.min(90, (right - left) / 2))) {
+      const x = Math.round(this.axis.x(tick));
       context.fillStyle = theme.line;
       context.fillRect(x, 0, 1, this.height - 20);
-      label(context, text, x, this.height - 9, `11px ${theme.font}`, theme.faint);
+      label(context, timeText(tick), x, this.height - 9, `11px ${theme.font}`, theme.faint);
     }
   }
 

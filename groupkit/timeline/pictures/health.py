@@ -7,6 +7,7 @@ the time that it shows.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import permutations
 from typing import Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
@@ -96,23 +97,17 @@ class HealthReader:
         """Returns the health after the rows so far."""
         leaders, past = self._leaders(), self._past
         signs, troubles = _troubles(self.state, leaders, past.removed)
-        blocked = False
+        blocked, rest = False, troubles or [self._all_up()]
         if rivals := self._rivals(leaders):
-            level, head, rest = STOPPED, self._who_leads(rivals), troubles or [self._all_up()]
+            level, head = STOPPED, self._who_leads(rivals)
         elif leaders:
-            level = HURT if troubles or len(leaders) > 1 else WELL
-            head = self._who_leads(leaders)
-            rest = [*(troubles or [self._all_up()]), *self._majority_of(leaders[0])]
-            if self._missing_voters(leaders[0]):
-                level = HURT
+            level = HURT if troubles or len(leaders) > 1 or self._missing_voters(leaders[0]) else WELL
+            head, rest = self._who_leads(leaders), [*rest, *self._majority_of(leaders[0])]
         elif self._needs_leader:
             blocked = self._is_blocked()
             level, head = self._without_leader(blocked)
-            rest = troubles or [self._all_up()]
-            if not blocked:
-                rest = [*troubles, *self._candidates()] or rest
         elif past.title:  # such as a backup that has not taken over yet
-            level, head, rest = HURT, f"No {past.title}", troubles or [self._all_up()]
+            level, head = HURT, f"No {past.title}"
         elif troubles:
             level, head, rest = HURT, troubles[0], troubles[1:]
         else:
@@ -169,10 +164,6 @@ class HealthReader:
         quorums = (quorum(self.state, name, self.meta, as_leader=False) for name in self.state.peers)
         return bool(self.meta.get("voters")) and not any(one.is_majority for one in quorums)
 
-    def _candidates(self) -> list[str]:
-        names = [name for name in _awake(self.state) if self.state.peers[name].role == "candidate"]
-        return [_phrase(names, "stands for election", "stand for election")] if names else []
-
     def _all_up(self) -> str:
         count = sum(1 for peer in self.state.peers.values() if peer.role)
         if any(name in self.state.peers and self.state.peers[name].role for name in self._past.removed):
@@ -216,7 +207,7 @@ def _wordings(parts: Sequence[str]) -> list[str]:
 def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -> tuple[dict[str, str], list[str]]:
     """Returns the sign of each broken peer, and all that is broken as a few phrases, the gravest first."""
     roles = {name: peer.role for name, peer in state.peers.items() if peer.role and name not in removed}
-    awake = [name for name in _awake(state) if name in roles]
+    awake = [name for name in roles if roles[name] != "down" and "freeze" not in state.peers[name].faults]
     down = [name for name in roles if roles[name] == "down"]
     frozen = [name for name in roles if name not in awake and name not in down]
     sides = _sides(awake, state.links)
@@ -233,7 +224,7 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
         if sorted(filter(None, (sorted(set(side).intersection(awake)) for side in named))) != sorted(sides):
             named = sides  # other links have changed the sides of the partition
         phrases.append(split_text(named) if len(named) <= MOST_NAMED else f"split into {len(named)} sides")
-    phrases += _of_links([pair for pair in state.links.cut if any({*pair} <= {*side} for side in sides)], "cut")
+    phrases += _of_links([pair for side in sides for pair in permutations(side, 2) if pair in state.links.cut], "cut")
 
     having: dict[tuple[str, str], list[str]] = {}
     for name in awake:
@@ -251,11 +242,6 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
     if len(phrases) > MOST_TROUBLES:
         phrases[MOST_TROUBLES - 1 :] = [f"{len(phrases) - MOST_TROUBLES + 1} more faults"]
     return signs, phrases
-
-
-def _awake(state: RunState) -> list[str]:
-    peers = state.peers.items()
-    return [name for name, peer in peers if peer.role not in ("", "down") and "freeze" not in peer.faults]
 
 
 def _sides(names: Sequence[str], links: Links) -> list[list[str]]:
@@ -289,13 +275,9 @@ def _of_links(directions: Sequence[Pair], word: str) -> list[str]:
     return [f"{len(names)} links are {word}{' one way' if len(names) == len(directions) else ''}"]
 
 
-def _named(names: Sequence[str]) -> str:
-    """Returns ``a``, ``a, b and c``, or ``4 peers``."""
-    if len(names) > MOST_NAMED:
-        return f"{len(names)} peers"
-    *others, last = map(short_name, sorted(names))
-    return f"{', '.join(others)} and {last}" if others else last
-
-
 def _phrase(names: Sequence[str], of_one: str, of_several: str) -> str:
-    return f"{_named(names)} {of_one if len(names) == 1 else of_several}"
+    """Returns ``a is down``, ``a, b and c are down``, or ``4 peers are down``."""
+    *others, last = map(short_name, sorted(names))
+    if len(names) > MOST_NAMED:
+        return f"{len(names)} peers {of_several}"
+    return f"{', '.join(others)} and {last} {of_several}" if others else f"{last} {of_one}"

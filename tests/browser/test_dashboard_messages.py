@@ -1,0 +1,65 @@
+"""The tab Messages claims no silence that was none, and the health line keeps to one line."""
+
+import pytest
+
+from tests.browser.dashboards import wait_attribute
+
+pytestmark = pytest.mark.browser
+
+NOTE = ".gk-spacetime-panel .gk-title span"
+CHAT = """
+from groupkit import Cluster, Node
+from groupkit_widgets import Dashboard
+
+class Chat(Node):
+    def on_start(self, left=200):
+        self.broadcast("hello")
+        if left:
+            self.after(0.01, self.on_start, left - 1)
+
+    def on_hello(self, sender):
+        pass
+
+cluster = Cluster(3, node=Chat, seed=1)
+cluster.clock.pause()
+await cluster.clock.advance(2.1)
+Dashboard(cluster, show="messages")
+"""
+BROKEN = """
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard
+cluster = Cluster(["amsterdam", "budapest", "copenhagen", "dublin", "edinburgh"], machine=Counter, seed=7)
+cluster.clock.pause()
+await cluster.clock.advance(5)
+first, second, *_ = (peer for peer in cluster if peer.id != cluster.leader())
+cluster.kill(first)
+cluster.freeze(second)
+Dashboard(cluster)
+"""
+
+
+def wait_for_messages(nb):
+    nb.locator(".gk-spacetime:not([aria-label*=' 0 messages'])[aria-label*=' messages.']").wait_for()
+
+
+def test_it_marks_what_it_lacks_and_shows_the_last_messages_after_an_hour(notebook):
+    nb = notebook([CHAT, "await cluster.clock.advance(3600)"], shared=True)
+    nb.run_cell(0)
+    wait_for_messages(nb)
+    assert nb.text(NOTE) == ""
+    for _ in range(5):
+        nb.click_on("[aria-label='Show more time']")
+    nb.wait_text(NOTE, "those in the shade are left out")
+    nb.run_cell(1)
+    nb.wait_text(NOTE, r"none was sent after 2\.00 s")
+    wait_for_messages(nb)
+
+
+def test_the_health_line_drops_the_parts_that_do_not_fit(notebook):
+    nb = notebook([BROKEN], shared=True)
+    nb.page.set_viewport_size({"width": 1500, "height": 700})
+    nb.page.evaluate("() => localStorage.clear()")
+    nb.run_cell(0)
+    wait_attribute(nb, ".gk-health", "data-level", "hurt")
+    nb.wait_text(".gk-trouble", "^one more failure stops it$")
+    assert nb.locator(".gk-health p").evaluate("e => e.scrollWidth <= e.clientWidth && e.clientHeight < 25")
