@@ -138,7 +138,6 @@ class PlainRegister(RegisterModel):
         return super().step(state, input, output)
 
 
-@pytest.mark.slow
 @settings(max_examples=200)
 @given(histories(RegisterModel))
 def test_derived_model_agrees_with_all_orders(history: list[Operation]) -> None:

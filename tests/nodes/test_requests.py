@@ -50,7 +50,9 @@ async def test_a_request_is_answered_refused_or_lost() -> None:
         await cluster["a"].request("never", timeout=3)
     waiting = cluster["a"].request(7)
     cluster.kill("a")
-    with pytest.raises(OutcomeUnknown, match=r"^the request 7 was not answered: a was killed\. It may have taken effect$"):
+    with pytest.raises(
+        OutcomeUnknown, match=r"^the request 7 was not answered: a was killed\. It may have taken effect$"
+    ):
         await waiting
     with pytest.raises(Offline, match=r"^a is down, so 7 was not asked: restart it, or ask another peer$"):
         await cluster["a"].request(7)
@@ -99,7 +101,9 @@ async def test_a_forwarded_request_stays_one_operation() -> None:
     assert await asyncio.gather(cluster["b"].request(1), cluster["c"].request(2)) in ([1, 3], [3, 2])
     assert [one.client for one in cluster.history()] == ["client", "client"]
     cluster.kill("a")
-    with pytest.raises(OutcomeUnknown, match=r"^the request 4 was not answered: a went down\. It may have taken effect$"):
+    with pytest.raises(
+        OutcomeUnknown, match=r"^the request 4 was not answered: a went down\. It may have taken effect$"
+    ):
         await cluster["b"].request(4)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from itertools import product
 
 import pytest
 
@@ -112,6 +113,20 @@ def test_the_sides_of_a_partition_cannot_converge() -> None:
         await cluster.when().converged()
 
     run(main)
+
+
+@pytest.mark.parametrize("source, destination", ["ac", "ca"])
+@virtual
+async def test_one_link_in_one_direction_ends_a_split(source: str, destination: str) -> None:
+    cluster, _ = await led(5)
+    for one, other in product("ab", "cde"):
+        cluster.cut(one, other)
+    await cluster.clock.advance(10)
+    converged = cluster.when().converged()
+    assert "split (a b | c d e)" in converged.stuck()
+    cluster.heal(source, destination)
+    cluster.cut(destination, source, one_way=True)
+    assert "split" not in converged.stuck()
 
 
 @pytest.mark.parametrize("seed", range(12))
