@@ -255,7 +255,7 @@ CLAIMS = {
     r"(?:(\w): )?no majority": "pale",
     r"no leader": "gap",
     r"outage ([\d.]+ m?s).*|([\d.]+ m?s): .*": "outage",
-    r"client stuck .*": "stuck",
+    r"client (?:stuck|failing) .*": "stuck",
     r"(\w(?:,? \w)*) down(?: (.+ m?s))?": "down",
     r"(\w(?:,? \w)*) frozen(?: (.+ m?s))?": "frozen",
     r"(split).*|.*(cut).*": "links",

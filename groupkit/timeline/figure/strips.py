@@ -229,7 +229,7 @@ def _shared_texts(bars: Sequence[Bar], chief: Bar) -> list[str]:
         return [", ".join(dict.fromkeys(bar.labels[0] for bar in bars)), *texts]
     if len(bars) == 1:
         return texts
-    count = f"{len(bars):,} outages" if chief.look == OUTAGE else f"stuck {len(bars):,} times"
+    count = f"{len(bars):,} {'outages' if chief.look == OUTAGE else 'times'}"
     if not chief.has_length:
         return [count, f"{len(bars):,} times"]
     return [f"{count}, the longest {texts[-1]}", f"{count}, up to {texts[-1]}", f"up to {texts[-1]}"]
