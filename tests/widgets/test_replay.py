@@ -38,7 +38,9 @@ def test_it_is_made_of_the_code_of_the_replay_page_and_carries_the_same_run():
 def test_its_styles_stay_inside_it():
     heads = re.findall(r"([^{}]+)\{", str(Replay._css).partition("*/")[2])
     selectors = [part.strip() for head in heads if not head.strip().startswith("@") for part in head.split(",")]
-    assert len(selectors) > 30 and all(" .gk" in f" {selector}" for selector in selectors)
+    outside = [selector for selector in selectors if " .gk" not in f" {selector}"]
+    assert len(selectors) > 30
+    assert outside == [".cell-output-ipywidget-background:has(.gk):not(:has(.widget-container))"]
 
 
 def test_a_saved_run_plays_as_the_live_one_did(tmp_path):
