@@ -29,10 +29,16 @@ names them.
 - ``commit``: such logs with three to five servers, one entry with six or seven, and each set of answers.
 - ``acceptor``: each sequence of up to five messages and crashes, with three ballots and two values.
 
+States with up to two entries, and sequences of up to four events, are tried again with other values: numbers across 9
+and 10, above 256 and far apart; the commands 0 and ""; one proposer for all ballots. No command is None.
+
 ``disk`` allows ``committed`` beside the attributes that are needed, and no other attribute of ``textbook.Raft``.
 ``applied`` is right only together with a state machine on the disk. The small states of Raft also apply in ``raft``, if
-the class inherits from ``textbook.Raft``. If a class replaces further methods of ``Raft``, a case in which it differs
-costs no points: the grade shows it under "Not reached".
+the class inherits from ``textbook.Raft``. Any other class that is right in all of them gets the other values, too.
+
+A class that replaces further methods of ``Raft`` fails a case if it does something unsafe, or if these methods make no
+difference. If it differs in another way, its rule is tried with the textbook's methods. If the rule is right, the grade
+only shows the case under "Not reached". If it is wrong, the class is not graded.
 """
 
 # An *exercise* has *parts* (``Section``), each worth an equal share of the points. A part has *runs*: functions that

@@ -32,6 +32,8 @@ class Case(NamedTuple):
     topic: str
     text: str
     unsafe: bool = False  # the solution did what it may not do, and did not only leave something out
+    renamed: bool = False  # the case is one of a renaming
+    missed: bool = False  # the solution did not get into the state
 
 
 Search = Callable[[type[Node]], Iterator[Case]]  # yields each wrong case, the smallest first

@@ -1172,3 +1172,10 @@ class OverwritesZero(raft.Server):
         if term == self.term and entries and self.log[prev[0] :][:1] == [(term, 0)]:
             del self.log[prev[0] :]
         super().on_append(sender, term, prev, entries, committed)
+
+
+@fails("raft", "log", "committed no command", "Above 256")
+class ComparesIndexesWithIs(raft.Server):
+    def on_stored(self, sender, term, index):
+        if index < len(self.log) or index is len(self.log):
+            super().on_stored(sender, term, index)

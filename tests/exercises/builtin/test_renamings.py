@@ -74,7 +74,7 @@ RULES = {
     "64 bits": (voter(lambda term, index: term << 64 | index), ""),
     "0 is an empty slot": (follower(lambda own, new: not own[1] or own != new), "[(1, 0), (1, 0)]"),
     "'' is an empty slot": (follower(lambda own, new: own[1] == "" or own != new), "The empty text"),
-    "term is not": (follower(lambda own, new: own[0] is not new[0]), "[(300, 'xx')] * 256 + [(400, 'xx')] * 2"),
+    "is not": (follower(lambda own, new: own[0] is not new[0]), "[(1000, 'xx')] * 256 + [(1100, 'xx')] * 2"),
     "command is not": (follower(lambda own, new: own[0] != new[0] or own[1] is not new[1]), "`is`"),
     "entries in order": (follower(lambda own, new: own < new or own > new), ""),
     "entries as JSON": (follower(lambda own, new: json.dumps(own) != json.dumps(new)), ""),

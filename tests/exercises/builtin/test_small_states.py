@@ -5,7 +5,7 @@ from itertools import combinations
 
 import pytest
 
-from groupkit import exercises
+from groupkit import Node, exercises
 from groupkit.exercises.builtin.raft.small_states import Rule, needless_attributes
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
@@ -147,6 +147,30 @@ def test_the_whole_raft_gets_the_small_states_of_the_rules_in_it():
         grants_vote, is_complete = mistakes.IgnoresTheTerm.grants_vote, mistakes.Vote.is_complete
 
     assert "The request is of an earlier term" in only("raft", "elections").check(Mine).parts[0].text
+
+
+@pytest.mark.slow
+def test_a_raft_of_ones_own_is_judged_by_the_renamings_if_it_has_the_messages_of_the_textbook():
+    methods = {name: value for name, value in vars(Raft).items() if name == "__init__" or not name.startswith("_")}
+    own = type("Own", (Node,), methods)
+
+    class Packs(own):
+        def grants_vote(self, candidate, term, last_index, last_term):
+            complete = last_term * 1000 + last_index >= self.term_at(len(self.log)) * 1000 + len(self.log)
+            return complete and term == self.term and self.vote in (None, candidate)
+
+    class CountsFromZero(own):
+        """Right, but its requests name the place of the last entry."""
+
+        def broadcast(self, kind, last_index, **fields):
+            super().broadcast(kind, last_index=last_index - 1, **fields)
+
+        def grants_vote(self, candidate, term, last_index, last_term):
+            return super().grants_vote(candidate, term, last_index + 1, last_term)
+
+    elections, log = small_states_only("raft", Packs).parts
+    assert "last_index=10000000" in elections.text and log.passed
+    assert small_states_only("raft", CountsFromZero)
 
 
 def test_figure_2_of_all_sets_of_attributes_only_committed_may_be_saved_too():

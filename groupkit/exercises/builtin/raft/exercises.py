@@ -385,6 +385,7 @@ raft = Exercise(
                 runs.command_zero,
                 runs.second_leadership,
                 runs.far_behind,
+                runs.many_entries,
                 runs.under_load,
                 runs.newer_entries,
                 runs.same_commands,

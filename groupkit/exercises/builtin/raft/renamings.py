@@ -64,7 +64,7 @@ RENAMINGS: Final = (
     Renaming(
         "With small numbers your rule is right. Do you compare with `is` instead of ==, or assume a highest number?",
         indexes=(256, 257, 258),
-        first_term=300,
+        first_term=1000,
         term_gap=100,
         commands=("xx", "yy"),  # Python has only one object for each single letter
     ),

@@ -44,13 +44,14 @@ class Rule(SmallCases):
     - It passes if its rules are right then. The runs judge its own methods, and the grade says so.
     - Otherwise only a person can judge it, and it is not graded.
 
-    A Raft with messages of its own is judged by the runs alone.
+    A class that does not inherit from ``Raft`` may have messages of its own. If it is right in all small states, it has
+    the textbook's, and the renamings judge it. Otherwise only the runs do.
     """
 
     def smallest(self, trial: Trial) -> str:
         solution = trial.solution[0]
         if not issubclass(solution, Raft):
-            return ""
+            return self._smallest_of_own_protocol(trial, solution)
         # A state machine is no part of a rule, and may not understand the commands of a search.
         solution = _with_textbook(solution, ["apply"])
         of_all_topics = self._wrong_cases(trial, solution)
@@ -73,6 +74,17 @@ class Rule(SmallCases):
             )
         raise NotReached(f"a verdict on the class as a whole in the small states, {since}. {of_all_topics[0].text}")
 
+    def _smallest_of_own_protocol(self, trial: Trial, solution: type[Node]) -> str:
+        key = f"{self.search.__name__} of own protocol"
+        if key not in trial.shared:
+            trial.shared[key] = []
+            for case in self.search(solution):
+                if case.missed or not case.renamed:
+                    trial.shared[key] = []
+                    break
+                trial.shared[key].append(case)
+        return self._first(self._of_topic(trial.shared[key]))
+
 
 class StateMissed(Exception):
     """The messages that should bring a server into a state have not. The text says what it has instead."""
@@ -89,7 +101,7 @@ def _under_each_renaming(
     """Yields the wrong cases of the small states as they are, and then those of each renaming, with its hint."""
     for renaming in RENAMINGS:
         for case in search(solution, renaming):
-            yield case._replace(text=f"{case.text} {renaming.hint}".rstrip())
+            yield case if renaming is UNCHANGED else case._replace(text=f"{case.text} {renaming.hint}", renamed=True)
 
 
 def _logs(length: int, terms: int, commands: str = "x") -> Iterator[Log]:
@@ -200,7 +212,7 @@ def _votes(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
         else:
             topic, why = "term", "The request is of an earlier term" if step < 0 else "A server has one vote in a term"
         asked = f"grants_vote('a', {term=}, {last_index=}, {last_term=})"
-        granted = False
+        granted = missed = False
         try:
             bench = _voter(solution, log, own_term, past)
             answers = bench.deliver("a", "request_vote", term=term, last_index=last_index, last_term=last_term)
@@ -208,14 +220,14 @@ def _votes(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
             if must <= granted <= may:
                 continue
             outcome = f"{asked} {'granted' if granted else 'refused'} the vote. {why}"
-        except StateMissed as missed:
-            topic, outcome = "granted", str(missed)  # it has refused the earlier vote
+        except StateMissed as error:  # for example, it has refused the earlier vote
+            topic, outcome, missed = "granted", str(error), True
         except Exception as error:
             outcome = f"{asked} {raised(error)}"
         state = f"Your log is {_log_text(log)}. You are in term {own_term}, and {past.text}"
         if step > 0:
             state += f". Then a request begins term {term}"
-        yield Case(topic, f"{state}. {outcome}.", unsafe=granted)
+        yield Case(topic, f"{state}. {outcome}.", unsafe=granted, missed=missed)
 
 
 def _voter(solution: type[Node], log: Log, term: int, past: Past) -> Bench:
@@ -323,8 +335,8 @@ def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | Non
         answers = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)
         answer = answers.get("appended", {"ok": False})  # to send nothing is to refuse
         accepted, found, given = answer["ok"], _log_of(bench), bench.fields["entries"]
-    except StateMissed as missed:
-        return Case("arrive", str(missed))
+    except StateMissed as error:
+        return Case("arrive", str(error), missed=True)
     except Exception as error:
         return Case(topic, f"{asked}{f' or {taken}' if fits else ''} {raised(error)}")
 
@@ -381,8 +393,8 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
         bench = _leader(solution, "".join(match), log, term, before)
         for server in bench.others:
             bench.deliver(server, "appended", term=term, ok=True, index=match[server])
-    except StateMissed as missed:
-        return Case("committed", str(missed))
+    except StateMissed as error:
+        return Case("committed", str(error), missed=True)
     except Exception as error:
         return Case("committed", f"can_commit {raised(error)}")
 

@@ -14,7 +14,8 @@ from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
 from groupkit.exercises.builtin.raft.properties import names_of
 from groupkit.exercises.builtin.raft.small_states import saves_own_state
 from groupkit.exercises.builtin.raft.steps import Servers
-from groupkit.exercises.trial import TIME_LIMIT, Mistake
+from groupkit.exercises.limit import MOST_EVENTS
+from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 from groupkit.internal.arguments import is_number
 from groupkit.textbook import Raft
 
@@ -380,6 +381,20 @@ async def cut_off_leader(run: Servers) -> None:
     await run.write(*others)
     await run.write(*others)
     cluster.heal()
+    await run.all_have(await run.write())
+
+
+async def many_entries(run: Servers) -> None:
+    """Clients send 260 commands, and then one more. Above 256, equal numbers are different objects in Python: compare
+    them with ==, not with `is`."""
+    run.start()
+    run.used_seed = False  # so this long run is not repeated
+    leader = await run.settled_leader()
+    for _ in range(13):
+        if run.limit.events > MOST_EVENTS // 4:  # a right solution may need many messages for each command
+            raise NotReached("a log of 260 entries")
+        run.ask(leader, 20)
+        await run.drained(leader)
     await run.all_have(await run.write())
 
 
