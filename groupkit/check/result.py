@@ -275,7 +275,8 @@ def _table(result: LinearizabilityResult) -> str:
     heads = "".join(
         f'<th style="text-align:left">{head}</th>' for head in ("client", "called", "returned", "input", "output")
     )
-    return f"<details><summary>The failing prefix</summary><table><tr>{heads}</tr>{''.join(rows)}</table></details>"
+    summary = '<summary style="display:list-item">The failing prefix</summary>'  # nbclassic would hide the triangle
+    return f"<details>{summary}<table><tr>{heads}</tr>{''.join(rows)}</table></details>"
 
 
 def drawing(result: LinearizabilityResult, limit: int) -> Drawing:

@@ -7,7 +7,7 @@ from html import escape
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.bases import GroupkitError
-from groupkit.timeline.pictures.colours import LIGHT
+from groupkit.timeline.pictures.colours import ALARM
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -212,11 +212,11 @@ class Grade:
         return [self.parts[0], *[replace(part, text="") if part.text == first else part for part in self.parts[1:]]]
 
     def _repr_html_(self) -> str:
-        left = 'style="text-align:left;vertical-align:top"'
-        one_line = 'style="text-align:left;vertical-align:top;white-space:nowrap"'
+        cell = "text-align:left;vertical-align:top;padding:2px 8px"  # marimo gives cells no padding
+        left, one_line = f'style="{cell}"', f'style="{cell};white-space:nowrap"'
         rows = []
         for part in self._without_repeats():
-            mark = "✓ passed" if part.passed else f'<strong style="color:{LIGHT.red}">✗ failed</strong>'
+            mark = "✓ passed" if part.passed else f'<strong style="{ALARM}">✗ failed</strong>'
             text = "<br>".join(escape(part.text).splitlines())
             rows.append(f"<tr><td {one_line}>{mark}</td><td {left}>{escape(part.name)}</td><td {left}>{text}</td></tr>")
         note = "".join([f"<div>{escape(line)}</div>" for line in self._notes])

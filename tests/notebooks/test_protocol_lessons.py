@@ -15,7 +15,7 @@ from tests.exercises.mutation.changes import replacements
 from tests.helpers import virtual
 
 NOTEBOOKS = Path(__file__).parents[2] / "notebooks"
-SOLUTION = re.compile(r"<summary>A solution</summary>.*?```python\n(.*?)```", re.DOTALL)
+SOLUTION = re.compile(r">A solution</summary>.*?```python\n(.*?)```", re.DOTALL)
 DEFINITIONS = ast.Import | ast.ImportFrom | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
 
 
