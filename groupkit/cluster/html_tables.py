@@ -108,7 +108,7 @@ def row(cells: Iterable[str]) -> str:
 
 
 def _term_badge(term: int) -> str:
-    colour = term_colour(term) if term else "transparent"
+    colour = term_colour(term)
     return f'<span style="background:{colour};color:#222;border-radius:3px;padding:0 .4em">{term}</span>'
 
 
