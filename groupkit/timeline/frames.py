@@ -48,7 +48,7 @@ def events(run: Recording) -> pd.DataFrame:
     discards, sentences = discards_of(run.recorder), []
     for row, text in zip(run.recorder.rows, event_texts(run)):
         if row[KIND] not in schema.UNCOUNTED:
-            sentences.append(discard_text(discards[id(row)]) if id(row) in discards else text)
+            sentences.append(discard_text(*discards[id(row)]) if id(row) in discards else text)
     return pd.DataFrame(
         {
             "time": floats([row[TIME] for row in rows]),

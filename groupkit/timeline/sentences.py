@@ -16,7 +16,6 @@ from groupkit.timeline.short_texts import command_text, value_text
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
-    from groupkit.timeline.analysis.entries import Discard
 
 
 def sentence(row: Row) -> str:
@@ -165,9 +164,9 @@ def with_majority(text: str, lost: bool, connected: int, voters: int) -> str:
     return f"{text}; the majority is lost: only {count}" if lost else f"{text}; the majority is regained: {count}"
 
 
-def discard_text(discard: Discard) -> str:
-    """Returns the sentence of a row "log" with which a peer has discarded entries."""
-    (_, _, peer, _, added, _, last_index), entries = discard
+def discard_text(row: Row, entries: Sequence[Any]) -> str:
+    """Returns the sentence of a row "log" with which a peer has discarded ``entries``, see ``Discard``."""
+    _, _, peer, _, added, _, last_index = row
     first, last = entries[0], entries[-1]
     low, high = min(int(entry.term) for entry in entries), max(int(entry.term) for entry in entries)
     terms = f"term {low}" if low == high else f"terms {low}–{high}"
@@ -452,7 +451,7 @@ def feed_sentence(row: Row, committed_commands: Sequence[Any] = ()) -> str:
         case (_, "call", _, _, _, _) | (_, "command", _, _, _, ("no_answer", _)):
             return feed_summary(row)
         case (_, "discard", _, discard):
-            return discard_text(discard)
+            return discard_text(*discard)
         case (_, "values", peer, values):
             return f"{peer}: {', '.join([f'{name} = {value_text(value)}' for name, value in values])}"
         case (_, "command", peer, _, "submitted", (_, commands)):
