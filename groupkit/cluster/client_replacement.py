@@ -11,6 +11,7 @@ after it, since ``client = cluster.client(rate=rate)`` lets go of the old client
 
 from __future__ import annotations
 
+import gc
 import weakref
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -90,10 +91,12 @@ def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
     def function_has_ended(change: Any) -> None:
         for output in cleared.outputs:
             output.unobserve(function_has_ended, "msg_id")
+        started = [client for client in _origins if client not in known]
+        if started and any(client.running and _is_kept(client) for client in earlier):
+            gc.collect()  # an object that refers to itself would keep its client until some later collection
         stopped.extend(_stop_unless_kept(earlier))
-        for new in list(_origins):
-            replaced = [client for client in stopped if client._run is new._run]
-            if replaced and new not in known:
+        for new in started:
+            if replaced := [client for client in stopped if client._run is new._run]:
                 with change.owner:
                     print(_replacement_text(new, replaced))
                 return

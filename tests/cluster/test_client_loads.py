@@ -356,6 +356,7 @@ SLIDERS = {
     "cluster.client(rate=k)": lambda moves: moves[-1:],
     "return cluster.client(rate=k)": lambda moves: moves[-1:],
     "local = cluster.client(rate=k)": lambda moves: moves[-1:],
+    "cycle = [cluster.client(rate=k)]; cycle.append(cycle)": lambda moves: moves[-1:],
     "client = cluster.client(rate=k)": lambda moves: moves[-1:],
     "by_key[k % 2] = cluster.client(rate=k)": lambda moves: {k % 2: k for k in moves}.values(),
     "if k not in by_key: by_key[k] = cluster.client(rate=k)": set,
