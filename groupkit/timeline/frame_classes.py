@@ -58,7 +58,7 @@ class WideFrame(_Frame):
 
 
 class ValuesFrame(_Frame):
-    """A frame with values of a user's protocol, which may be of any type."""
+    """A frame with users' values, such as commands, which may be of any type."""
 
     @property
     def _constructor(self) -> type[ValuesFrame]:

@@ -313,10 +313,7 @@ def messages(run: Recording, details: bool) -> pd.DataFrame:
     for name, column in recorded(run.recorder).text_columns(message).items():
         frame[name] = texts(column)
     frame = _drop_unless_terms(run, frame, "term", "entries")
-    if not details:
-        return frame
-    frame = pd.concat([frame, _field_columns(run, frame)], axis=1)
-    return frame if run.meta.get("quorum") else ValuesFrame(frame)
+    return ValuesFrame(pd.concat([frame, _field_columns(run, frame)], axis=1)) if details else frame
 
 
 def _fates(run: Recording, numbers: npt.NDArray[np.int64], arrivals: npt.NDArray[np.float64]) -> pd.Categorical:

@@ -26,7 +26,8 @@ def timeline():
         async with Cluster(["n2", "n10", "b"], machine=Counter, latency=0.01) as cluster:
             for _ in range(3):
                 leader = await cluster.when().leader_elected()
-                await cluster[leader].group.execute(Counter.Increment(1))
+                follower = next(peer for peer in cluster if peer != leader)  # it forwards the command in a message
+                await follower.group.execute(Counter.Increment(1))
                 cluster.kill(leader)
                 await cluster.clock.sleep(1)
                 cluster.restart(leader)
@@ -160,26 +161,31 @@ def all_frames(timeline):
     for name, method in inspect.getmembers(Timeline, inspect.isfunction):
         if not name.startswith("_") and method.__annotations__.get("return") == "pd.DataFrame":
             yield name, method(timeline)
-    yield "details", timeline.messages(details=True).iloc[::3]
+    yield "details", timeline.messages(details=True).iloc[1:]
     yield "clients", timeline.outages(clients=True)
     yield "lag", timeline.status().lag
     yield "stacked", timeline.status().stack(future_stack=True)
 
 
+def as_lists(value):
+    return list(map(as_lists, value)) if isinstance(value, np.ndarray | tuple | list) else value
+
+
 def plain_values(frame):
     """Parquet gives lists back as arrays, and has one value for all that are missing."""
-    cells = frame.astype(object).where(frame.notna(), None).to_numpy().ravel()
-    return [list(cell) if isinstance(cell, np.ndarray | tuple) else cell for cell in cells]
+    return as_lists(frame.astype(object).where(frame.notna(), None).to_numpy())
 
 
 @pytest.mark.parametrize("run", ["timeline", "own_timeline"])
 def test_every_frame_comes_back_from_pickle_and_parquet(run, request):
-    as_text = {"states": ["pair", "mixed", "empty", "huge"], "details": ["entries_"]} if run == "own_timeline" else {}
+    as_text = {"states": ["pair", "mixed", "empty", "huge"], "details": ["entries_"]}
+    if run == "timeline":
+        as_text = {"details": ["commands"]}
     frames = dict(all_frames(request.getfixturevalue(run)))
     assert len(frames) > 15
     for name, frame in frames.items():
         stored = pickle.dumps(frame)
-        assert b"groupkit" not in stored and pickle.loads(stored).attrs == frame.attrs
+        assert b"groupkit.timeline" not in stored and pickle.loads(stored).attrs == frame.attrs
         pd.testing.assert_frame_equal(pickle.loads(stored), frame)
 
         back = pd.read_parquet(io.BytesIO(frame.to_parquet()))
