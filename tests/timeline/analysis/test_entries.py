@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, MemoryLog, Timeline, fork, run
+from groupkit.plain import Stamp
 from groupkit.timeline.analysis.entries import discards_of
 from tests.releases.test_stored_runs import RUNS, opened
 from tests.timeline.live_logs import KINDS, repaired_run
@@ -100,6 +101,23 @@ def test_in_figure_8_an_entry_on_a_majority_is_discarded(story):
         {"index": 1, "term": 3, "leader": "e", "command": "'y'", "appended": 2.0, "committed": 7.0, "discarded": None,
          "copies": 5, "discarded_by": "", "outcome": "committed"},
     ]  # fmt: skip
+
+
+def test_two_leaders_of_one_term_make_different_entries(story):
+    s = story("ab", quorum="bonded").put("a", 1, (Stamp(1, "a"), "x")).put("b", 1, (Stamp(1, "b"), "x"))
+    assert s.timeline.entries()[["leader", "copies"]].to_numpy().tolist() == [["a", 1], ["b", 1]]
+
+
+def test_an_entry_on_its_way_outlives_its_last_copy(story):
+    s = story("ab").everybody(1, "a").put("a", 1, (1, "x")).at(1.0).fault("restart", "a", "wipe").put("a", 1)
+    assert s.timeline.entries()["outcome"].tolist() == ["discarded"]
+    assert s.at(1.1).put("b", 1, (1, "x")).timeline.entries()["outcome"].tolist() == ["pending"]
+
+
+def test_what_follows_the_snapshot_in_the_log_of_the_leader_is_not_discarded(story):
+    s = story("ab").everybody(3, "a").put("a", 1, (1, "x"), (1, "y"), (3, "z"))
+    s.put("b", 1, (1, "x"), (1, "y"), (2, "z")).at(1.0).row("log", "b", 2, (), 1, 1).row("applied", "b", 1)
+    assert discards(s.timeline) == [(1.0, "b", [(3, 2)])]
 
 
 def test_a_peer_that_leaves_takes_its_copies_along_and_reverts_nothing(story):
