@@ -29,6 +29,14 @@ def test_no_machine_path_and_no_registry_host():
     assert not found
 
 
+def test_each_file_that_the_javascript_names_exists():
+    paths = "".join(f"/{tree.name_of(path)}\n" for path in tree.files())
+    for path in tree.sources("groupkit", "widgets", suffixes=(".js", ".css")):
+        comments = re.findall(r"(?://|\*) .*", path.read_text(encoding="utf-8"))
+        names = re.findall(r"\w[\w/]*\.(?:py|js|css)\b", "\n".join(comments))
+        assert [name for name in names if f"/{name}\n" not in paths] == [], tree.name_of(path)
+
+
 def test_what_is_forbidden_is_recognised():
     for bad in ("see /t" + "mp/x", "open('/ro" + "ot/a')", "https://py" + "pi.org/simple", "'/wo" + "rk/main'"):
         assert FORBIDDEN.search(bad), bad

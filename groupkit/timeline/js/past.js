@@ -3,7 +3,7 @@
 
 import { firstAfter, hasValue } from "./drawing.js";
 
-// What Python has found in the run (groupkit/timeline/periods.py), and what changed when.
+// What Python has found in the run (groupkit/timeline/analysis/periods.py), and what changed when.
 export class History {
   constructor({ found = new Map(), bands = [], sentence = [], titled = [], red = [] } = {}) {
     this.start = 0; // complete from here on
