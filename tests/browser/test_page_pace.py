@@ -1,0 +1,47 @@
+"""The page's part of the pace: it confirms frames, and rests after a slow drawing. The tests give it its frames."""
+
+import pytest
+
+from groupkit import Cluster, run
+from groupkit_widgets import Topology
+from groupkit_widgets.dashboard.live_widget import MOST_AHEAD
+from tests.browser.test_stand_ins import opened
+
+pytestmark = pytest.mark.browser
+
+# For each time of a frame of the browser, one frame of the kernel arrives. Returns what was confirmed, and when it drew.
+PLAY = """async ([[, state, [full]], times]) => {
+  const code = (await import(URL.createObjectURL(new Blob([state._esm], { type: "text/javascript" })))).default;
+  const [listeners, confirmed, drawn] = [[], [], []];
+  const model = { get: (name) => state[name], send: (content) => content.do === "ack" && confirmed.push(content.n),
+    on: (name, listener) => name === "msg:custom" && listeners.push(listener) };
+  const receive = (frame) => listeners.forEach((listener) => listener(frame));
+  document.head.appendChild(document.createElement("style")).textContent = state._css;
+  let next;
+  const visible = new Promise((done) => { window.requestAnimationFrame = (callback) => done(next = callback); });
+  await code.render({ model, el: document.body });
+  receive(full);
+  await visible;
+  for (const [place, time] of times.entries()) {
+    receive({ ...full, k: "delta", n: full.n + place + 1, t: time, rows: [] });
+    next(time);
+    if (Number(document.querySelector(".gk").dataset.now) === time) drawn.push(time);
+  }
+  return [confirmed, drawn];
+}"""
+
+
+async def paused_ring():
+    cluster = Cluster(3)
+    found = await opened("ring", Topology(cluster), cluster)
+    found[2][0]["paused"] = True
+    return found
+
+
+def test_a_page_confirms_before_the_kernel_waits_and_rests_as_long_as_a_drawing_took(page):
+    quick = [1000, 1016, 1032, 1048, 1064, 1080]
+    slow = [1096, 1496, 1895]  # the drawing at 1096 takes 400 ms
+    stuck = [1896, 9000, 9999, 10000]
+    confirmed, drawn = page.evaluate(PLAY, [run(paused_ring), [*quick, *slow, *stuck]])
+    assert drawn == [1000, 1048, 1096, 1896, 10000]
+    assert confirmed == list(range(1, 15, MOST_AHEAD // 2))
