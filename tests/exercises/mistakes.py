@@ -1179,3 +1179,12 @@ class ComparesIndexesWithIs(raft.Server):
     def on_stored(self, sender, term, index):
         if index < len(self.log) or index is len(self.log):
             super().on_stored(sender, term, index)
+
+
+@fails("paxos", "competing proposals", "answered None", "a itself does not")
+class AnswersAsAnAcceptor(paxos.Quiet):
+    def on_client_request(self, request, value):
+        if self.chosen is None:
+            super().on_client_request(request, value)
+        else:
+            self.answer(request, self.value)

@@ -315,7 +315,7 @@ async def high_numbers(run: Peers) -> None:
     """Three peers have tried for a while, so the numbers of their proposals go from 9 to 10. Compared as text, 10 is
     less than 9."""
     a, b, c = "cba" if run.seed % 2 else "abc"
-    plans = [[Turn(a, b, ""), Turn(b, c, c), Turn(a, c, c)], *_overtaken(a, b, c)]
+    plans: list[list[Step]] = [[Turn(a, b, ""), Turn(b, c, c), Turn(a, c, c)], *_overtaken(a, b, c)]
     await _play_each(run, 3, [[Retries(8), *turns] for turns in plans])
 
 

@@ -231,7 +231,7 @@ async def mixed_acceptances(run: Peers) -> None:
 
 async def chosen_without_proposer(run: Peers) -> None:
     """Five peers. While a waits for promises, it promises a newer proposal of e, which reaches no other peer. So b, c
-    and d accept the value of a, and a itself does not."""
+    and d accept the value of a, and a itself does not. Then another client asks a."""
     run.direct(5)
     run.turn("a", "x", phase_1="bc")
     for peer in "bc":
@@ -243,6 +243,8 @@ async def chosen_without_proposer(run: Peers) -> None:
     await run.skip_to(LATE)
     run.end_turn()
     await run.hops(6)
+    run.propose("a", "z")
+    await run.hops()
 
 
 async def late_value(run: Peers) -> None:
