@@ -9,7 +9,7 @@ from tests.browser.test_stand_ins import opened
 
 pytestmark = pytest.mark.browser
 
-# For each time of a frame of the browser, one frame of the kernel arrives. Returns what was confirmed, and when it drew.
+# With each frame of the browser, one of the kernel arrives. Returns what was confirmed, and when the page drew.
 PLAY = """async ([[, state, [full]], times]) => {
   const code = (await import(URL.createObjectURL(new Blob([state._esm], { type: "text/javascript" })))).default;
   const [listeners, confirmed, drawn] = [[], [], []];
