@@ -141,6 +141,11 @@ def test_a_wrong_rule_in_states_that_were_not_reached_is_not_graded(name, rule):
     assert not grade and "Not graded: " in str(grade) and "The smallest wrong case" in str(grade)
 
 
+def test_a_part_without_a_verdict_leaves_no_mark_also_beside_a_failed_one():
+    undecided = exercises.Part("undecided", False, "Not graded: the reason.\nA case.", missed=("the reason.",))
+    assert exercises.Grade("vote", (exercises.Part("failed", False, "wrong"), undecided)).doubt == "the reason."
+
+
 @pytest.mark.slow
 def test_the_whole_raft_gets_the_small_states_of_the_rules_in_it():
     class Mine(Raft):
