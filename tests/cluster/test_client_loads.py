@@ -369,8 +369,8 @@ SLIDERS = {
 }
 
 
+@pytest.mark.in_ci
 @pytest.mark.slow
-@pytest.mark.central
 def test_an_interact_stops_only_the_clients_that_the_program_has_not_kept(tmp_path):
     with front_end(tmp_path) as front:
         front.run("from groupkit import *\nfrom ipywidgets import *")

@@ -241,6 +241,7 @@ def executed(value):
     return names["made"]
 
 
+@pytest.mark.slow
 def test_a_cell_makes_the_same_values():
     more = [
         collections.deque([1], 3),

@@ -160,6 +160,7 @@ def test_close_ups_leave_room_for_a_twin_and_go_when_the_axes_are_cleared(layout
         assert figure.axes == [ax, beside, twin] and ax.get_subplotspec() == twin.get_subplotspec() == place
 
 
+@pytest.mark.slow
 def test_a_figure_with_close_ups_takes_the_tight_layout_and_each_way_to_clear_it():
     timeline = with_gaps({100: 2, 200: 2}).timeline
     figure = plt.figure(figsize=(8, 6))

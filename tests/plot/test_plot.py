@@ -279,6 +279,7 @@ def test_a_term_without_a_leader_can_be_read_on_dark(story: Make) -> None:
         assert {text.get_color() for text in ax.findobj(Text) if text.get_text() == "follower"} == {theme.ink}
 
 
+@pytest.mark.slow
 def test_sizes_and_subfigures(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     for draw in (plot.committed, plot.leadership, plot.roles):
@@ -366,6 +367,7 @@ def test_spacetime_marks_crash_restart_and_lost_messages(run: Make) -> None:
     assert {"crash", "restart", "vote", "entries", "never arrived"} <= {t.get_text() for t in legend.get_texts()}
 
 
+@pytest.mark.slow
 def test_spacetime_names_a_snapshot_and_the_calls_of_clients(tmp_path: Any) -> None:
     async def main() -> Any:
         cluster = Cluster(3, machine=Counter, config=ConsensusConfig(snapshot_every=2))

@@ -43,6 +43,7 @@ def test_no_two_kinds_of_arrows_look_alike(repair):
     assert looks["pre-vote"][0] != looks["vote"][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [pytest.param(1, marks=pytest.mark.slow), 2, pytest.param(3, marks=pytest.mark.slow)])
 def test_a_legend_never_squeezes_its_axes(repair, count):
     timeline, healed = repair

@@ -194,6 +194,7 @@ def test_an_unwatched_cluster_sees_no_violation_that_a_watched_one_sees():
         assert run(main) is seen
 
 
+@pytest.mark.slow
 def test_the_questions_about_given_logs_are_answered():
     assert ": met {" in situations.line("five peers", [situations.invented(0)], goal=1000)
 

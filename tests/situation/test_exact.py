@@ -72,6 +72,7 @@ def test_the_fates_of_all_small_sets(peers, terms, longest, appends):
         assert fates(logs) == plain_search.fates(logs, appends=appends), logs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count, played", [(30, 3), pytest.param(400, 200, marks=pytest.mark.long)])
 def test_fates_and_stories_with_peers_that_are_gone_and_with_earlier_leaders(count, played):
     random, changed = Random(0), 0

@@ -68,6 +68,7 @@ def outcome(text):
         return [eval(call) for call in re.findall(r"^  (Situation\(.*\))$", str(message), re.MULTILINE)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [400, pytest.param(8000, marks=pytest.mark.long)])
 def test_each_layout_is_read_back_exactly_or_gets_the_call_for_it(number):
     random = Random(0)

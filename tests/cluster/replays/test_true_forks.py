@@ -81,6 +81,7 @@ def lines_of(row, faults, effects):
     return lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 80), marks=pytest.mark.long)], ids=str)
 @virtual
 async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):

@@ -120,6 +120,7 @@ def found():
     return explore(exam(), timers=1, requests={"b": "y"}, progress=False)
 
 
+@pytest.mark.slow
 def test_a_deposed_leader_overwrites_a_committed_entry(found):
     assert found.why == OVERWRITTEN
     assert found.cluster["b"].node.log == [(1, 1), (2, 2)]

@@ -257,6 +257,7 @@ def test_reading_the_violations_of_one_cluster_hides_no_others():
     assert unread.end() == ["x"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("killed", [False, True])
 @pytest.mark.parametrize("seeds", [range(60), pytest.param(range(60, 1000), marks=pytest.mark.long)], ids=str)
 def test_generated_programs_get_the_verdict_of_plain_asyncio(seeds, killed, caplog):

@@ -9,7 +9,7 @@ import pytest
 from groupkit.runtime.notebook import kernels
 from tests.front_end import front_end, other_ipykernel, with_packages
 
-pytestmark = [pytest.mark.slow, pytest.mark.central]
+pytestmark = pytest.mark.slow
 
 IMPORTS = """
 import asyncio, time
@@ -32,9 +32,10 @@ CONNECT = {  # ways to call act(value)
     "interactive_output": "interactive_output(act, {'value': slider})",
     "observe": "out = Output(); slider.observe(out.capture(True)(lambda change: act(change.new)), 'value')",
 }
+KERNELS = [pytest.param("installed", marks=pytest.mark.in_ci), pytest.param("6.29.5", marks=pytest.mark.registry)]
 
 
-@pytest.fixture(scope="module", params=["installed", pytest.param("6.29.5", marks=pytest.mark.registry)])
+@pytest.fixture(scope="module", params=KERNELS)
 def kernel(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("kernel")
     variables = {} if request.param == "installed" else other_ipykernel(request.param, folder)
@@ -230,6 +231,7 @@ def test_the_figure_of_ipympl_stays_in_a_cell_that_awaits(tmp_path, older):
         assert [len(front.answers(request, "display_data")) for request in (click, cell)] == [1, 1]
 
 
+@pytest.mark.central
 @pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])
 def test_an_unknown_kernel_stays_as_it_is(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", SimpleNamespace(version_info=version))
