@@ -1132,7 +1132,7 @@ class SortsNumbersAsText(paxos.Paxos):
 
 
 @fails("paxos", "one value", "c answered None", "never proposed")
-@fails("paxos", "competing proposals", "is chosen, but answered a client")
+@fails("paxos", "crashes", "is chosen, but answered a client")
 class AnswersWhatItAccepted(paxos.Paxos):
     def on_client_request(self, request, value):
         if self.chosen is None:

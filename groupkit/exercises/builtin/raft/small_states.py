@@ -134,11 +134,11 @@ def _log_of(bench: Bench) -> tuple[Any, ...]:
 
 def _expect(bench: Bench, log: Log, **attributes: Any) -> None:
     """Raises ``StateMissed`` unless the server has this log and these attributes."""
-    if tuple(bench.node.log) != log and _log_of(bench) != log:
-        raise StateMissed(f"On the way to this state your log became {_list_text(_log_of(bench))}")
     for name, value in attributes.items():
         if getattr(bench.node, name) != value:
-            raise StateMissed(f"On the way to this state self.{name} became {getattr(bench.node, name)!r}")
+            raise StateMissed(f"The messages that lead to this state left self.{name} = {getattr(bench.node, name)!r}")
+    if tuple(bench.node.log) != log and _log_of(bench) != log:
+        raise StateMissed(f"The messages that lead to this state left the log {_list_text(_log_of(bench))}")
 
 
 def _follower(solution: type[Node], log: Log, committed: int = 0, peers: str = "abc") -> Bench:
