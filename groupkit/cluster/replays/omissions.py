@@ -150,7 +150,7 @@ def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[C
     for fault in recorded:
         by_verb[fault.verb].append(fault)
     periods = [(fault, _end_of(fault, by_verb[fault.verb], end)) for fault in given if _can_last(fault.verb)]
-    are_all = len(periods) == sum(_can_last(fault.verb) for fault in recorded)
+    are_all = len(periods) == sum(fault.verb != "stall" and _can_last(fault.verb) for fault in recorded)
     places = []
     for place, call in enumerate(calls):
         verb = call.action.verb
