@@ -124,6 +124,22 @@ def row_of_each_line(lines, recording):
     ]
 
 
+def repetitions(lines, place, row, faults):
+    """Returns the places of the lines that give the fault of line ``place`` again while it lasts."""
+    now, calls = 0.0, {}
+    for number, (verb, *arguments) in enumerate(lines):
+        if verb == "sleep":
+            now += arguments[0]
+        calls[number] = (now + arguments[0], arguments[1:]) if verb == "at" else (now, [verb, *arguments])
+    _, call = calls[place]
+    alike = faults[(faults.verb == row.verb) & (faults.peer.isna() | (faults.peer == row.peer))]
+    end = row.end
+    if row.verb in ("drift", "set_latency"):  # a setting lasts until it gets another value
+        end = min(alike.time[alike.time > row.time], default=END + 15)
+    again = [number for number, (time, other) in calls.items() if other == call and row.time <= time <= end]
+    return [number for number in again if calls[number][0] not in set(alike.time)]
+
+
 @SEEDS
 @PROTOCOLS
 @virtual
@@ -133,7 +149,10 @@ async def test_without_a_fault_is_the_script_without_that_line(seeds, node):
         recording = await played(lines, seed, node)
         pairs = row_of_each_line(lines, recording)
         chosen = dict(Random(seed).sample(pairs, min(len(pairs), 1 + seed % 2)))
-        shorter = [line for place, line in enumerate(lines) if place not in chosen]
+        left_out = set(chosen)
+        for place, row in chosen.items():
+            left_out.update(repetitions(lines, place, row, recording.faults()))
+        shorter = [line for place, line in enumerate(lines) if place not in left_out]
         other = fork(recording, without=recording.faults().loc[[row.Index for row in chosen.values()]])
         assert other.clock.paused and other.clock.now == min(row.time for row in chosen.values())
         same(await finished(other, recording.end), await played(shorter, seed, node))
