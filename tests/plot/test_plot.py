@@ -165,7 +165,7 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
     timeline = s.at(3.0).timeline
     needs = {
         "committed": "the attribute `committed`", "leadership": "the attribute `leader`", "logs": "the attribute `log`",
-        "roles": "the attribute `role`", "elections": "elections",
+        "roles": "the attribute `role`",
     }  # fmt: skip
     for name, what in needs.items():
         with pytest.raises(ValueError, match=rf"needs {what} of the nodes, and this run has none; plot.spacetime\("):

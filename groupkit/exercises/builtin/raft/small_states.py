@@ -86,7 +86,7 @@ class Rule(SmallCases):
         return self._first(self._of_topic(trial.shared[key]))
 
 
-class StateMissed(Exception):
+class _StateMissed(Exception):
     """The messages that should bring a server into a state have not. The text says what it has instead."""
 
 
@@ -133,12 +133,12 @@ def _log_of(bench: Bench) -> tuple[Any, ...]:
 
 
 def _expect(bench: Bench, log: Log, **attributes: Any) -> None:
-    """Raises ``StateMissed`` unless the server has this log and these attributes."""
+    """Raises ``_StateMissed`` unless the server has this log and these attributes."""
     for name, value in attributes.items():
         if getattr(bench.node, name) != value:
-            raise StateMissed(f"The messages that lead to this state left self.{name} = {getattr(bench.node, name)!r}")
+            raise _StateMissed(f"The messages that lead to this state left self.{name} = {getattr(bench.node, name)!r}")
     if tuple(bench.node.log) != log and _log_of(bench) != log:
-        raise StateMissed(f"The messages that lead to this state left the log {_list_text(_log_of(bench))}")
+        raise _StateMissed(f"The messages that lead to this state left the log {_list_text(_log_of(bench))}")
 
 
 def _follower(solution: type[Node], log: Log, committed: int = 0, peers: str = "abc") -> Bench:
@@ -220,7 +220,7 @@ def _votes(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
             if must <= granted <= may:
                 continue
             outcome = f"{asked} {'granted' if granted else 'refused'} the vote. {why}"
-        except StateMissed as error:  # for example, it has refused the earlier vote
+        except _StateMissed as error:  # for example, it has refused the earlier vote
             topic, outcome, missed = "granted", str(error), True
         except Exception as error:
             outcome = f"{asked} {raised(error)}"
@@ -335,7 +335,7 @@ def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | Non
         answers = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)
         answer = answers.get("appended", {"ok": False})  # to send nothing is to refuse
         accepted, found, given = answer["ok"], _log_of(bench), bench.fields["entries"]
-    except StateMissed as error:
+    except _StateMissed as error:
         return Case("arrive", str(error), missed=True)
     except Exception as error:
         return Case(topic, f"{asked}{f' or {taken}' if fits else ''} {raised(error)}")
@@ -393,7 +393,7 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
         bench = _leader(solution, "".join(match), log, term, before)
         for server in bench.others:
             bench.deliver(server, "appended", term=term, ok=True, index=match[server])
-    except StateMissed as error:
+    except _StateMissed as error:
         return Case("committed", str(error), missed=True)
     except Exception as error:
         return Case("committed", f"can_commit {raised(error)}")
