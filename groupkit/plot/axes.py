@@ -36,10 +36,10 @@ def title_support(ax: Axes, height: float = 0.1) -> Axes:
     return inset
 
 
-def left_title(ax: Axes, text: str, above: float = 0) -> None:
-    """Adds a title on the left, ``above`` points over the axes. A later ``ax.set_title()`` goes above it."""
+def left_title(ax: Axes, text: str) -> None:
+    """Adds a title on the left, over the axes. A later ``ax.set_title()`` goes above it."""
     height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
-    title_support(ax, (above + GAP) / max(1.0, height))
+    title_support(ax, GAP / max(1.0, height))
     title = ax.set_title(literal(text), loc="left", fontsize=10, verticalalignment="top")
     title.__class__ = _LeftTitle
 

@@ -172,11 +172,11 @@ def height_of(lane_count: int) -> float:
     return min(12.0, max(2.4, 1.3 + 0.3 * lane_count))
 
 
-def add_title(scene: Scene, title: str, above: float = 0, *, shows_messages: bool = False) -> None:
-    """Adds a title ``above`` points over the axes, with a note if rules are off or records are missing."""
+def add_title(scene: Scene, title: str, *, shows_messages: bool = False) -> None:
+    """Adds a title over the axes, with a note if rules are off or records are missing."""
     timeline = scene.timeline
     lines = [title, rules_note(timeline.meta), timeline.note if shows_messages else note_on_rows(timeline)]
-    left_title(scene.ax, "\n".join(filter(None, lines)), above)
+    left_title(scene.ax, "\n".join(filter(None, lines)))
 
 
 def add_legend(scene: Scene, entries: Sequence[LegendEntry], points: float = 38) -> None:

@@ -140,7 +140,7 @@ function makeSheet(name, title, requestDraw, head, ...inside) {
     requestDraw();
   });
   close.className = "gk-link";
-  const sheet = h("div", { class: `gk-sheet ${name}`, role: "group", "aria-label": title, hidden: true },
+  const sheet = h("div", { class: name, role: "group", "aria-label": title, hidden: true },
     h("div", { class: "gk-chart-line" }, h("strong", {}, title), head, close), ...inside);
   return sheet;
 }
@@ -190,7 +190,7 @@ class Drawer {
     setAttribute(this.randomFaults, "role", "switch");
     this.seed = h("input", { type: "number", min: "0", step: "1", value: "1", "data-do": "seed", "aria-label": "Seed of the random faults",
       title: "The same seed gives the same faults" });
-    this.timings = new Timings(store, (text) => store.copyText(text));
+    this.timings = new Timings(store);
     this.element = makeSheet("gk-drawer", "Random faults and timings", requestDraw, null,
       makeRow("faults", this.randomFaults, h("label", {}, "seed ", this.seed)), ...this.timings.rows);
   }
@@ -241,7 +241,7 @@ const sliderPlace = (latency) =>
   String(clamp(Math.round((Math.log10(Math.max(latency, LOWEST_LATENCY) / LOWEST_LATENCY) / DECADES) * 100), 0, 100));
 
 class Timings {
-  constructor(store, showText) {
+  constructor(store) {
     this.store = store;
     const number = (name, label) =>
       h("input", { type: "number", min: "0", step: "any", "data-do": name, "aria-label": label, onchange: () => this.numberChanged(name) });
@@ -263,7 +263,7 @@ class Timings {
         makeButton("spread", "Spread", () => store.call("spread_timers"),
           "The election timers run out as far apart as possible. Then the first candidate wins before the next one begins")),
       makeRow("fixed times", this.fixed,
-        makeButton("recipe", "Cell with other times", () => store.query({ do: "recipe" }, ({ text }) => showText(text)),
+        makeButton("recipe", "Cell with other times", () => store.query({ do: "recipe" }, ({ text }) => store.copyText(text)),
           "The id of a group depends on these times, so a running group cannot change them. This cell makes another group")),
     ];
     this.rows = [this.latencyRow, ...this.timerRows];

@@ -83,7 +83,7 @@ export class ChartPanel extends CanvasPanel {
       const [text, zoom] = [h("span", {}), linkButton("Zoom", "zoom", () => this.zoomTo(store.history.sentence[place][1]))];
       return { text, zoom, element: h("div", { class: "gk-chart-line gk-outage" }, text, zoom) };
     });
-    this.element = h("div", { class: `gk-panel gk-chart-panel gk-${new.target.kind}-panel` }, this.heading, this.box, ...this.clauses.map(({ element }) => element));
+    this.element = h("div", { class: `gk-chart-panel gk-${new.target.kind}-panel` }, this.heading, this.box, ...this.clauses.map(({ element }) => element));
     this.menu = new Menu(this.element, store);
     this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
     this.canvas.addEventListener("pointerdown", (/** @type {PointerEvent} */ event) => this.press(event));
@@ -353,7 +353,6 @@ export class ChartPanel extends CanvasPanel {
     const words = (items, text) => items.map(text).join(" ");
     setData(box, {
       window: words([time.low, time.high], (moment) => moment.toFixed(3)),
-      axis: words([time.first, time.last], (x) => x.toFixed(0)),
       lane: words([top, bottom], (y) => y.toFixed(0)),
       committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
       original: store.meta.fork.committed.at(-1)?.[1],

@@ -23,7 +23,7 @@ export class FeedPanel {
     this.kind = h("select", { "aria-label": "What kind", onchange: () => this.filter() }, h("option", { value: "all" }));
     this.list = h("ol", { class: "gk-sentences", "aria-live": "polite", tabindex: "0",
       "aria-label": "Events; up and down go through them, right shows the reason, Enter shows that time" });
-    this.element = h("div", { class: "gk-panel gk-feed-panel" },
+    this.element = h("div", { class: "gk-feed-panel" },
       h("div", { class: "gk-title" }, h("b", {}, "What happened"), this.peer, this.kind), this.list);
     this.newest = null; // the newest sentence that was drawn
     this.list.addEventListener("click", (event) => this.clicked(event));

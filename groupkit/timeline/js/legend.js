@@ -12,7 +12,7 @@ export class Legend {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
     this.list = h("ul", {});
-    this.element = h("section", { class: "gk-sheet gk-legend", "aria-label": "Legend", hidden: true },
+    this.element = h("section", { class: "gk-legend", "aria-label": "Legend", hidden: true },
       h("div", { class: "gk-chart-line" }, h("strong", {}, "Legend"), h("button", { type: "button", class: "gk-link", onclick: () => this.toggle(false) }, "Close")), this.list);
     this.button = h("button", { type: "button", class: "gk-quiet gk-help", "aria-label": "What the signs mean", title: "What the signs mean", "aria-expanded": "false", onclick: () => this.toggle() }, "?");
     this.drawn = null;

@@ -19,7 +19,7 @@ export class LogsPanel extends CanvasPanel {
     this.flashes = new Map(); // peer -> {from, to, time}
     this.toggle = h("button", { type: "button", class: "gk-small", "aria-pressed": "false", title: "Show the term of each entry instead of its command", onclick: () => this.toggleTerms() }, "terms");
     this.addTip();
-    this.element = h("div", { class: "gk-panel gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.toggle), this.box);
+    this.element = h("div", { class: "gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.toggle), this.box);
     this.box.addEventListener("keydown", (event) => this.key(event));
   }
 
@@ -105,11 +105,7 @@ export class LogsPanel extends CanvasPanel {
       context.fillStyle = termColour(theme, term);
       context.fillRect(x + 1.5, y + 0.5, cell - 3, tall - 1);
       context.globalAlpha = 1;
-      if (tall >= 12 && cell > 12) {
-        context.font = `${Math.min(12, tall - 3)}px ${theme.font}`;
-        const shown = shorten(context, this.showTerms ? String(term) : textOf(text), cell - 6);
-        label(context, shown, x + cell / 2, y + tall / 2 + 0.5, context.font, theme.ink);
-      }
+      this.writeEntry(context, theme, [term, text], x, y, cell, tall, theme.ink);
       strokeLines(context, wasCommitted ? theme.red : theme.ink, 1, [[x + 1.5, y + tall - 0.5], [x + cell - 1.5, y + 0.5]]);
     }
     if (row < 13) return;
@@ -169,12 +165,15 @@ export class LogsPanel extends CanvasPanel {
     else if (!committed) context.clearRect(x + 3.5, y, cell - 7, tall); // too small for a border: hollow means not committed
     context.setLineDash([]);
     context.globalAlpha = down ? 0.75 : 1;
-    if (tall >= 12 && cell > 12) {
-      context.font = `${Math.min(12, tall - 3)}px ${theme.font}`;
-      const shown = shorten(context, this.showTerms ? String(term) : textOf(text), cell - 6);
-      label(context, shown, x + cell / 2, y + tall / 2 + 0.5, context.font, down ? theme.ink : theme.onTerm);
-    }
+    this.writeEntry(context, theme, [term, text], x, y, cell, tall, down ? theme.ink : theme.onTerm);
     context.globalAlpha = 1;
+  }
+
+  writeEntry(context, theme, [term, text], x, y, cell, tall, colour) {
+    if (tall < 12 || cell <= 12) return;
+    context.font = `${Math.min(12, tall - 3)}px ${theme.font}`;
+    const shown = shorten(context, this.showTerms ? String(term) : textOf(text), cell - 6);
+    label(context, shown, x + cell / 2, y + tall / 2 + 0.5, context.font, colour);
   }
 
   // Dotted: the peer does not have this entry. Solid (`held`): it has, but it is too old for this page to know it.

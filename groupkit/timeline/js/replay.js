@@ -193,8 +193,6 @@ class ReplayAxis extends TimeAxis {
 class ReplayRing extends RingPanel {
   peerElements = new Map();
 
-  click() {}
-
   openMenu() {}
 
   pointerPressed() {}
@@ -211,7 +209,7 @@ class ReplayRing extends RingPanel {
         this.element.append(element);
       }
       const [element, peer] = [this.peerElements.get(name), cluster.peers.get(name)];
-      updatePeerElement(element, peer, spot, this);
+      updatePeerElement(element, peer, spot, this.ring);
       setAttribute(element, "aria-label", peerText(peer));
     }
   }
@@ -237,20 +235,15 @@ class ReplaySpaceTime extends SpaceTimePanel {
     return !this.store.history.steps.size;
   }
 
+  // Draws what comes after the playhead in pale colours.
   draw(theme) {
     super.draw(theme);
-    paleFuture(this, theme, 0, this.height - 20);
+    const { axis } = this;
+    const context = this.canvas.getContext("2d");
+    const x = clamp(axis.x(this.store.playhead) + 1, axis.left, axis.right);
+    context.fillStyle = `${theme.paper}80`;
+    context.fillRect(x, 0, axis.right - x + 2, this.height - 20);
   }
-}
-
-// Draws what comes after the playhead in pale colours.
-function paleFuture({ canvas, axis }, theme, top, bottom) {
-  const context = canvas.getContext("2d");
-  const x = clamp(axis.x(axis.store.playhead) + 1, axis.left, axis.right);
-  context.fillStyle = theme.paper;
-  context.globalAlpha = 0.5;
-  context.fillRect(x, top, axis.right - x + 2, bottom - top);
-  context.globalAlpha = 1;
 }
 
 // Play, step, the time and the speed.

@@ -24,7 +24,7 @@ export class SpaceTimePanel extends CanvasPanel {
       this.box.addEventListener("keydown", (event) => event.key === key && axis.zoom(factor));
       return h("button", { type: "button", title: `${name} (${text})`, "aria-label": name, onclick: () => axis.zoom(factor) }, text);
     };
-    this.element = h("div", { class: "gk-panel gk-spacetime-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Messages"), this.note),
+    this.element = h("div", { class: "gk-spacetime-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Messages"), this.note),
       h("div", { class: "gk-zoom" }, zoom("+", "Show less time", "+", 0.5), zoom("−", "Show more time", "-", 2)), this.box);
     const look = (event) => {
       const time = axis.time(pointIn(this.canvas, event)[0]);

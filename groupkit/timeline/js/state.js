@@ -73,7 +73,7 @@ const APPLY_ROW = {
     if (hasValue(peer.committed)) peer.committed = 0;
   },
   // The log was cut before `start`; `skipped` new entries are left out, then come `entries`; the last one has index `last`.
-  log(cluster, peer, [, , , start, skipped, entries, , last]) {
+  log(cluster, peer, [, , , start, skipped, entries, last]) {
     const first = start + skipped;
     let kept = start > peer.base && !skipped ? peer.entries.slice(0, start - 1 - peer.base) : [];
     let base = kept.length ? peer.base : first - 1;

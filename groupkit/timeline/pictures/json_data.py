@@ -302,14 +302,12 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
     match row:
         case (time, "timer", peer, (due, longest)):
             return [round(time, 6), "timer", peer, [None, round(due, 4), round(longest, 4)]]
-        case (time, "log", peer, first_index, entries, last_term, last_index):
+        case (time, "log", peer, first_index, entries, _, last_index):
             skipped = max(0, len(entries) - ENTRIES_SHOWN)
             newest = entries_as_json(entries[skipped:], texts)
-            return [round(time, 6), "log", peer, first_index, skipped, newest, int(last_term), last_index]
+            return [round(time, 6), "log", peer, first_index, skipped, newest, last_index]
         case (time, "discard", peer, discard):
             return [round(time, 6), "discard", peer, _discard_as_json(discard)]
-        case (time, "committed", peer, index):
-            return [round(time, 6), "committed", peer, index]
         case (time, "state", peer, role, term, leader):
             return [round(time, 6), "state", peer, shown_role(peer, role, leader), term, leader]
         case (time, "leave", peer):
@@ -318,10 +316,8 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
             return [round(time, 6), "values", peer, values_as_json(values)]
         case (time, "bond", peer, other_peer, is_up, _):
             return [round(time, 6), "bond", peer, other_peer, is_up]
-        case (time, "fault", peer, verb, _):
-            return [round(time, 6), "fault", peer, verb]
-        case (time, "violation", peer, property, *_):
-            return [round(time, 6), "violation", peer, property]
+        case (time, "fault" | "violation" as kind, peer, *_):  # a replay stops there
+            return [round(time, 6), kind, peer]
     return [round(row[TIME], 6), *row[KIND:]]
 
 

@@ -21,16 +21,16 @@ def test_a_message_is_read_with_all_it_carries():
         for _ in range(40):
             await cluster.clock.advance(0.002)
             for one in cluster.in_flight():
-                reported.setdefault(one.kind, []).append(answers.message(cluster, one.number))
+                reported.setdefault(one.kind, []).append({**answers.message(cluster, one.number), "number": one.number})
         append = max(reported["append"], key=lambda one: len(one["lines"]))
-        assert append["here"] and append["lines"][0].startswith("8 entries after index")
+        assert append["lines"][0].startswith("8 entries after index") and "arrive" not in append["lines"][-1]
         assert any(": +1, of term 1" in line for line in append["lines"])
         assert append["lines"][-1] == "… 3 more" and len(append["lines"]) == 7
         assert any("carries +9" in line for line in reported["forward"][0]["lines"])
         assert reported["append_reply"][0]["lines"][0].startswith("has everything up to")
         await cluster.clock.advance(1)
         gone = answers.message(cluster, append["number"])
-        assert not gone["here"] and gone["lines"][-1].startswith("has arrived, at ")
+        assert gone["lines"][-1].startswith("has arrived, at ")
         while not cluster.in_flight():
             await cluster.clock.advance(0.002)
         number = cluster.in_flight()[0].number

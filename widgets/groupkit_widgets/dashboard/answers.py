@@ -11,7 +11,7 @@ from groupkit import ConsensusConfig, Network
 from groupkit.cluster.peer import peer_names
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline.protocols import kind_of, recorded
+from groupkit.timeline.protocols import recorded
 from groupkit.timeline.short_texts import term_and_text
 from groupkit_widgets.dashboard.actions import MACHINES, name_of
 
@@ -19,25 +19,24 @@ ENTRIES_SHOWN = 5  # of the entries or commands in one message
 
 
 def message(network: Network, number: int) -> dict[str, Any]:
-    """Returns the content and the fate of a message as ``lines`` of text. ``here``: whether it is still on its way."""
+    """Returns the content and the fate of a message as ``lines`` of text."""
     recorder = network.recorder
     messages, number_of = recorder.messages, itemgetter(0)
     position = bisect_left(messages, number, key=number_of)
     if position >= len(messages) or number_of(messages[position]) != number:
-        return {"number": number, "lines": ["the recorder no longer has this message"], "here": False}
+        return {"lines": ["the recorder no longer has this message"]}
     _, sent, arrival, src, _, payload = messages[position]
     fate, fate_time = recorder.fates.get(number, (None, None))
     lost = fate not in (None, "duplicate")
-    on_its_way = arrival is not None and arrival > network.clock.now and not lost
     content = _content(recorder, payload, str(src), sent)
     lines = [payload.brief(), *content[:ENTRIES_SHOWN]]
     if len(content) > ENTRIES_SHOWN:
         lines.append(f"… {len(content) - ENTRIES_SHOWN} more")
     if lost:
         lines.append(f"did not arrive: {fate}, at {fate_time:.4f} s")
-    elif arrival is not None and not on_its_way:
+    elif arrival is not None and arrival <= network.clock.now:
         lines.append(f"has arrived, at {arrival:.4f} s")
-    return {"number": number, "lines": lines, "here": on_its_way, "kind": kind_of(payload)}
+    return {"lines": lines}
 
 
 def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[str]:
