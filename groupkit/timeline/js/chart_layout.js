@@ -90,7 +90,8 @@ export class Chart {
     const leading = (/** @type {Bar[]} */ bars) => this.visible(bars).filter(({ look }) => look === "leads");
     /** @type {Bar[][]} */
     const [first, second] = [[], []];
-    for (const bar of leading(leaders).sort((one, other) => one.start - other.start)) {
+    const outages = this.bands.filter(({ look }) => look === "outage");
+    for (const bar of leading(leaders.map((one) => untilOutage(one, outages))).sort((one, other) => one.start - other.start)) {
       const overlaps = first.length && this.time.apart(bar.start, first[first.length - 1].end) > THINNEST;
       (overlaps ? second : first).push(bar);
     }
@@ -261,6 +262,12 @@ export class Chart {
 export function indexesOf({ group, original }, times) {
   const known = original ? times.filter((time) => time <= original[original.length - 1][0]) : [];
   return [times.map((time) => indexAt(group, time)), known.map((time) => indexAt(original ?? [], time))];
+}
+
+/** @type {(bar: Bar, outages: Band[]) => Bar} */
+function untilOutage(bar, outages) {
+  const outage = outages.find(({ end }) => end >= bar.end);
+  return outage && bar.start <= outage.start && outage.start < bar.end ? { ...bar, end: outage.start } : bar;
 }
 
 /**

@@ -10,6 +10,7 @@ thresholds from ``figure/measures.py``, and a test compares their shapes.
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
@@ -102,7 +103,9 @@ class Chart:
             return []
         first: list[Bar] = []
         second: list[Bar] = []
-        for bar in sorted(self._visible(self.content.leaders), key=lambda bar: bar.start):
+        outages = [band for band in self.bands if band.look == OUTAGE]
+        leaders = [_until_outage(bar, outages) for bar in self.content.leaders]
+        for bar in sorted(self._visible(leaders), key=lambda bar: bar.start):
             if bar.look == LEADS:
                 overlaps = bool(first) and self.time.apart(bar.start, first[-1].end) > THINNEST
                 (second if overlaps else first).append(bar)
@@ -269,6 +272,14 @@ class Chart:
 def colour_of(term: int | None) -> str:
     """Returns the name of the colour of a term. A protocol without terms has that of term 2: grey would mean harm."""
     return colour_of_term(2 if term is None else term)
+
+
+def _until_outage(bar: Bar, outages: Sequence[Band]) -> Bar:
+    """Ends a leader's bar at the outage that follows. That of a silent leader begins before it loses its majority."""
+    place = bisect_left(outages, bar.end, key=lambda band: band.end)
+    if place < len(outages) and bar.start <= outages[place].start < bar.end:
+        return bar._replace(end=outages[place].start)
+    return bar
 
 
 def _is_free(span: Span, taken: Sequence[Span]) -> bool:

@@ -114,7 +114,7 @@ class HealthReader:
             level, head, rest = WELL, self._all_up().capitalize(), []
         if past.violation:
             _, property, _ = past.violation
-            level, head, rest = STOPPED, f"{property} was violated", [head, *rest]
+            level, head, rest = STOPPED, f"{property} was violated", [f"now: {head}", *rest]
         if self._bonded:
             rest.append("bonded quorum")
         title = "" if past.title == "leader" else past.title

@@ -61,6 +61,31 @@ def test_a_page_draws_the_same_shapes_and_no_labels_touch(seed):
             assert abs(a.y - b.y) >= SIZE or abs(a.x - b.x) >= measure(a.text + b.text, SIZE) / 2, (a, b)
 
 
+@pytest.mark.parametrize("after", [0, 8])
+def test_the_bar_of_a_silent_leader_leaves_out_the_outage(after):
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            leader = await cluster.when().leader_elected()
+            cluster.kill(min(set(cluster.timeline.peers) - {leader}))
+            cluster.client(every=1)
+            await cluster.clock.advance(5)
+            cluster.slow_disk(leader, 3)
+            await cluster.clock.advance(3.3)
+            cluster.mend_disk(leader)
+            await cluster.clock.advance(after)
+            return cluster.timeline.until(cluster.clock.now)
+
+    timeline = run(main, seed=12)
+    (outage,) = timeline.outages().itertuples()
+    view = 0, timeline.end, 100 * timeline.end, 150  # a pixel is 10 ms
+    in_python = [shape._asdict() for shape in shapes_of(timeline, *view)]
+    for shapes in in_python, Page({**whole_run(timeline), "chart": view}).shapes:
+        bars = [flat(shape["points"])[::2] for shape in shapes if shape["colour"].startswith("term")]
+        edges = [x / 100 for bar in bars for x in (min(bar), max(bar))]
+        next_leader = [outage.end, timeline.end] if after else []
+        assert edges[1:] == pytest.approx([outage.start, *next_leader], abs=0.001)
+
+
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
 def test_red_bands_are_the_rows_of_outages_and_the_longest_can_be_read(seed):

@@ -140,3 +140,10 @@ def test_a_wait_that_began_in_an_outage_has_the_number_of_its_band():
     timeline = story.at(17).timeline
     [[live]], [sign] = Page({**whole_run(timeline), "signs": [17]}).signs, client_signs(timeline)
     assert live["waited"] == sign.waited == bands_of(timeline)[-1].duration == 5
+
+
+def test_after_a_violation_the_health_line_marks_the_present():
+    story = led()
+    violation(story.at(5))
+    health = health_of(story.at(9).timeline)
+    assert (health.head, health.rests[-1]) == ("Election Safety was violated", "now: a leads term 1")

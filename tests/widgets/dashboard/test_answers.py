@@ -23,7 +23,7 @@ def test_a_message_is_read_with_all_it_carries():
             for one in cluster.in_flight():
                 reported.setdefault(one.kind, []).append({**answers.message(cluster, one.number), "number": one.number})
         append = max(reported["append"], key=lambda one: len(one["lines"]))
-        assert append["lines"][0].startswith("8 entries after index") and "arrive" not in append["lines"][-1]
+        assert append["lines"][0].startswith("8 entries after index")
         assert any(": +1, of term 1" in line for line in append["lines"])
         assert append["lines"][-1] == "… 3 more" and len(append["lines"]) == 7
         assert any("carries +9" in line for line in reported["forward"][0]["lines"])
