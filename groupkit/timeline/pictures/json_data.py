@@ -316,8 +316,8 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
             return [round(time, 6), "values", peer, values_as_json(values)]
         case (time, "bond", peer, other_peer, is_up, _):
             return [round(time, 6), "bond", peer, other_peer, is_up]
-        case (time, "fault" | "violation" as kind, peer, *_):  # a replay stops there
-            return [round(time, 6), kind, peer]
+        case (time, "fault" | "violation" as kind, peer, name, *_):
+            return [round(time, 6), kind, peer, name]
     return [round(row[TIME], 6), *row[KIND:]]
 
 
