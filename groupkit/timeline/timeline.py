@@ -295,7 +295,8 @@ class Timeline(Recording):
         takes more than three election timeouts, or faults leave no majority for it. A leader has a majority while more
         than half of its voters run, have whole links to it, and have not given up on it: they are in no later term, and
         have not stood for election. Slow disks and lost messages count once they cost the leader its majority, and then
-        from the last message on. ``clients=True`` also shows shorter stops.
+        from the last message on. Other stops show only with ``clients=True``: a short one, a transfer that fails, and
+        the time in which all voters wait for their disks, since no timer runs out then.
 
         A protocol without leaders has no rows. In one of your own, the election timeout is taken to be 1 s, and the
         outage of a silent leader begins only when its voters give up.

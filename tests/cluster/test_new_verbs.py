@@ -59,6 +59,7 @@ def test_these_are_the_documented_steps():
 
 
 @pytest.mark.slow
+@pytest.mark.in_ci
 def test_every_frame_sentence_and_picture_shows_a_new_fault_of_links(tmp_path):
     shutil.copytree(ROOT / "groupkit", tmp_path / "groupkit")
     for name, additions in STEPS.items():
