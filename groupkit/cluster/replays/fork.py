@@ -101,8 +101,8 @@ def fork(
         in ``without``; at 0 with other ``rules`` or another ``config``; otherwise at the end of the recording.
     without : rows of ``timeline.faults()``, or "all", optional
         The faults to leave out: one row, or a frame. A repair, such as a restart, has a row of its own. A
-        fault that you gave again while it lasted has one row, and both calls are left out. "all" leaves out every fault and
-        repair from ``at`` on, also one that was planned for after the end of the recording.
+        fault that you gave again while it lasted has one row, and both calls are left out. "all" leaves out every fault
+        and repair from ``at`` on, also one that was planned for after the end of the recording.
     seed : int, optional
         Gives other random numbers from ``at`` on, even if it is the seed of the run. Timers that are already set stay,
         and they decide the next election. So to ask whether a leader won by luck, fork some heartbeats before the
