@@ -19,7 +19,7 @@ PLAY = """async ([[, state, [full]], times]) => {
   document.head.appendChild(document.createElement("style")).textContent = state._css;
   let next;
   const visible = new Promise((done) => { window.requestAnimationFrame = (callback) => done(next = callback); });
-  await code.render({ model, el: document.body });
+  const close = await code.render({ model, el: document.body });
   receive(full);
   await visible;
   for (const [place, time] of times.entries()) {
@@ -27,6 +27,8 @@ PLAY = """async ([[, state, [full]], times]) => {
     next(time);
     if (Number(document.querySelector(".gk").dataset.now) === time) drawn.push(time);
   }
+  close();
+  for (let late = 1; late <= 8; late++) receive({ ...full, k: "delta", n: full.n + times.length + late, rows: [] });
   return [confirmed, drawn];
 }"""
 
@@ -44,4 +46,4 @@ def test_a_page_confirms_before_the_kernel_waits_and_rests_as_long_as_a_drawing_
     stuck = [1896, 9000, 9999, 10000]
     confirmed, drawn = page.evaluate(PLAY, [run(paused_ring), [*quick, *slow, *stuck]])
     assert drawn == [1000, 1048, 1096, 1896, 10000]
-    assert confirmed == list(range(1, 15, MOST_AHEAD // 2))
+    assert confirmed == list(range(1, 15, MOST_AHEAD // 2)), "and none after its last view has closed"

@@ -55,6 +55,7 @@ export class Store {
     this.isLive = true; // the run may go on
     this.number = 0;
     this.acknowledged = 0;
+    this.isClosed = false; // its last view is gone. A confirmation of a late frame would open it again in the kernel
     this.reset();
     model.on("msg:custom", (message) => this.receive(message));
     model.on("comm_live_update", () => this.disconnect());
@@ -158,7 +159,7 @@ export class Store {
     this.heardAt = performance.now();
     this.menuPause?.update(message);
     this.trim();
-    if (message.n - this.acknowledged >= CONFIRMED || message.k === "full") {
+    if (!this.isClosed && (message.n - this.acknowledged >= CONFIRMED || message.k === "full")) {
       this.acknowledged = message.n;
       this.send({ do: "ack", n: message.n });
     }
