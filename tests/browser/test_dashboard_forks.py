@@ -47,6 +47,7 @@ def test_next_change_and_the_focus_of_buttons_that_go(notebook):
     nb = notebook([CRASH], shared=True)
     nb.run_cell(0)
     nb.locator(".gk-timeline").press("ArrowLeft")
+    nb.locator("[data-do=live]").wait_for()  # a key does not wait for its button, as a click does
     nb.locator("[data-do=live]").press("Enter")
     wait_attribute(nb, ".gk", "data-state", "paused")
     assert focused(nb) == "Play"
