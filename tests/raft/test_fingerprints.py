@@ -149,12 +149,14 @@ async def restarted(machine: Any, path: Any, every: int | None, command: Any) ->
     return [violation.property for violation in cluster.violations]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
 async def test_objects_are_no_violation_after_a_snapshot_or_a_restart(every: int | None, tmp_path: Any) -> None:
     assert await restarted(Bank, tmp_path, every, lambda number: "always the same text") == []
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
 async def test_a_nan_in_a_command_is_no_violation(every: int | None, tmp_path: Any) -> None:

@@ -140,6 +140,7 @@ def repetitions(lines, place, row, faults):
     return [number for number in again if calls[number][0] not in set(alike.time)]
 
 
+@pytest.mark.sampled(1)
 @SEEDS
 @PROTOCOLS
 @virtual

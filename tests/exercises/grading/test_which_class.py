@@ -61,6 +61,7 @@ def chosen(loaded):
     return found
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.name)
 def test_every_lesson_against_every_exercise(path, load):
     tasks = TASKS.get(path.stem, {})

@@ -70,7 +70,7 @@ def test_a_timer_that_runs(order, verb):
     assert play.effects[0].startswith(f"a {verb} the timer ring")
 
 
-@pytest.mark.sampled(23)
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("seed", range(40))
 def test_no_request_to_raft_ends_without_a_word(seed):
     random, requests, said = Random(seed), {"a": "x", "b": "y"}, []

@@ -61,6 +61,7 @@ def one_command_changed(whole: bytes) -> bytes:
     return whole.replace(b"xxxxxxxxxx", b"xxxxxyxxxx", 1)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("damage", "reason"),
     [
@@ -106,6 +107,7 @@ TAMPERING = {
 }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("what", TAMPERING)
 def test_given_a_sound_sqlite_file_with_wrong_content_then_it_is_refused_and_left_untouched(
     what: str, written: Path

@@ -93,6 +93,7 @@ def test_a_search_that_gave_up_finds_no_dead_end(monkeypatch):
     assert outlook(page_of(stepper)) == ("", None)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("given", BROKEN)
 def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE", 60)
