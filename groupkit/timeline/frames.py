@@ -12,7 +12,6 @@ import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
-from groupkit.internal.arguments import is_whole
 from groupkit.internal.garbage import collector_paused
 from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
@@ -64,22 +63,15 @@ def committed(run: Recording, corners: bool, every: Every | None) -> pd.DataFram
 
 
 def log(run: Recording, terms: bool, corners: bool, every: Every | None) -> pd.DataFrame:
-    _check_switch(terms, "terms", f"for the time between the rows, write every={short_repr(terms)}")
+    wide_frame.check_switch(terms, "terms")
     return _wide(run, log_steps(run.recorder.rows, run.peers, run.start, terms=terms), corners, every)
 
 
 def _wide(run: Recording, lines: dict[str, Steps], corners: bool, every: Every | None) -> pd.DataFrame:
-    _check_switch(corners, "corners", f"for the time between the rows, write every={short_repr(corners)}")
+    wide_frame.check_switch(corners, "corners")
     if every is None:
         return wide_frame.at_changes(lines, run.start, run.end, corners)
     return wide_frame.sampled(lines, run.start, run.end, every)
-
-
-def _check_switch(value: object, name: str, way_out: str) -> None:
-    """Raises ``TypeError`` for a value such as "500ms", which would count as True. 0, 1 and None are switches, too."""
-    is_switch = value is None or isinstance(value, bool | np.bool_) or (is_whole(value) and value in (0, 1))
-    if not is_switch:
-        raise TypeError(f"{name} is True or False, not {short_repr(value)}; {way_out}")
 
 
 def status(run: Recording, every: Every | None) -> pd.DataFrame:
@@ -291,7 +283,6 @@ def entries(run: Recording) -> pd.DataFrame:
 
 
 def messages(run: Recording, details: bool) -> pd.DataFrame:
-    _check_switch(details, "details", "select a time with the column sent")
     number, sent, arrival, src, dst, message = _unzip(run.recorder.sent, 6)
     kind, term, entries = _outlines(message)
     numbers, arrivals = ints(number), floats(arrival)

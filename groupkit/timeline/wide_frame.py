@@ -11,7 +11,8 @@ import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
-from groupkit.internal.arguments import seconds
+from groupkit.internal.arguments import is_number, is_whole, seconds
+from groupkit.plain import short_repr
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.frame_classes import WideFrame
@@ -21,6 +22,7 @@ Every = float | str | timedelta  # the time between two rows
 
 APART = 2e-9  # seconds between two rows at least: a timedelta is rounded to nanoseconds
 MOST_SAMPLES = 10_000_000
+PLAIN_NUMBER = re.compile(r"\s*\+?((\d+|[1-9]\d{0,2}(,\d{3})+)(\.\d*)?)?\s*")  # a comma only between thousands
 
 
 def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool) -> pd.DataFrame:
@@ -65,6 +67,19 @@ def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLE
     return np.maximum(index + SAME, start), index
 
 
+def check_switch(value: object, name: str) -> None:
+    """Raises ``TypeError`` if a switch got a length of time, such as "500ms", which was meant for ``every``."""
+    if isinstance(value, str):
+        is_time = any(map(str.isdigit, value)) and any(map(str.isalpha, value))
+    elif is_number(value):
+        is_time = value > (1 if is_whole(value) else 0)
+    else:
+        is_time = isinstance(value, timedelta | np.timedelta64)
+    if is_time:
+        text = short_repr(value)
+        raise TypeError(f"{name} is True or False, not {text}; for the time between the rows, write every={text}")
+
+
 def _in_seconds(every: Every) -> float:
     """Returns the argument ``every`` as seconds. Raises an error unless it is a length of time above 0."""
     if not isinstance(every, str | timedelta | np.timedelta64):
@@ -86,7 +101,7 @@ def _is_unambiguous(length: str | timedelta | np.timedelta64) -> bool:
     if isinstance(length, timedelta):
         return True
     numbers = re.split(r"[^\W\d]+,?|:", length)  # what stands between the units
-    return any(map(str.isalpha, length)) and all(re.fullmatch(r"\s*\+?(\d+\.?\d*)?\s*", one) for one in numbers)
+    return any(map(str.isalpha, length)) and all(map(PLAIN_NUMBER.fullmatch, numbers))
 
 
 def _frame(lines: dict[str, Steps], times: Times, index: Times) -> pd.DataFrame:

@@ -73,22 +73,27 @@ def test_a_wrong_interval_is_refused(timeline, every):
 def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, name):
     frame = getattr(timeline, name)
     right = ["500ms", "0.5 s", "PT0.5S", "0 days, 00:00:00.5", timedelta(seconds=0.5), pd.Timedelta("500ms")]
-    right += [np.timedelta64(500, "ms"), np.timedelta64(500_000_000, "ns"), np.float32(0.5)]
+    right += [np.timedelta64(500, "ms"), np.timedelta64(500_000_000, "ns"), np.float32(0.5), "500,000us"]
     for every in right:
         assert frame(every=every).index[:3].tolist() == [0, 0.5, 1], every
-    for every in ["0,5s", ",5s", "0, 5s", "0 5s", "0.5.0s", "1+2s", "PT0,5S", "1,000ms", np.timedelta64(5)]:
+    for every in ["0,5s", ",5s", "0, 5s", "0 5s", "0.5.0s", "1+2s", "PT0,5S", "0,500s", np.timedelta64(5)]:
         with pytest.raises(ValueError, match="every is a number of seconds, or a time above 0 such as"):
             frame(every=every)
 
 
-@pytest.mark.parametrize("length", ["500ms", 0.5, 1.0, 2, timedelta(seconds=1), np.timedelta64(1, "ns")])
+@pytest.mark.parametrize(
+    "length", ["500ms", "0,5s", "PT1S", 0.5, 1.0, 2, timedelta(seconds=1), np.timedelta64(1, "ns")]
+)
 def test_a_time_in_the_place_of_a_switch_is_refused(timeline, length):
     for call in (timeline.committed, timeline.log, lambda second: timeline.log(False, second)):
         with pytest.raises(TypeError, match=r"is True or False, not .*write every="):
             call(length)
-    with pytest.raises(TypeError, match="details is True or False"):
-        timeline.messages(length)
-    assert timeline.log(1, 0).equals(timeline.log(np.True_, None))
+
+
+@pytest.mark.parametrize("switch", [1, 0, 0.0, None, np.True_, np.array(True), "yes", "1", "", ["a"], []])
+def test_any_other_value_is_a_switch_as_in_an_if(timeline, switch):
+    assert timeline.log(switch, switch).equals(timeline.log(bool(switch), bool(switch)))
+    assert timeline.messages(details=switch).columns.equals(timeline.messages(details=bool(switch)).columns)
 
 
 def test_nanoseconds_of_numpy_are_not_taken_for_seconds(timeline):
