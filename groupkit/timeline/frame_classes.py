@@ -27,8 +27,7 @@ class _Frame(pd.DataFrame, metaclass=_AcceptsPlainFrames):
 class WideFrame(_Frame):
     """A frame whose ``melt`` and ``stack`` give peers the categorical dtype that they have in all other frames.
 
-    ``merge_asof`` needs equal dtypes. The labels of the columns are plain text: with categorical ones, pandas writes a
-    Parquet file that it cannot read.
+    ``merge_asof`` needs equal dtypes. Categorical column labels are not enough: ``reset_index`` turns them into text.
     """
 
     _metadata = ["_peers"]  # pandas hands these attributes on to derived frames
@@ -47,14 +46,25 @@ class WideFrame(_Frame):
 
     def stack(self, *args: Any, **options: Any) -> Any:
         """Works as ``pandas.DataFrame.stack``, and makes the level of the peers categorical."""
-        long: Any = pd.DataFrame.stack(self, *args, **options)
-        if isinstance(long.index, pd.MultiIndex):
-            long.index = long.index.set_levels(self._as_peers(long.index.levels[-1]), level=-1)
-        return long
+        return pd.DataFrame.stack(self.set_axis(self._as_peers(self.columns), axis=1), *args, **options)
 
     def _as_peers(self, labels: Any) -> Any:
         peers = pd.CategoricalDtype(pd.Index(self._peers, dtype="str"))
         return labels.astype(peers) if set(labels.unique()) <= set(self._peers) else labels
+
+
+class StatusFrame(_Frame):
+    """A frame with categorical peers among the labels of its columns."""
+
+    @property
+    def _constructor(self) -> type[StatusFrame]:
+        return StatusFrame
+
+    def to_parquet(self, *args: Any, **options: Any) -> Any:
+        """Works as ``pandas.DataFrame.to_parquet``, with plain labels: pandas cannot read categorical ones again."""
+        plain = pd.DataFrame(self).set_axis(pd.Index(self.columns.tolist()).set_names(self.columns.names), axis=1)
+        plain.attrs = self.attrs
+        return plain.to_parquet(*args, **options)
 
 
 class ValuesFrame(_Frame):

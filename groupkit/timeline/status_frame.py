@@ -10,7 +10,7 @@ import pandas as pd
 
 from groupkit.timeline import schema
 from groupkit.timeline.analysis import statuses
-from groupkit.timeline.frame_classes import WideFrame
+from groupkit.timeline.frame_classes import StatusFrame
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.wide_frame import MOST_SAMPLES, Every, Times, sample_times
@@ -45,9 +45,8 @@ def status(run: Recording, every: Every | None) -> pd.DataFrame:
 
     fields = _fields_of(run)
     columns = [column for field in fields for column in values[field]]
-    frame = WideFrame(dict(enumerate(columns)), index=pd.Index(index, name="time"))
+    frame = StatusFrame(dict(enumerate(columns)), index=pd.Index(index, name="time"))
     frame.columns = _labels(fields, run.peers)
-    frame._peers = tuple(run.peers)
     return frame
 
 
@@ -78,6 +77,7 @@ def _categorical(values: Sequence[str | None], names: Sequence[str]) -> pd.Categ
 
 def _labels(fields: Sequence[str], peers: Sequence[str]) -> pd.MultiIndex:
     """Returns the labels (field, peer). Their codes are in order: otherwise pandas warns when columns are dropped."""
-    levels: Any = [list(fields), pd.Index(list(peers), dtype="str")]
+    names = pd.Index(list(peers), dtype="str")
+    levels: Any = [list(fields), pd.CategoricalIndex(names, categories=names)]  # as in other frames, for merges
     codes: Any = [np.repeat(np.arange(len(fields)), len(peers)), np.tile(np.arange(len(peers)), len(fields))]
     return pd.MultiIndex(levels=levels, codes=codes, names=["field", "peer"])
