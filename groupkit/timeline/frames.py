@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.wide_frame import Every
 
 FATES = ("delivered", "on its way", *schema.FATES)
+NO_ENTRIES = "The entries of your own protocol are recorded if self.log is a list of plain tuples (term, command)."
 NO_STATES = (
     "states() is for protocols of your own. Raft's roles, terms and indexes are in timeline.status(). The values "
     'of its machines are not recorded: read cluster["a"].node.machine, or for an earlier time '
@@ -266,7 +267,7 @@ def entries(run: Recording) -> pd.DataFrame:
     index, term, command, appended, committed_at = columns(found, "index", "term", "command", "appended", "committed")
     discarded, copies, discarded_by, outcome = columns(found, "discarded", "copies", "discarded_by", "outcome")
     names = {some: " ".join(peer for peer in peers if peer in some) for some in set(discarded_by)}
-    return pd.DataFrame(
+    frame = pd.DataFrame(
         {
             "index": ints(index),
             "term": ints(term),
@@ -280,6 +281,7 @@ def entries(run: Recording) -> pd.DataFrame:
             "outcome": category(outcome, ENTRY_OUTCOMES),
         }
     )
+    return frame if run.meta.get("quorum") or len(frame) else _not_recorded(frame, NO_ENTRIES)
 
 
 def messages(run: Recording, details: bool) -> pd.DataFrame:

@@ -129,6 +129,13 @@ def test_the_status_of_each_peer_merges_with_roles(timeline):
         assert both["role_x"].tolist() == both["role_y"].tolist()
 
 
+def test_the_peers_of_a_status_are_categories_as_in_other_frames(timeline):
+    lag = timeline.status(1).lag
+    assert lag.unstack().reset_index()["peer"].dtype == timeline.roles()["peer"].dtype
+    assert sorted(lag.iloc[:1].idxmax(axis=1).value_counts().index) == sorted(timeline.peers)
+    assert set("peer " + lag.reset_index().melt("time")["peer"]) == {f"peer {name}" for name in timeline.peers}
+
+
 @pytest.mark.parametrize("name", TIME_AND_PEER)
 def test_every_frame_merges_and_resamples(timeline, name):
     frame, (time, peer) = getattr(timeline, name)(), TIME_AND_PEER[name]
@@ -199,8 +206,8 @@ def test_every_frame_comes_back_from_pickle_and_parquet(run, request):
             frame[column] = frame[column].map(repr, na_action="ignore")
         assert plain_values(back) == plain_values(frame), name
         assert back.columns.equals(frame.columns) and back.index.equals(frame.index), name
-    status = frames["status"]
-    pd.testing.assert_frame_equal(pd.read_parquet(io.BytesIO(status.to_parquet())), status)
+    for status in frames["status"], frames["lag"], frames["status"].loc[1:].ffill():
+        assert pd.read_parquet(io.BytesIO(status.to_parquet())).equals(status)
 
 
 def test_elections_that_are_not_recorded_are_not_shown_as_none(timeline, own_timeline):
@@ -209,6 +216,8 @@ def test_elections_that_are_not_recorded_are_not_shown_as_none(timeline, own_tim
         assert frame.empty and list(frame) == list(getattr(timeline, name)())
         assert "timeline.roles()" in repr(frame) and "recorded only" in frame._repr_html_()
         assert "recorded" not in repr(getattr(timeline.until(0), name)())
+    assert "plain tuples" in repr(own_timeline.until(0).entries())
+    assert "plain tuples" not in repr(own_timeline.entries()) + repr(timeline.until(0).entries())
     with pytest.raises(ValueError, match=r"recorded only .* timeline\.roles\(\)"):
         plot.elections(own_timeline)
 

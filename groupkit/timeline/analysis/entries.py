@@ -3,6 +3,8 @@
 ``Entries`` follows the log of each peer through the rows "log", and counts the copies of each entry.
 
 - Entries are the same if they have the same index, term and command. Under bonded quorum the term names its leader.
+- A user's node may edit a command in its log, in ``apply`` or to save memory. So a command that no client has sent and
+  no entry has is no new entry, unless a leader appends it.
 - A snapshot holds the entries that it has replaced. Its row names only the last of them, so each entry knows the one
   before it: equal entries have equal logs before them (Raft 5.3).
 - A running peer *discards* the entries that it removes. A disk that is wiped or not synced only loses its copies.
@@ -122,6 +124,8 @@ class Entries:
         self._unknown = 0  # up to this index, entries may have been made before the recording
         self._changed: list[Entry] = []  # an entry, each time that it is committed or loses a copy
         self._changed_at: list[float] = []  # the time of each of these
+        self._unread: list[Any] = []  # the commands of calls and entries that are not yet in ``_commands``
+        self._commands: set[str] = set()  # as text, which is made only when a node seems to edit one
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -140,6 +144,11 @@ class Entries:
             time, _, name, verb, _ = row
             if verb in DISK_VERBS:
                 self._peers[name].reads_disk = time
+        elif kind == "call" and not self._has_snapshots:
+            _, _, _, _, event, info = row
+            if event == "submitted":
+                _, commands = info
+                self._unread.extend(commands)
         elif kind == "join":
             self._peers[row[PEER]].reads_disk = row[TIME]
         elif kind == "leave":
@@ -191,11 +200,24 @@ class Entries:
             if entry.matches(term, command) and (entry.held or from_disk or not peer.leads(term)):
                 return entry
         is_author = not from_disk and peer.leads(term)
+        if not self._has_snapshots:
+            own = peer.log.get(index)
+            originals = [own] if is_author or from_disk else [own, *others]
+            for original in originals:
+                if original is not None and original.term == term and self._is_edited(command):
+                    return original
+            self._unread.append(command)
         leader = term.leader if type(term) is Stamp else peer.name if is_author else None
         entry = Entry(index, term, command, leader, time, is_author or (not from_disk and index > self._unknown))
         self._at[index] = (entry, *others)
         self.entries.append(entry)
         return entry
+
+    def _is_edited(self, command: Any) -> bool:
+        """Whether a node must have made this command of another one. None stands for a command that was not kept."""
+        self._commands.update(map(short_repr, self._unread))
+        self._unread.clear()
+        return command is None or short_repr(command) not in self._commands
 
     def _last_of_snapshot(self, peer: _Peer, index: int, term: int, from_disk: bool) -> Entry | None:
         """Returns the entry at which a log ends, if it is known.

@@ -9,6 +9,7 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, MemoryLog, Timeline, fork, run
 from groupkit.plain import Stamp
+from groupkit.textbook import Raft
 from groupkit.timeline.analysis.entries import discards_of
 from tests.releases.test_stored_runs import RUNS, opened
 from tests.timeline.live_logs import KINDS, repaired_run
@@ -157,6 +158,59 @@ def test_a_snapshot_that_is_older_than_the_run_discards_nothing():
     timeline = run(lambda: main(1), seed=1)
     assert "applied" in set(timeline.events()["kind"])
     assert set(timeline.entries()["outcome"]) == {"committed"} and not discards(timeline)
+
+
+class EditsCommands(Raft):
+    def apply(self, index, command):
+        command["seen"] = command.get("seen", 0) + 1
+
+
+class ForgetsCommands(Raft):
+    def apply(self, index, command):
+        if index > 2:
+            self.log[index - 3] = self.term_at(index - 2), None
+
+
+class TakesTooEarly(Raft):
+    def take(self, prev_index, entries):
+        super().take(prev_index, entries)
+        if prev_index and entries:
+            self.log[prev_index - 1] = entries[0]
+
+
+class KeepsOnePending(Raft):
+    def on_client_request(self, request, command):
+        del self.log[self.committed :]
+        super().on_client_request(request, command)
+
+
+def run_with_dicts(node, seed, random_faults=False, every=0.4):
+    async def main():
+        async with Cluster(3, node=node, seed=seed, invariants=()) as cluster:
+            await cluster.when().leader_elected()
+            if random_faults:
+                cluster.random_faults(seed)
+            for number in range(40 if random_faults else 4):
+                if leader := cluster.leader():
+                    cluster[leader].request({"n": number}, timeout=1).add_done_callback(lambda call: call.exception())
+                await cluster.clock.advance(every)
+            return cluster.timeline
+
+    return run(main)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("node", [EditsCommands, ForgetsCommands])
+def test_a_command_that_a_node_edits_in_its_log_is_not_discarded(node, seed):
+    edited, plain = (run_with_dicts(cls, seed, random_faults=True) for cls in (node, Raft))
+    pd.testing.assert_frame_equal(edited.entries(), plain.entries())
+    assert discards(edited) == discards(plain) and len(plain.entries()) > 10
+
+
+@pytest.mark.parametrize(("node", "every"), [(TakesTooEarly, 0.4), (KeepsOnePending, 0.001)])
+def test_an_entry_that_gives_way_to_another_command_of_its_term_is_discarded(node, every):
+    assert run_with_dicts(node, 0, every=every).entries()["discarded_by"].iloc[0]
 
 
 @pytest.mark.slow
