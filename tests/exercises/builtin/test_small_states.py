@@ -95,6 +95,32 @@ class RaisesOldTerms:
         super().on_request_vote(sender, max(term, self.term), **fields)
 
 
+class BeginsWithBlank:
+    """A new leader logs an empty entry (Raft 8). So it never has a log without an entry of its term."""
+
+    def count_votes(self):
+        super().count_votes()
+        if self.role == "leader":
+            self.log.append((self.term, None))
+            self.blank = self.match[self.id] = len(self.log)
+
+
+class CommitsFromItsBlank(BeginsWithBlank, Raft):
+    def can_commit(self, index):
+        return index >= self.blank and 2 * sum(stored >= index for stored in self.match.values()) > len(self.peers)
+
+
+class CommitsBeforeItsBlank(BeginsWithBlank, Raft):
+    def can_commit(self, index):
+        return 2 * sum(stored >= index for stored in self.match.values()) > len(self.peers)
+
+
+class HandlerChecksTheTerm(mistakes.IgnoresTheTerm):
+    def on_request_vote(self, sender, term, **fields):
+        if term >= self.term:
+            super().on_request_vote(sender, term, **fields)
+
+
 class Adds:
     total = 0
 
@@ -124,6 +150,10 @@ def test_a_handler_that_only_calls_the_textbook_changes_no_grade(rule):
         ("vote", (PreVote, vote.StepByStep), 3, "Not reached: a verdict on the class as a whole"),
         ("vote", (PreVote, mistakes.IgnoresTheTerm), 2, "The request is of an earlier term"),
         ("vote", (RaisesOldTerms, vote.StepByStep), 2, "The request is of an earlier term"),
+        ("vote", (BeginsWithBlank, HandlerChecksTheTerm), 3, "Not reached: a verdict on the class as a whole"),
+        ("commit", (CommitsFromItsBlank,), 3, "3 of 3"),
+        ("commit", (CommitsBeforeItsBlank,), 2, "a later leader can still replace this old entry"),
+        ("commit", (BeginsWithBlank, mistakes.ThreeAreEnough), 2, "this entry is only on"),
         ("commit", (Adds, commit.Counted), 3, "3 of 3"),
     ],
 )

@@ -55,7 +55,7 @@ RENAMINGS: Final = (
     Renaming("Ballots of one digit get the right answer. Do you treat ballots as text?", ballots=(9, 10, 11)),
     Renaming(
         "Small numbers get the right answer. Do you compare with `is` instead of ==, or assume a highest number?",
-        ballots=(257, 1000, 10_000_000),
+        ballots=(257, 1000, 10_000),  # no higher: a right acceptor may keep a list with a place for each ballot
         values=(1000, 2000),
     ),
 )

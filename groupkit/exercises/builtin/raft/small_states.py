@@ -41,7 +41,8 @@ class Rule(SmallCases):
     its rules are tried again with the textbook's methods in place of its own:
 
     - It fails if it does something unsafe, or if its own methods make no difference to the wrong cases.
-    - It passes if its rules are right then. The runs judge its own methods, and the grade says so.
+    - It passes if its rules are right then, or with only one of the textbook's methods. The runs judge its own
+      methods, and the grade says so.
     - Otherwise only a person can judge it, and it is not graded.
 
     A class that does not inherit from ``Raft`` may have messages of its own. If it is right in all small states, it has
@@ -67,12 +68,24 @@ class Rule(SmallCases):
         if wrong_alone == wrong:
             return self._first(wrong)
         since = f"since the class replaces {names_of(replaced)}"
-        if wrong_alone and not set(REST) <= set(replaced):  # or else it is a protocol of its own
+        is_own_protocol = set(REST) <= set(replaced)
+        if wrong_alone and not is_own_protocol and not self._is_right_with_one_of(replaced, trial, solution):
             raise NoVerdict(
-                f"the small states were not all reached, {since}. With the textbook's methods instead, the "
-                f"rule is wrong.\n{self._first(wrong_alone)}"
+                f"the small states were not all reached, {since}. With the textbook's methods instead, a case "
+                f"fails. A person has to judge whether the class's own methods rule it out.\n{self._first(wrong_alone)}"
             )
-        raise NotReached(f"a verdict on the class as a whole in the small states, {since}. {of_all_topics[0].text}")
+        raise NotReached(
+            f"a verdict on the class as a whole in the small states, {since}. These methods may be the only cause "
+            f"of this case: {of_all_topics[0].text}"
+        )
+
+    def _is_right_with_one_of(self, replaced: list[str], trial: Trial, solution: type[Node]) -> bool:
+        """Whether one method of the textbook makes all cases right. The rule may rely on the class's other ones."""
+        key = f"{self.search.__name__} with one method"
+        if key not in trial.shared:
+            searches = (self.search(_with_textbook(solution, [name])) for name in replaced)
+            trial.shared[key] = any(next(cases, None) is None for cases in searches)
+        return bool(trial.shared[key])
 
     def _smallest_of_own_protocol(self, trial: Trial, solution: type[Node]) -> str:
         key = f"{self.search.__name__} of own protocol"
@@ -391,6 +404,8 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
     """
     try:
         bench = _leader(solution, "".join(match), log, term, before)
+        if bench is None:
+            return None
         for server in bench.others:
             bench.deliver(server, "appended", term=term, ok=True, index=match[server])
     except _StateMissed as error:
@@ -417,16 +432,26 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
     return Case("earlier", f"{asked} was true, though a later leader can still replace this old entry", unsafe=True)
 
 
-def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: int) -> Bench:
-    """Returns the server b, which leads in this term. It has got the entries of this term from clients."""
-    bench = _follower(solution, tuple([entry for entry in log if entry[0] < term]), committed, peers)
+def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: int) -> Bench | None:
+    """Returns the server b, which leads in this term. It has got the entries of this term from clients.
+
+    A leader may begin its term with an entry of its own (8), which then stands for the first of these. If the log has
+    none, such a leader is never in this state, and the result is None.
+    """
+    earlier = tuple([entry for entry in log if entry[0] < term])
+    bench = _follower(solution, earlier, committed, peers)
     _enter_term(bench, term - 1)
     bench.node.start_election()
     for server in bench.others:
         bench.deliver(server, "vote", term=term, granted=True)
-    for entry_term, command in log:
-        if entry_term == term:
-            bench.node.on_client_request(None, command)
+    logged = len(earlier)
+    if len(bench.node.log) == logged + 1 and bench.node.term_at(logged + 1) == term:
+        if log == earlier:
+            return None
+        logged += 1
+        log = (*earlier, _log_of(bench)[-1], *log[logged:])
+    for _, command in log[logged:]:
+        bench.node.on_client_request(None, command)
     _expect(bench, log, term=term, role="leader")
     bench.node.term = distinct(bench.node.term)  # its entries have this very object, which Python does not promise
     return bench

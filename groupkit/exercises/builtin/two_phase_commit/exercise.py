@@ -23,7 +23,7 @@ two_phase_commit = Exercise(
     - The coordinator answers the client with "commit" or "abort": `self.answer(request, "commit")`.
     - Everybody keeps `self.decision`: None, "commit" or "abort". Nobody may ever decide differently from the
       others, also if peers crash and restart, or are cut off. A worker that never heard of an aborted transaction
-      keeps None.
+      keeps None. A decision must survive a crash, also "abort".
     - A worker that has voted yes waits for the decision, for ever if need be. So the coordinator sends it the
       decision, also after a timeout. You need not repeat messages that were lost.
     - A message may arrive twice, also much later.
