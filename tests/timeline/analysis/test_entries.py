@@ -162,7 +162,8 @@ def test_a_snapshot_that_is_older_than_the_run_discards_nothing():
 
 class EditsCommands(Raft):
     def apply(self, index, command):
-        command["seen"] = command.get("seen", 0) + 1
+        if command is not None:
+            command["seen"] = command.get("seen", 0) + 1
 
 
 class ForgetsCommands(Raft):
@@ -172,6 +173,9 @@ class ForgetsCommands(Raft):
 
 
 class TakesTooEarly(Raft):
+    def on_client_request(self, request, command):
+        super().on_client_request(request, [self.id, command])
+
     def take(self, prev_index, entries):
         super().take(prev_index, entries)
         if prev_index and entries:
@@ -192,7 +196,8 @@ def run_with_dicts(node, seed, random_faults=False, every=0.4):
                 cluster.random_faults(seed)
             for number in range(40 if random_faults else 4):
                 if leader := cluster.leader():
-                    cluster[leader].request({"n": number}, timeout=1).add_done_callback(lambda call: call.exception())
+                    command = None if number == 5 else {"n": number}
+                    cluster[leader].request(command, timeout=1).add_done_callback(lambda call: call.exception())
                 await cluster.clock.advance(every)
             return cluster.timeline
 
