@@ -211,7 +211,8 @@ export function drawWords(context, room, theme, name, lines, aside) {
   const most = !ring.big && isOnlyName(name, lines) ? TOUCH : Infinity;
   const box = room.take(name, Math.max(...set.map(({ width }) => width)), lines.length * LINE, (ring.big ? 10 : 6) + aside, wanted, { most });
   if (!box) return;
-  const [left, top, right] = box;
+  const inwards = Math.max(0, -box[0]) - Math.max(0, box[2] - ring.width); // the edge would cut a digit off
+  const [left, top, right] = [box[0] + inwards, box[1], box[2] + inwards];
   const [at, align] = left > x ? [left, "left"] : right < x ? [right, "right"] : [(left + right) / 2, "center"];
   set.forEach(({ shown, font, colour }, row) => label(context, shown, at, top + LINE * (row + 0.5) + 0.5, font, colour, align, theme.paper));
 }
