@@ -71,6 +71,7 @@ def test_every_frame_sentence_and_picture_shows_a_new_fault_of_links(tmp_path):
         path.write_text("\n".join(lines), encoding="utf-8")
     files = [str(ROOT / "tests" / "cluster" / name) for name in ("new_verbs.py", "test_every_verb.py")]
     options = ["-q", "-n0", "-m", "", "-p", "no:cacheprovider", "-k", "(deafen or line_up or each_verb) and not nodes"]
+    options += ["-W", "ignore::DeprecationWarning"]  # of the old libraries in `.ci/versions lowest`
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     command = [sys.executable, "-m", "pytest", *files, *options, "-o", f"pythonpath={tmp_path.as_posix()!r}"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, encoding="utf-8", check=False)
