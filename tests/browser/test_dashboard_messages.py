@@ -46,7 +46,8 @@ def test_it_marks_what_it_lacks_and_shows_the_last_messages_after_an_hour(notebo
     nb = notebook([CHAT, "await cluster.clock.advance(3600)"], shared=True)
     nb.run_cell(0)
     wait_for_messages(nb)
-    assert nb.text(NOTE) == ""
+    # The axis glides to its span, and on the way it shows more time than the page has messages for.
+    nb.locator(f"{NOTE}:empty").wait_for(state="attached")
     for _ in range(5):
         nb.click_on("[aria-label='Show more time']")
     nb.wait_text(NOTE, "those in the shade are left out")
