@@ -205,9 +205,12 @@ def test_every_frame_comes_back_from_pickle_and_parquet(run, request):
         for column in as_text.get(name, ()):
             frame[column] = frame[column].map(repr, na_action="ignore")
         assert plain_values(back) == plain_values(frame), name
-        assert back.columns.equals(frame.columns) and back.index.equals(frame.index), name
+        assert list(back) == list(frame) and back.index.equals(frame.index), name
     for status in frames["status"], frames["lag"], frames["status"].loc[1:].ffill():
-        assert pd.read_parquet(io.BytesIO(status.to_parquet())).equals(status)
+        back = pd.read_parquet(io.BytesIO(status.to_parquet()))
+        assert list(back) == list(status) and back.columns.names == status.columns.names
+        # The names of the peers come back as plain text, which pandas 2 does not call equal to categories.
+        pd.testing.assert_frame_equal(back.set_axis(status.columns, axis="columns"), status)
 
 
 def test_elections_that_are_not_recorded_are_not_shown_as_none(timeline, own_timeline):
