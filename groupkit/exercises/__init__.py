@@ -30,7 +30,7 @@ names them.
 - ``acceptor``: each sequence of up to five messages and crashes, with three ballots and two values.
 
 States with up to two entries, and sequences of up to four events, are tried again with other values: numbers across 9
-and 10, above 256 and far apart; the commands 0 and ""; one proposer for all ballots. No command is None.
+and 10, large and far apart; the commands 0 and ""; one proposer for all ballots. No command is None.
 
 ``disk`` allows ``committed`` beside the attributes that are needed, and no other attribute of ``textbook.Raft``.
 ``applied`` is right only together with a state machine on the disk. The small states of Raft also apply in ``raft``, if

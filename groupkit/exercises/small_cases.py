@@ -12,6 +12,7 @@ Small values hide mistakes, so a search goes through its states again with other
 from __future__ import annotations
 
 import marshal
+import sys
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from typing import Any, Final, NamedTuple, cast
@@ -24,6 +25,8 @@ from groupkit.plain import Names
 from groupkit.sim.world import PeerRandom
 
 PAUSE: Final = 10.0  # seconds before each message, so that a rule may wait for some time after an earlier one
+# Up to this number, Python has one object for each integer. So `is` in place of == shows only above it.
+LAST_SHARED_NUMBER: Final = 256 if sys.version_info < (3, 15) else 1024
 
 
 class Case(NamedTuple):

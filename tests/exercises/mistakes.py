@@ -1174,7 +1174,7 @@ class OverwritesZero(raft.Server):
         super().on_append(sender, term, prev, entries, committed)
 
 
-@fails("raft", "log", "committed no command", "Above 256")
+@fails("raft", "log", "committed no command", "not with `is`")
 class ComparesIndexesWithIs(raft.Server):
     def on_stored(self, sender, term, index):
         if index < len(self.log) or index is len(self.log):

@@ -10,6 +10,7 @@ from groupkit.exercises.builtin.paxos.acceptor import sequences
 from groupkit.exercises.builtin.raft import small_states
 from groupkit.exercises.builtin.raft.renamings import RENAMINGS
 from groupkit.exercises.builtin.raft.small_states import appends, commits, votes
+from groupkit.exercises.small_cases import LAST_SHARED_NUMBER as SHARED
 from groupkit.textbook import Raft
 
 
@@ -74,11 +75,11 @@ RULES = {
     "64 bits": (voter(lambda term, index: term << 64 | index), ""),
     "0 is an empty slot": (follower(lambda own, new: not own[1] or own != new), "[(1, 0), (1, 0)]"),
     "'' is an empty slot": (follower(lambda own, new: own[1] == "" or own != new), "The empty text"),
-    "is not": (follower(lambda own, new: own[0] is not new[0]), "[(1000, 'xx')] * 256 + [(1100, 'xx')] * 2"),
+    "is not": (follower(lambda own, new: own[0] is not new[0]), f"[(1000, 'xx')] * {SHARED} + [(1100, 'xx')] * 2"),
     "command is not": (follower(lambda own, new: own[0] != new[0] or own[1] is not new[1]), "`is`"),
     "entries in order": (follower(lambda own, new: own < new or own > new), ""),
     "entries as JSON": (follower(lambda own, new: json.dumps(own) != json.dumps(new)), ""),
-    "match is index": (leader(has=lambda stored, index: stored > index or stored is index), "can_commit(257) was"),
+    "match is index": (leader(has=lambda stored, index: stored > index or stored is index), f"commit({SHARED + 1})"),
     "match as text": (leader(has=lambda stored, index: str(stored) >= str(index)), "With one digit"),
     "term is": (leader(own=lambda entry, term: entry[0] is term), "`is`"),
     "only true commands": (leader(own=lambda entry, term: entry[1] and entry[0] == term), "The command 0"),
@@ -86,10 +87,14 @@ RULES = {
     "forgets 0": (acceptor(stores=lambda value: value or None), "you have accepted 0 in ballot 1"),
     "first letter": (acceptor(stores=lambda value: value[:1] if isinstance(value, str) else value), "'word'"),
     "ballot as text": (acceptor(lambda self, sender, ballot: str(ballot) >= str(self.promised)), "ballot=9"),
-    "ballot is": (acceptor(lambda self, sender, ballot: ballot > self.promised or ballot is self.promised), "257"),
+    "ballot is": (acceptor(lambda self, sender, ballot: ballot > self.promised or ballot is self.promised), "`is`"),
     "trusts": (acceptor(lambda self, sender, ballot: ballot >= self.promised or sender == self.proposer), "One prop"),
     "own proposer": (acceptor(lambda self, sender, ballot: (ballot, sender) == (self.promised, self.proposer)), ""),
 }  # fmt: skip
+
+
+def test_python_shares_the_numbers_that_the_graders_expect():
+    assert [number for number in range(5000) if int(str(number)) is int(str(number))] == list(range(SHARED + 1))
 
 
 def first_wrong_case(name):

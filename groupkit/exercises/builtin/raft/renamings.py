@@ -12,6 +12,7 @@ from __future__ import annotations
 from typing import Any, Final, NamedTuple
 
 from groupkit.exercises.builtin.raft.properties import Entry
+from groupkit.exercises.small_cases import LAST_SHARED_NUMBER
 
 Log = tuple[Entry, ...]
 
@@ -63,7 +64,7 @@ RENAMINGS: Final = (
     Renaming("With short logs your rule is right. An index can be any number.", indexes=(0, 1, 12, 10_000_000)),
     Renaming(
         "With small numbers your rule is right. Do you compare with `is` instead of ==, or assume a highest number?",
-        indexes=(256, 257, 258),
+        indexes=(LAST_SHARED_NUMBER, LAST_SHARED_NUMBER + 1, LAST_SHARED_NUMBER + 2),
         first_term=1000,
         term_gap=100,
         commands=("xx", "yy"),  # Python has only one object for each single letter

@@ -15,6 +15,7 @@ from groupkit.exercises.builtin.raft.properties import names_of
 from groupkit.exercises.builtin.raft.small_states import saves_own_state
 from groupkit.exercises.builtin.raft.steps import Servers
 from groupkit.exercises.limit import MOST_EVENTS
+from groupkit.exercises.small_cases import LAST_SHARED_NUMBER
 from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 from groupkit.internal.arguments import is_number
 from groupkit.textbook import Raft
@@ -385,14 +386,15 @@ async def cut_off_leader(run: Servers) -> None:
 
 
 async def many_entries(run: Servers) -> None:
-    """Clients send 260 commands, and then one more. Above 256, equal numbers are different objects in Python: compare
-    them with ==, not with `is`."""
+    """Clients send hundreds of commands, and then one more. Equal numbers of that size are different objects in
+    Python: compare them with ==, not with `is`."""
     run.start()
     run.used_seed = False  # so this long run is not repeated
     leader = await run.settled_leader()
-    for _ in range(13):
+    batches = LAST_SHARED_NUMBER // 20 + 1
+    for _ in range(batches):
         if run.limit.events > MOST_EVENTS // 4:  # a right solution may need many messages for each command
-            raise NotReached("a log of 260 entries")
+            raise NotReached(f"a log of {20 * batches} entries")
         run.ask(leader, 20)
         await run.drained(leader)
     await run.all_have(await run.write())
