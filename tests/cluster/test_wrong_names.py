@@ -8,6 +8,7 @@ import pickle
 import pydoc
 import random
 import re
+import sys
 from unittest.mock import MagicMock
 
 import pytest
@@ -111,7 +112,8 @@ async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_cal
     keywords = {"start=", "end=", "around=", "figsize=", "ax=", "closeups=", "fold="}
     assert set(tab("timeline.plot(")[:7]) == keywords
     assert "outages" in tab("timeline.last(3).")
-    assert "reaches" in tab("when.committed().")
+    if jedi or sys.version_info < (3, 12):  # in later Pythons, IPython's plain completer knows no generic class
+        assert "reaches" in tab("when.committed().")
 
 
 @pytest.mark.parametrize("name", groupkit_widgets.__all__)

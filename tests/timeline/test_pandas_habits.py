@@ -3,6 +3,7 @@
 import inspect
 import io
 import pickle
+import warnings
 from datetime import timedelta
 
 import numpy as np
@@ -76,7 +77,9 @@ def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, na
     right += [np.timedelta64(500, "ms"), np.timedelta64(500_000_000, "ns"), np.float32(0.5), "500,000us"]
     for every in right:
         assert frame(every=every).index[:3].tolist() == [0, 0.5, 1], every
-    for every in ["0,5s", ",5s", "0, 5s", "0 5s", "0.5.0s", "1+2s", "PT0,5S", "0,500s", np.timedelta64(5)]:
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # numpy 2.5 asks for a unit
+        without_unit = np.timedelta64(5)
+    for every in ["0,5s", ",5s", "0, 5s", "0 5s", "0.5.0s", "1+2s", "PT0,5S", "0,500s", without_unit]:
         with pytest.raises(ValueError, match="every is a number of seconds, or a time above 0 such as"):
             frame(every=every)
 
