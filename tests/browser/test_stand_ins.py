@@ -64,6 +64,17 @@ KEEP_DRAWN = """() => {
     };
   }
 }"""
+# Each canvas keeps the texts that its left or right edge cuts.
+KEEP_CUT = """() => {
+  const pen = CanvasRenderingContext2D.prototype, draw = pen.fillText;
+  pen.fillText = function (text, x, y) {
+    const { actualBoundingBoxLeft: left, actualBoundingBoxRight: right } = this.measureText(text);
+    const [from, to] = [x - left, x + right].map((at) => this.getTransform().transformPoint({ x: at, y }).x);
+    this.canvas.cut ??= [];
+    if (from < -1 || to > this.canvas.width + 1) this.canvas.cut.push(text);
+    draw.call(this, text, x, y);
+  };
+}"""
 ALL = ("logs", "timeline", "messages", "feed")
 
 
@@ -139,3 +150,21 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
         assert not label or f"a: {label}" in messages, verb
         for plot, painted in drawn.items():
             assert (LIGHT.none in painted) == bool(bars), (verb, plot)  # the grey bar of a fault that is over
+
+
+def test_the_edge_of_the_ring_cuts_no_word(page):
+    async def ring(seed):
+        cluster = Cluster(25, machine=Counter, seed=seed)
+        await cluster["a"].group.execute(Counter.Increment(1234), timeout=10)
+        await cluster.when().converged()
+        return await opened("live", Dashboard(cluster, show="ring"), cluster)
+
+    widgets = [run(lambda seed=seed: ring(seed)) for seed in range(8)]  # the words stand beside the leader
+    page.evaluate(KEEP_CUT)
+    for width in (360, 420):
+        page.set_viewport_size({"width": width, "height": 635})
+        for widget in widgets:
+            page.evaluate("() => document.body.replaceChildren()")
+            page.evaluate(RENDER, widget)
+            cut = page.wait_for_function("() => document.querySelector('.gk-ring canvas')?.cut")
+            assert cut.json_value() == [], width
