@@ -189,7 +189,8 @@ class Grade:
 
     @property
     def _notes(self) -> list[str]:
-        notes = [f"Not reached: {situation}" for part in self.parts if part.passed for situation in part.missed]
+        missed = [situation for part in self.parts if part.passed for situation in part.missed]
+        notes = [f"Not reached: {situation}" for situation in dict.fromkeys(missed)]
         if self and self.exercise in WHOLE_PROTOCOLS:
             notes.append("Full marks are no proof: these runs found no mistake, but other orders of events may.")
         notes += [f"Warning: {text}" for text in self.warnings]

@@ -202,8 +202,8 @@ acceptor = Exercise(
     # Paxos acceptor
 
     Write the acceptor of Paxos. A ballot is a whole number from 1 on, and has only one value, which is never None.
-    Messages may arrive in any order, and twice. An acceptor that refuses sends nothing. Begin with
-    `from groupkit import Node`.
+    Messages may arrive in any order, and twice. An acceptor that refuses sends nothing. Answer at once: no timer
+    runs out here. Begin with `from groupkit import Node`.
 
     - `on_prepare(self, sender, ballot)`: to promise, call `self.send(sender, "promise", ballot=ballot, accepted=...)`.
       `accepted` is the pair `(ballot, value)` with the highest ballot that you have accepted, or None.

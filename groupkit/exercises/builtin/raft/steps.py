@@ -169,7 +169,9 @@ class Servers(Directed):
             sent = self.next_command() if command is None else command
             try:
                 index = await self.cluster[leader].request(sent, timeout=TIME_LIMIT / 4)
-            except CommandError:  # it does not lead any more
+            except CommandError as error:  # it does not lead any more, or has no answers
+                if isinstance(error, TimeoutError):  # a server may answer from a timer, which a stopped clock holds up
+                    self.start_clocks(*(among or self.up()))
                 await self.wait(0.1)
                 continue
             self._check_answer(leader, sent, index)

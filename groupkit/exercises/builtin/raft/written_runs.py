@@ -868,12 +868,14 @@ async def equal_commands(run: Servers) -> None:
     """Two clients send the same command at the same time, and a third one sends the command 0."""
     cluster = run.start()
     leader, command = await run.settled_leader(), run.next_command()
-    run.only_clock(leader)
+    term = cluster[leader].node.term
     requests = [(sent, cluster[leader].request(sent, timeout=TIME_LIMIT)) for sent in (command, command, 0)]
     for sent, answer in requests:
         try:
             await answer
         except CommandError:
+            if cluster[leader].node.term > term:
+                raise NotReached(f"{leader} leads until three commands are committed") from None
             raise Mistake(f"{leader} leads, and did not answer a client of the command {sent} with an index") from None
 
 

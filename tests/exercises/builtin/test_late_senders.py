@@ -1,0 +1,62 @@
+"""A right Raft stays right if a timer sends its messages a little later, since a network may delay them as well."""
+
+import pytest
+
+from groupkit import exercises
+from groupkit.textbook import Raft
+from tests.exercises.builtin.test_solutions import only
+from tests.exercises.solutions import append, raft
+
+ANSWERS, REQUESTS = ("appended", "vote"), ("append_entries", "request_vote")
+
+
+def late(solution, seconds, kinds=None):
+    """The solution, but messages of these kinds (default: all) leave so many seconds later."""
+
+    class Late(solution):
+        def send(self, to, kind, /, **fields):
+            if kinds is None or kind in kinds:
+                self.after(seconds, self.send_now, to if isinstance(to, str) else list(to), kind, fields)
+            else:
+                self.send_now(to, kind, fields)
+
+        def send_now(self, to, kind, fields):
+            super().send(to, kind, **fields)
+
+    return Late
+
+
+def accusations(grade):
+    """The texts of the parts that have failed. A part that could not be checked says so, and gives no mark at all."""
+    return [part.text for part in grade.parts if not part.passed and not part.missed]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seconds", [0.001, 0.01])
+@pytest.mark.parametrize("kinds", [ANSWERS[:1], ANSWERS, REQUESTS, None], ids=str)
+@pytest.mark.parametrize("name", ["vote", "append", "commit", "disk", "raft"])
+def test_a_late_textbook_is_accused_of_nothing(name, kinds, seconds):
+    assert accusations(getattr(exercises, name).check(late(Raft, seconds, kinds))) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("solution", [raft.Server, raft.Poller, raft.Stepwise])
+def test_a_late_raft_with_messages_of_its_own_is_accused_of_nothing(solution):
+    assert accusations(exercises.raft.check(late(solution, 0.002))) == []
+
+
+@pytest.mark.slow
+def test_late_answers_keep_full_marks_and_the_grade_says_each_thing_once():
+    grade = exercises.append.check(late(append.Slices, 0.001, ["appended"]))
+    lines = str(grade).splitlines()
+    assert grade.points() == 1 and len(set(lines)) == len(lines)
+
+
+def test_a_leader_that_forgets_the_command_0_still_fails():
+    class Forgets(Raft):
+        def on_client_request(self, request, command):
+            if command:
+                super().on_client_request(request, command)
+
+    (text,) = accusations(only("raft", "log").check(late(Forgets, 0.001, ["appended"])))
+    assert "did not answer a client of the command 0" in text
