@@ -742,6 +742,14 @@ class NothingOnTheDisk(raft.Poller):
     durable = ()
 
 
+@fails("raft", "elections", "Election Safety", "may step down")
+class StepsDownAndForgetsItsVote(raft.Poller):
+    def follow(self, term, leader):
+        if self.role == "leader":
+            self.disk["vote"] = None
+        super().follow(term, leader)
+
+
 @fails("raft", "log", "did not refuse")
 class IgnoresClients(raft.Server):
     def on_client_request(self, request, command):

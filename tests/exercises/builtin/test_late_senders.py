@@ -1,9 +1,13 @@
-"""A right Raft stays right if a timer sends its messages a little later, since a network may delay them as well."""
+"""A timer that sends messages a little later makes no Raft right or wrong, since a network may delay them as well.
+
+But the runs stop clocks. So such a Raft must neither be blamed for that, nor pass runs that could not judge it.
+"""
 
 import pytest
 
 from groupkit import exercises
 from groupkit.textbook import Raft
+from tests.exercises import mistakes
 from tests.exercises.builtin.test_solutions import only
 from tests.exercises.solutions import append, raft
 
@@ -14,21 +18,23 @@ def late(solution, seconds, kinds=None):
     """The solution, but messages of these kinds (default: all) leave so many seconds later."""
 
     class Late(solution):
+        delayed = 0  # gives each message a timer of its own
+
         def send(self, to, kind, /, **fields):
             if kinds is None or kind in kinds:
-                self.after(seconds, self.send_now, to if isinstance(to, str) else list(to), kind, fields)
+                self.delayed += 1
+                self.after(seconds, self.send_now, to if isinstance(to, str) else list(to), kind, fields, self.delayed)
             else:
                 self.send_now(to, kind, fields)
 
-        def send_now(self, to, kind, fields):
+        def send_now(self, to, kind, fields, number=0):
             super().send(to, kind, **fields)
 
     return Late
 
 
 def accusations(grade):
-    """The texts of the parts that have failed. A part that could not be checked says so, and gives no mark at all."""
-    return [part.text for part in grade.parts if not part.passed and not part.missed]
+    return [part.text for part in grade.parts if not part.passed]
 
 
 @pytest.mark.slow
@@ -46,6 +52,11 @@ def test_a_late_raft_with_messages_of_its_own_is_accused_of_nothing(solution):
 
 
 @pytest.mark.slow
+def test_answers_that_wait_for_a_long_timer_come_when_the_clocks_run_again():
+    assert accusations(only("raft", "log").check(late(raft.Server, 0.11, ["stored"]))) == []
+
+
+@pytest.mark.slow
 def test_late_answers_keep_full_marks_and_the_grade_says_each_thing_once():
     grade = exercises.append.check(late(append.Slices, 0.001, ["appended"]))
     lines = str(grade).splitlines()
@@ -60,3 +71,12 @@ def test_a_leader_that_forgets_the_command_0_still_fails():
 
     (text,) = accusations(only("raft", "log").check(late(Forgets, 0.001, ["appended"])))
     assert "did not answer a client of the command 0" in text
+
+
+WRONG = [solution for name, (solution, *_), *_ in mistakes.ALL if name == "raft"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("solution", WRONG, ids=[solution.__name__ for solution in WRONG])
+def test_a_wrong_raft_does_not_pass_by_being_late(solution):
+    assert not exercises.raft.check(late(solution, 0.002))

@@ -6,5 +6,6 @@
 - ``written_runs.py``: runs that each show one usual mistake.
 - ``generated_runs.py``: runs in which random servers lead in turn.
 - ``steps.py``: the steps of which the runs are made, such as "elect this server".
+- ``late_answers.py``: lets a solution that answers from timers do so while its clocks are stopped.
 - ``properties.py``: the safety properties that hold in all runs.
 """

@@ -361,6 +361,7 @@ raft = Exercise(
                 runs.deposed,
                 runs.loser,
                 runs.single_vote,
+                runs.lonely_winner,
                 *[Rule(votes, topic) for topic in ("granted", "term", "log")],
             ),
         ),

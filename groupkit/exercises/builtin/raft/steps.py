@@ -8,6 +8,7 @@ from typing import Any
 
 from groupkit.cluster.errors import CommandError, NodeFailed, SafetyViolated
 from groupkit.exercises.builtin.directed import Directed
+from groupkit.exercises.builtin.raft.late_answers import answering_at_once
 from groupkit.exercises.builtin.raft.properties import (
     ElectionSafety,
     LeaderCompleteness,
@@ -36,7 +37,10 @@ class Servers(Directed):
         return [str(peer.id) for peer in self.cluster if peer.id not in names]
 
     async def prepare(self) -> None:
-        """Measures ``timeout``, about the longest election timeout. It limits the waits for what must not happen."""
+        """Measures ``timeout``, about the longest election timeout. It limits the waits for what must not happen.
+
+        A solution that answers from timers is replaced, see ``late_answers.py``.
+        """
         if "timeout" not in self.shared:
             times = []
             with suppress(Mistake, NodeFailed, SafetyViolated):  # the runs will show it
@@ -47,6 +51,25 @@ class Servers(Directed):
             self.cluster = None
             self.shared["timeout"] = 1.6 * median(times or [0.2])
         self.timeout: float = max(0.3, self.shared["timeout"])
+        if "solution" not in self.shared:
+            is_late = await self._needs_clocks_to_answer()
+            self.shared["solution"] = (answering_at_once(self.solution[0]),) if is_late else self.solution
+            self.cluster = None
+        self.solution = self.shared["solution"]
+
+    async def _needs_clocks_to_answer(self) -> bool:
+        """Whether a server fails to win and to commit a command while the clocks of the others are stopped."""
+        self.start(seed=0, record=False)
+        try:
+            await self.elect("a")
+            await self.heartbeat()
+            self.cluster["a"].request(1)
+            await self.stored("b", 1)
+            return not await self.until(lambda nodes: nodes["a"].committed == len(nodes["a"].log), self.timeout)
+        except NotReached:
+            return True
+        except (Mistake, NodeFailed, SafetyViolated):  # the runs will show it
+            return False
 
     def later(self, timeouts: int = 20) -> float:
         """Returns the time after so many election timeouts, for slow messages to arrive at."""

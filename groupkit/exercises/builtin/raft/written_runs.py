@@ -260,6 +260,12 @@ async def late_rival(run: Servers) -> None:
     await _late_rival(run, "a", crash=False)
 
 
+async def lonely_winner(run: Servers) -> None:
+    """a and c are candidates in the same term, and a wins. a is cut off, and may step down for that. Then the request
+    of c reaches a, which had voted for itself."""
+    await _late_rival(run, "a", crash=False, alone=3 * run.timeout)
+
+
 async def crashed_winner(run: Servers) -> None:
     """a and c are candidates in the same term, and a wins. a crashes and restarts. Then the request of c reaches a,
     which had voted for itself."""
@@ -272,8 +278,11 @@ async def vote_and_heartbeat(run: Servers) -> None:
         await _late_rival(run, "b", crash=False, behind=behind)
 
 
-async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = False) -> None:
-    """Lets a win against c in the same term. Then the request of c reaches ``voter``, which may crash first."""
+async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = False, alone: float = 0.0) -> None:
+    """Lets a win against c in the same term. Then the request of c reaches ``voter``, which may crash first.
+
+    Before that, a has ``alone`` seconds to notice that it reaches nobody.
+    """
     cluster = run.start()
     if behind:  # b cannot store a first entry of a, after which the log of c would be too old for its vote
         cluster.kill("b")
@@ -292,6 +301,8 @@ async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = Fals
     if behind or not crash:
         await run.reach("b follows a", lambda nodes: nodes["b"].leader == "a")
     cluster.cut("a", "b")
+    if alone:
+        await run.until(lambda nodes: nodes["a"].role != "leader", within=alone)
     await run.skip_to(late)
     if crash:
         run.crash_and_restart(voter)
