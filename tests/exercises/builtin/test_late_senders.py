@@ -80,3 +80,9 @@ WRONG = [solution for name, (solution, *_), *_ in mistakes.ALL if name == "raft"
 @pytest.mark.parametrize("solution", WRONG, ids=[solution.__name__ for solution in WRONG])
 def test_a_wrong_raft_does_not_pass_by_being_late(solution):
     assert not exercises.raft.check(late(solution, 0.002))
+
+
+@pytest.mark.slow
+def test_5_4_2_figure_8_is_found_if_only_the_acknowledgements_are_late():
+    (text,) = accusations(only("raft", "log").check(late(mistakes.CommitsOldTerms, 0.002, ["stored"])))
+    assert "Figure 8" in text
