@@ -86,3 +86,34 @@ def test_a_wrong_raft_does_not_pass_by_being_late(solution):
 def test_5_4_2_figure_8_is_found_if_only_the_acknowledgements_are_late():
     (text,) = accusations(only("raft", "log").check(late(mistakes.CommitsOldTerms, 0.002, ["stored"])))
     assert "Figure 8" in text
+
+
+class RepeatsItsPolls(Raft):
+    """Stays a follower during a pre-vote, and asks again from a short timer until it wins or hears of a leader."""
+
+    polls = None
+
+    def start_election(self):
+        self.role, self.leader, self.polls = "follower", None, {self.id}
+        self.wait_for_leader()
+        self.poll()
+
+    def poll(self):
+        if self.polls and self.leader is None:
+            self.broadcast("poll", end=(self.term_at(len(self.log)), len(self.log)))
+            self.after(0.05, self.poll)
+
+    def on_poll(self, sender, end):
+        self.send(sender, "polled", good=end >= (self.term_at(len(self.log)), len(self.log)))
+
+    def on_polled(self, sender, good):
+        if good and self.polls and self.leader is None:
+            self.polls.add(sender)
+            if 2 * len(self.polls) > len(self.peers):
+                self.polls = None
+                super().start_election()
+
+
+@pytest.mark.slow
+def test_9_6_a_follower_that_repeats_its_requests_is_not_blamed_for_a_flood():
+    assert accusations(exercises.raft.check(late(RepeatsItsPolls, 0.002))) == []

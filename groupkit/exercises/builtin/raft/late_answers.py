@@ -15,6 +15,7 @@ from groupkit.exercises.trial import STOPPED_RATE
 from groupkit.nodes.node import Node
 
 SHORT: Final = 0.1  # seconds: less than a usual election timeout
+MOST_HURRIED: Final = 5000  # events and messages of a run. Then timers wait again: a follower may repeat a pre-vote
 
 
 def answering_at_once(solution: type[Node]) -> type[Node]:
@@ -22,11 +23,12 @@ def answering_at_once(solution: type[Node]) -> type[Node]:
 
     def receive(self: Any, sender: str, kind: str, /, **fields: Any) -> None:
         solution.receive(self, sender, kind, **fields)
+        host = self._host
         # Leaders and candidates repeat their requests from short timers, so each answer would cause further ones.
-        if self._host.process.rate == STOPPED_RATE and self.role == "follower":
-            for key, timer in list(self._host.timers.items()):
-                if timer.longest <= SHORT and self._host.timers.get(key) is timer:  # an earlier one may cancel it
-                    del self._host.timers[key]
+        if host.process.rate == STOPPED_RATE and self.role == "follower" and host.world.serial < MOST_HURRIED:
+            for key, timer in list(host.timers.items()):
+                if timer.longest <= SHORT and host.timers.get(key) is timer:  # an earlier one may cancel it
+                    del host.timers[key]
                     timer.function(self, *timer.arguments, **timer.named)  # in this event: a run may act right after it
 
     return type(solution.__name__, (solution,), {"receive": receive})
