@@ -46,6 +46,7 @@ def focused(nb):
 def test_next_change_and_the_focus_of_buttons_that_go(notebook):
     nb = notebook([CRASH], shared=True)
     nb.run_cell(0)
+    nb.wait_text(".gk-leader", "term 2")  # before its first frame, the chart has no past to go to
     nb.locator(".gk-timeline").press("ArrowLeft")
     nb.locator("[data-do=live]").wait_for()  # a key does not wait for its button, as a click does
     nb.locator("[data-do=live]").press("Enter")
