@@ -40,6 +40,7 @@ from groupkit.timeline.figure.bars import FAULT, LEADS, MINORITY
 from groupkit.timeline.figure.commit_lane import GROUP_LINE
 from groupkit.timeline.figure.content import Content
 from groupkit.timeline.figure.layout import LOOKS, NAMES, STOPS, Layout
+from groupkit.timeline.figure.reverts import LossSentence
 from groupkit.timeline.figure.shapes import (
     BOLD,
     FONT,
@@ -99,6 +100,11 @@ class Pane(NamedTuple):
     captions: Sequence[str] = ()
     closeups: Sequence[CloseUp] = ()
     number: int = 0
+
+    @property
+    def loss(self) -> LossSentence | None:
+        """The sentence about lost writes, which takes two lines above the captions. A close-up has none."""
+        return None if self.number else self.content.loss
 
 
 class Room:
@@ -346,6 +352,13 @@ class Lanes(Artist):
             x, above = (2 * BADGE + 5) * bool(number), -CAPTION / 2 - 1 - MARKS * bool(closeups)
             shapes += badge(number, BADGE, above) if number else []
             shapes.append(Label(" | ".join(filter(None, captions)), x, above, "ink", "left"))
+        if outermost and self.pane.loss is not None:
+            lead, why, _ = self.pane.loss
+            above = -CAPTION / 2 - 1 - MARKS * bool(closeups) - CAPTION * any(captions)
+            reason = fitting([self.pane.loss.reason, why], width, self.measure)
+            size = FONT if reason else FONT * width / self.measure(why, FONT)  # the cause is never left out
+            shapes.append(Label(f"{lead}:", 0, above - CAPTION, "red", "left", bold=True))
+            shapes.append(Label(reason or why, 0, above, "ink", "left", size))
         lines = [n for n, shape in enumerate(shapes) if isinstance(shape, Line) and shape.width == GROUP_LINE]
         return (shapes[: lines[-1]], shapes[lines[-1] + 1 :]) if lines else (shapes, [])
 
@@ -423,7 +436,8 @@ class _Ticks(Locator):
 
 def headroom(panes: Sequence[Pane]) -> float:
     """Returns the pixels above the lanes of panes that stand side by side."""
-    return CAPTION * any(pane.captions for pane in panes) + MARKS * any(pane.closeups for pane in panes)
+    lines = any(pane.captions for pane in panes) + 2 * any(pane.loss for pane in panes)
+    return CAPTION * lines + MARKS * any(pane.closeups for pane in panes)
 
 
 def pixel_size() -> float:

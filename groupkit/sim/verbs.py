@@ -89,7 +89,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         ended_by=("mend_disk",),
         menu=("Slow its disk to 1 s a write", 1.0),
         undo_menu="Mend its disk",
-        label="slow disk {:g} s",
+        label="slow disk ({:g} s a write)",
         lasted=("had a slow disk", "had slow disks"),
     ),
     "unsynced_disk": Description(
@@ -97,7 +97,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         ended_by=("mend_disk",),
         menu=("Let its disk sync 30 s late", 30.0),
         undo_menu="Mend its disk",
-        label="unsynced {:g} s",
+        label="disk syncs {:g} s late",
         lasted=("had a disk that synced late", "had disks that synced late"),
     ),
     "mend_disk": Description(""),

@@ -17,7 +17,8 @@ from groupkit.plain import Reason, short_repr
 from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, status_frame, wide_frame
 from groupkit.timeline.analysis import spans
-from groupkit.timeline.analysis.entries import ENTRY_OUTCOMES, discards_of, entries_of, leaders_of
+from groupkit.timeline.analysis.derived_rows import applied_of, discards_of, entries_of, leaders_of, losses_of
+from groupkit.timeline.analysis.entries import ENTRY_OUTCOMES
 from groupkit.timeline.analysis.faults import faults as recorded_faults
 from groupkit.timeline.analysis.majority import event_texts
 from groupkit.timeline.analysis.outages import outages_of
@@ -28,7 +29,7 @@ from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.frame_classes import NotRecorded, ValuesFrame
 from groupkit.timeline.protocols import NO_ELECTIONS, RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, rows_of_kind
-from groupkit.timeline.sentences import SENTENCES, discard_text, partition_text, reason_code, reason_text
+from groupkit.timeline.sentences import SENTENCES, discard_text, loss_text, partition_text, reason_code, reason_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.recording import Recording
@@ -46,9 +47,12 @@ NO_STATES = (
 def events(run: Recording) -> pd.DataFrame:
     rows = event_rows(run.recorder.rows)
     discards, sentences = discards_of(run.recorder), []
+    losses = {id(cause): loss for cause, loss in losses_of(run.recorder) if loss.more}
     for row, text in zip(run.recorder.rows, event_texts(run)):
         if row[KIND] not in schema.UNCOUNTED:
             sentences.append(discard_text(*discards[id(row)]) if id(row) in discards else text)
+        if (loss := losses.get(id(row))) and sentences:
+            sentences[-1] += f"; {loss_text(loss.more, loss.total, loss.why)}"
     return pd.DataFrame(
         {
             "time": floats([row[TIME] for row in rows]),
@@ -233,13 +237,13 @@ def _arguments_text(verb: str, args: tuple[Any, ...]) -> str:
     return partition_text(args) if verb == "partition" else ", ".join(map(short_repr, args))
 
 
-def commands(run: Recording) -> pd.DataFrame:
-    progress = spans.submissions(run.recorder.rows)
+def commands(run: Recording, details: bool) -> pd.DataFrame:
+    progress = spans.with_losses(run.recorder.rows, losses_of(run.recorder))
     ident, origin, text, count, submitted = columns(progress, "ident", "origin", "command", "count", "submitted")
     indexed, committed_at, term, index, outcome, reason = columns(
         progress, "indexed", "committed", "term", "index", "outcome", "why"
     )
-    return pd.DataFrame(
+    frame = pd.DataFrame(
         {
             "ident": ints(ident),
             "origin": category(origin, run.peers),
@@ -259,6 +263,9 @@ def commands(run: Recording) -> pd.DataFrame:
             "client": _client_column([one.client for one in progress]),
         }
     )
+    if details:
+        frame["applied"] = pd.array(applied_of(run.recorder, ident), dtype="Int64")
+    return frame
 
 
 @collector_paused()

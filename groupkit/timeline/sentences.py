@@ -6,6 +6,7 @@ text of each reason, and ``SENTENCES`` the function for each kind of row.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -171,8 +172,29 @@ def discard_text(row: Row, entries: Sequence[Any]) -> str:
     low, high = min(int(entry.term) for entry in entries), max(int(entry.term) for entry in entries)
     terms = f"term {low}" if low == high else f"terms {low}–{high}"
     indexes = _indexes(first.at, last.at - first.at + 1)
-    text = f"{peer} discarded {counted(len(entries), 'entry')} of {terms} at {indexes}"
+    if any(entry.was_committed for entry in entries):  # a count would compete with that of the lost writes
+        text = f"{peer} discarded its log of {terms} from the committed index {first.at} on"
+    else:
+        text = f"{peer} discarded {counted(len(entries), 'entry')} of {terms} at {indexes}, never committed"
     return f"{text}, and logged {len(added)}" if added else f"{text}, and its log ends at index {last_index} now"
+
+
+def lost_text(count: int) -> str:
+    """Returns the subject of a sentence about lost writes, such as ``18 acknowledged writes``."""
+    return counted(count, "acknowledged write", ",")
+
+
+def loss_text(more: int, total: int, why: str) -> str:
+    """Returns the sentence of a row by which ``more`` commands are lost, so that ``total`` are. See ``Loss``."""
+    are = "is" if abs(more) == 1 else "are"
+    if more < 0:
+        return f"{counted(-more, 'lost write', ',')} {are} back in the log"
+    return f"{lost_text(more)} {are} lost{f', {total:,} in all' if total > more else ''}: {loss_reason(why, more)}"
+
+
+def loss_reason(why: str, count: int) -> str:
+    """Returns the ``why`` of a ``Loss`` for so many writes. It is written for several."""
+    return re.sub(r"\b(without|synced|dropped) them\b", r"\1 it", why) if count == 1 else why
 
 
 def change_text(add: Sequence[str], remove: Sequence[str]) -> str:
@@ -452,6 +474,8 @@ def feed_sentence(row: Row, committed_commands: Sequence[Any] = ()) -> str:
             return feed_summary(row)
         case (_, "discard", _, discard):
             return discard_text(*discard)
+        case (_, "loss", _, loss):
+            return loss_text(loss.more, loss.total, loss.why)
         case (_, "values", peer, values):
             return f"{peer}: {', '.join([f'{name} = {value_text(value)}' for name, value in values])}"
         case (_, "command", peer, _, "submitted", (_, commands)):

@@ -10,6 +10,7 @@ import pandas as pd
 
 from groupkit.timeline import schema
 from groupkit.timeline.analysis import statuses
+from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.frame_classes import StatusFrame
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
@@ -20,7 +21,7 @@ FIELDS: Final = ("alive", "role", "term", "leader", "online", "log", "committed"
 
 def status(run: Recording, every: Every | None) -> pd.DataFrame:
     """Returns the status of each peer at each multiple of ``every``, or for None at each change."""
-    by_peer, group = statuses.statuses_of(run.recorder.rows, run.peers, run.start)
+    by_peer, group = statuses.statuses_of(with_derived(run.recorder.rows, run.recorder), run.peers, run.start)
     lines = {peer: reader.columns() for peer, reader in by_peer.items()}
     if every is None:
         times = index = np.unique(np.concatenate([[run.start, run.end], *(line["time"] for line in lines.values())]))

@@ -142,19 +142,21 @@ class Timeline(Recording):
 
         Above: who led in which term. A leader without a majority is pale. In the middle: the committed index of the
         group. A peer has a thin line while it is behind, which is dashed below the axis, and a ring where it restarts.
-        An index that falls is a red arrow. The rows below appear if they have something to show:
+        Where writes are lost, it falls with a red arrow, and a sentence above the figure says how many and why.
+        The rows below appear if they have something to show:
 
-        - *outage* (red): the rows of ``outages()``. Close ones share a label, which has the longest duration.
+        - *outage* (red): the rows of ``outages()``, except for a short transfer in which no write failed. Close ones
+          share a label, which has the longest duration.
         - *client* (amber): the parts of ``outages(clients=True)`` in which the group works. A rest of less than an
           election timeout beside an outage of the group is left out.
         - *faults* (amber): peers share a bar if they share its times. It is red during the outage that it began, and
           while it is one of the faults that leave no majority. If labels lack room, four or more short faults in a
           row are one bar. Each is shorter than a tenth of the picture, and no pause is longer than a twelfth.
-        - *logs* (grey): peers discard entries, see ``entries()``. Four or more such marks in a row are one bar.
-        - Writes that were reverted, changes of the members, violations, and the original of a fork.
+        - *logs* (grey): peers discard entries that were never committed. Four or more such marks in a row are one bar.
+        - Lost writes, the first violation, wipes, transfers, changes of the members, and the original of a fork.
 
         All axes are linear. What is too narrow to read gets a numbered close-up below the whole run, the worst first:
-        a violation or reverted writes, then what lasts, then the longest outages. Labels that do not fit are shortened
+        lost writes or a violation, then what lasts, then the longest outages. Labels that do not fit are shortened
         or left out. In a notebook and as SVG, the figure has a text alternative.
 
         Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer.
@@ -448,7 +450,7 @@ class Timeline(Recording):
         """
         return self._frame("faults")
 
-    def commands(self) -> pd.DataFrame:
+    def commands(self, details: bool = False) -> pd.DataFrame:
         """Returns a frame with a row for each call that writes, whatever its outcome.
 
         These are ``execute``, ``feed``, the writes of ``client()``, and each ``request`` to a node of your own.
@@ -466,8 +468,18 @@ class Timeline(Recording):
         - ``waited`` (s, from submitted to any outcome; while it is pending, to the end of the run). Take percentiles
           from this column: ``latency`` leaves out the writes that have failed.
         - ``client``: the name of a client of ``cluster.client()``, such as "client 1". Other calls have "".
+
+        A write is ``reverted`` if it was acknowledged and is lost now: see ``entries()``. It keeps its time of
+        ``committed``, and ``cluster.history()`` has it as its client saw it.
+
+        Parameters
+        ----------
+        details : bool, default False
+            Whether to add the column ``applied``: how many of the call's commands are in the group's committed log
+            now, whatever the caller was answered. It is missing where the rows do not show that, as for nodes without
+            ``log`` and ``committed``.
         """
-        return self._frame("commands")
+        return self._frame("commands", details)
 
     def entries(self) -> pd.DataFrame:
         """Returns a frame with a row for each entry that any log has held, and what became of it.
@@ -484,8 +496,13 @@ class Timeline(Recording):
         - ``copies``: the most peers that held it at once.
         - ``discarded_by``: the peers that dropped it for another entry, with spaces between. A peer whose disk has lost
           it is not named.
-        - ``outcome``: pending, committed, discarded, or reverted (committed, and then its last copy went). An entry
-          that one peer drops and the group commits is committed.
+        - ``outcome``: pending, committed, discarded, or reverted. An entry that one peer drops and the group commits is
+          committed.
+
+        An entry is reverted if it was committed or acknowledged, and then its last copy went. With named voters it is
+        also reverted when another entry is committed at its index, or at an earlier one of its log. If two leaders
+        commit different entries, those of the one that was elected last count. Under bonded quorum an entry is also
+        reverted when the peer that acknowledged it takes another log, or the last running peer with a copy does.
 
         A protocol of your own has rows if its nodes have a ``log`` of (term, command), as ``textbook.Raft`` does.
 

@@ -24,7 +24,7 @@ from groupkit import (
 )
 from groupkit.sim import world
 from groupkit.timeline import old_versions
-from groupkit.timeline.analysis.outages import longest_outage, outages_of
+from groupkit.timeline.analysis.outages import outages_of, totals_of
 from groupkit.timeline.pictures.still import still
 from tests.timeline.eventful_runs import KINDS, cluster_of, play, quietly
 
@@ -128,7 +128,10 @@ def test_to_look_during_the_run_changes_nothing(kind, seed):
     for time in list(said)[::-23]:
         part = timeline.until(time)
         assert (outages_of(part), outages_of(part, clients=True)) == said[time]
-        assert longest_outage(part) == max(said[time][0], key=lambda one: one.end - one.start, default=None)
+        ended = [one for one in said[time][0] if not one.open and not one.is_harmless]
+        number, seconds, longest, _ = totals_of(part)
+        assert (number, seconds) == (len(ended), pytest.approx(sum(one.end - one.start for one in ended)))
+        assert longest == max(ended, key=lambda one: one.end - one.start, default=None)
         assert outages_of(part, 1) == said[time][0][-1:]
         newest = outages_of(part, 1, clients=True)
         assert [one for one in newest if one.open] == [one for one in said[time][1] if one.open]
@@ -203,7 +206,7 @@ def test_a_look_costs_the_same_in_a_long_run():
             steps += 1
 
         sys.setprofile(count)
-        outages_of(timeline, 3), outages_of(timeline, 3, clients=True), longest_outage(timeline)
+        outages_of(timeline, 3), outages_of(timeline, 3, clients=True), totals_of(timeline)
         sys.setprofile(None)
         return steps
 

@@ -10,32 +10,39 @@
 - A running peer *discards* the entries that it removes. A disk that is wiped or not synced only loses its copies.
 - A peer that is down keeps its copies. One that leaves the group has none, but this reverts nothing.
 
-A recording may lack its beginning. Then the logs have gaps, and only the entries that were made since are listed.
-``Timeline.last`` has the whole run at hand, and passes on what is missing (``hand_over``).
+An entry that was committed or acknowledged is *reverted* when its last copy goes, or when it is *replaced*. With named
+voters the group has one committed log, its *history*. An entry is replaced when the history has another one at its
+index, or at an earlier index of its log. In a right Raft that never happens. Otherwise two peers commit different
+entries, and the leader that was elected last decides: a follower may only be late, or wrong.
 
-Sentences, marks and the panel of the logs all show the same ``Discard``, which ``with_discards`` puts among the rows.
+A recording may lack its beginning. Then the logs have gaps, and only the entries that were made since are listed.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from operator import attrgetter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
-from weakref import WeakKeyDictionary
 
-from groupkit.internal.garbage import collector_paused
 from groupkit.plain import Stamp, short_repr
-from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import shown_role
 from groupkit.timeline.schema import KIND, PEER, TIME
 
 if TYPE_CHECKING:
-    from groupkit.sim.recorder import Recorder, Row
+    from groupkit.sim.recorder import Row
 
 ENTRY_OUTCOMES: Final = ("pending", "committed", "discarded", "reverted")
 DISK_VERBS: Final = ("restart", "lose_writes")  # after these faults, a row "log" has what the disk holds
+WIPED, UNSYNCED, RESTARTED = "wiped", "unsynced", "restarted"  # how a disk has lost an entry
+
+
+@dataclass(slots=True, eq=False)
+class Leadership:
+    """The time in which a peer led a term. ``end`` is None while it lasts."""
+
+    start: float
+    end: float | None = None
 
 
 @dataclass(slots=True, eq=False, repr=False)
@@ -48,23 +55,41 @@ class Entry:
     leader: str | None  # None if the rows do not show who made it
     appended: float
     is_new: bool  # it was made during the recording, and not before
+    identity: Sequence[Any] | None = None  # client and serial number, if its command was forwarded to the leader
+    leadership: Leadership | None = None  # in which it was made, if the rows show that
     previous: Entry | None = None  # the entry before it, if that is known
     committed: float | None = None
     discarded: float | None = None  # when its last copy went
+    changed: float = 0.0  # when it was last committed, lost a copy, went or came back
+    is_acknowledged: bool = False  # a client was answered that its command is committed; see ``losses.py``
+    is_replaced: bool = False
     held: int = 0  # by so many peers now
     copies: int = 0  # the highest value of ``held``
     discarded_by: tuple[str, ...] = ()
+    lost_by: dict[str, str] | None = None  # peer -> how its disk has lost the entry, if it has not got it again
 
     def matches(self, term: int, command: Any) -> bool:
         """Whether a row means this entry. A user's nodes and a disk in a file have copies of the command."""
         return self.term == term and (self.command is command or short_repr(self.command) == short_repr(command))
 
     @property
+    def is_gone(self) -> bool:
+        """Whether it has no copy left, or is replaced."""
+        return self.discarded is not None or self.is_replaced
+
+    @property
+    def was_promised(self) -> bool:
+        """Whether it was committed or acknowledged. A wrong protocol acknowledges what it has not committed."""
+        return self.committed is not None or self.is_acknowledged
+
+    @property
     def outcome(self) -> str:
         """One of ``ENTRY_OUTCOMES``."""
-        if self.discarded is None:
-            return "pending" if self.committed is None else "committed"
-        return "discarded" if self.committed is None else "reverted"
+        if self.is_gone and self.was_promised:
+            return "reverted"
+        if self.discarded is not None:
+            return "discarded"
+        return "pending" if self.committed is None else "committed"
 
 
 class DiscardedEntry(NamedTuple):
@@ -73,7 +98,7 @@ class DiscardedEntry(NamedTuple):
     at: int  # its index
     term: int
     command: Any
-    was_committed: bool
+    was_committed: bool  # or acknowledged
 
 
 class Discard(NamedTuple):
@@ -91,9 +116,19 @@ class _Peer:
     log: dict[int, Entry] = field(default_factory=dict)  # by index
     last: int = 0
     marked: int = 0  # up to this index, its entries have their time of commit
+    agrees: int = 0  # up to this index, its log is known to be the history. Never above ``marked``
     term: int | None = None
     leader: str | None = None
+    leadership: Leadership | None = None  # while it leads
+    is_down: bool = False
     reads_disk: float | None = None  # the moment at which its next row "log" comes from its disk
+    disk_fault: str = RESTARTED  # why that row may lack entries
+
+    def holds(self, entry: Entry) -> bool:
+        return self.log.get(entry.index) is entry
+
+    def check_again_from(self, index: int) -> None:
+        self.marked, self.agrees = min(self.marked, index - 1), min(self.agrees, index - 1)
 
     def leads(self, term: int) -> bool:
         return self.leader == self.name and self.term in (term, None)
@@ -118,12 +153,17 @@ class Entries:
         self.entries: list[Entry] = []
         self.discards: dict[int, Discard] = {}  # by the id of the row, which each of them keeps alive
         self.leaders: dict[int | None, str] = {}  # by term
+        self.peers = _Peers()
+        self.history: dict[int, Entry] = {}  # by index. Under bonded quorum there is none
+        self.changed: list[Entry] = []  # an entry, each time that it is committed, loses a copy, goes or comes back
+        self.is_compacted = False  # a user's node drops the beginning of its log, so positions are no indexes
         self._has_snapshots = bool(meta.get("quorum"))  # only groupkit's Raft has
-        self._peers = _Peers()
+        self._is_bonded = meta.get("quorum") == "bonded"
+        self._highest = 0  # no entry above this index is committed
+        self._uncommitted: list[Entry] = []  # acknowledged entries that are not in the history, and not replaced
         self._at: dict[int, tuple[Entry, ...]] = {}  # by index, the newest first
         self._unknown = 0  # up to this index, entries may have been made before the recording
-        self._changed: list[Entry] = []  # an entry, each time that it is committed or loses a copy
-        self._changed_at: list[float] = []  # the time of each of these
+        self._changed_at: list[float] = []  # the time of each of ``changed``
         self._unread: list[Any] = []  # the commands of calls and entries that are not yet in ``_commands``
         self._commands: set[str] = set()  # as text, which is made only when a node seems to edit one
 
@@ -135,36 +175,46 @@ class Entries:
         elif kind == "committed":
             self._take_committed(row)
         elif kind == "state":
-            _, _, name, role, term, leader = row
-            peer = self._peers[name]
-            peer.term, peer.leader = term, name if shown_role(name, role, leader) == "leader" else leader
-            if peer.leader is not None:
-                self.leaders.setdefault(term, peer.leader)
+            self._take_state(row)
         elif kind == "fault":
-            time, _, name, verb, _ = row
+            time, _, name, verb, args = row
             if verb in DISK_VERBS:
-                self._peers[name].reads_disk = time
+                peer = self.peers[name]
+                peer.reads_disk = time
+                if args:  # a restart has an argument only with a wipe
+                    peer.disk_fault = WIPED if verb == "restart" else UNSYNCED
         elif kind == "call" and not self._has_snapshots:
             _, _, _, _, event, info = row
             if event == "submitted":
                 _, commands = info
                 self._unread.extend(commands)
         elif kind == "join":
-            self._peers[row[PEER]].reads_disk = row[TIME]
+            self.peers[row[PEER]].reads_disk = row[TIME]
         elif kind == "leave":
-            self._leave(self._peers[row[PEER]], row[TIME])
+            self._leave(self.peers[row[PEER]], row[TIME])
+
+    def _take_state(self, row: Row) -> None:
+        time, _, name, role, term, leader = row
+        peer, leads = self.peers[name], shown_role(name, role, leader) == "leader"
+        if peer.leadership is not None and not (leads and term == peer.term):
+            peer.leadership.end, peer.leadership = time, None
+        if leads and peer.leadership is None:
+            peer.leadership = Leadership(time)
+        peer.term, peer.leader, peer.is_down = term, name if leads else leader, role == "down"
+        if peer.leader is not None:
+            self.leaders.setdefault(term, peer.leader)
 
     def _take_log(self, row: Row) -> None:
         time, _, name, first, recorded, _, last = row
-        peer = self._peers[name]
+        peer = self.peers[name]
         from_disk, peer.reads_disk = peer.reads_disk == time, None
         if from_disk or first <= peer.last or not recorded:
             self._replace(peer, row, from_disk)
         else:  # the usual case, in short
             for one in recorded:
-                self._add(peer, self._entry(peer, first, one, time, False))
+                self._add(peer, self._entry(peer, first, one, time, False), time)
                 first += 1
-        peer.last = last
+        peer.last, peer.disk_fault = last, RESTARTED
 
     def _replace(self, peer: _Peer, row: Row, from_disk: bool) -> None:
         """Applies a row that may remove entries, or that has a snapshot."""
@@ -187,13 +237,18 @@ class Entries:
             self._remove(peer, entry, time)
         for entry in added:
             if entry not in kept:
-                self._add(peer, entry)
-        if not from_disk:
+                self._add(peer, entry, time)
+        if from_disk:
+            for entry in removed:
+                entry.lost_by = {**(entry.lost_by or {}), peer.name: peer.disk_fault}
+        else:
             self._note_discard(peer, row, removed)
+            if removed and peer.leadership is not None and not self._has_snapshots:
+                self.is_compacted = True  # a leader has no other reason to remove entries (Raft 5.3)
 
     def _entry(self, peer: _Peer, index: int, recorded: Sequence[Any], time: float, from_disk: bool) -> Entry:
         """Returns the entry that a row has at an index. It is made if no log has had it."""
-        term, command, _ = recorded
+        term, command, identity = recorded
         others = self._at.get(index, ())
         for entry in others:
             # A leader makes an equal entry again if all disks were wiped, and its term begins for the second time.
@@ -208,7 +263,8 @@ class Entries:
                     return original
             self._unread.append(command)
         leader = term.leader if type(term) is Stamp else peer.name if is_author else None
-        entry = Entry(index, term, command, leader, time, is_author or (not from_disk and index > self._unknown))
+        is_new = is_author or (not from_disk and index > self._unknown)
+        entry = Entry(index, term, command, leader, time, is_new, identity, peer.leadership if is_author else None)
         self._at[index] = (entry, *others)
         self.entries.append(entry)
         return entry
@@ -223,8 +279,8 @@ class Entries:
         """Returns the entry at which a log ends, if it is known.
 
         The row has a plain term. If that had two leaders, the entry is that of the peer from which the log has come."""
-        source = peer if from_disk else self._peers.get(peer.leader or "")
-        sources = [source] if source else [other for other in self._peers.values() if other.leader == other.name]
+        source = peer if from_disk else self.peers.get(peer.leader or "")
+        sources = [source] if source else [other for other in self.peers.values() if other.leader == other.name]
         fitting = [entry for entry in self._at.get(index, ()) if int(entry.term) == term]
 
         def rank(entry: Entry) -> tuple[bool, bool, bool]:
@@ -244,14 +300,20 @@ class Entries:
             replaced = [old for old in peer.between(1, index) if old.is_new] + replaced
         return lacking[::-1], replaced
 
-    def _add(self, peer: _Peer, entry: Entry) -> None:
+    def _add(self, peer: _Peer, entry: Entry, time: float) -> None:
         peer.log[entry.index] = entry
         if entry.index <= peer.marked:
-            peer.marked = entry.index - 1
+            peer.check_again_from(entry.index)
         if entry.previous is None:
             entry.previous = peer.log.get(entry.index - 1)
         entry.held += 1
-        entry.discarded = None  # a message or a disk can bring it back
+        if entry.discarded is not None:  # a message or a disk has brought it back
+            entry.discarded = None
+            self._note_change(entry, time)
+        if entry.lost_by:
+            entry.lost_by = {name: fault for name, fault in entry.lost_by.items() if name != peer.name}
+        if self._is_bonded and peer.name in entry.discarded_by:  # its log has won after all
+            self.set_replaced(entry, False, time)
         if entry.held > entry.copies:
             entry.copies = entry.held
 
@@ -264,33 +326,124 @@ class Entries:
 
     def _note_discard(self, peer: _Peer, row: Row, removed: list[Entry]) -> None:
         _, _, _, _, recorded, _, _ = row
-        leader = self._peers.get(peer.leader or "")
+        leader = self.peers.get(peer.leader or "")
         if self._has_snapshots and not recorded and leader is not None:  # those behind a snapshot may be sent again
             removed = [entry for entry in removed if leader.log.get(entry.index) is not entry]
         for entry in removed:
             if peer.name not in entry.discarded_by:
                 entry.discarded_by += (peer.name,)
         if removed:
-            dropped = [DiscardedEntry(one.index, one.term, one.command, one.committed is not None) for one in removed]
+            dropped = [DiscardedEntry(one.index, one.term, one.command, one.was_promised) for one in removed]
             self.discards[id(row)] = Discard(row, tuple(dropped))
 
     def _take_committed(self, row: Row) -> None:
         time, _, name, index = row
-        peer = self._peers[name]
+        peer, index = self.peers[name], int(index)
+        if peer.leadership is not None and index > peer.last and not self._has_snapshots:
+            self.is_compacted = True
+        if peer.agrees < peer.marked and self._decides(peer):
+            peer.marked = peer.agrees
         if index == peer.marked + 1 and index in peer.log:  # the usual case, in short
             entries = [peer.log[index]]
         elif index > peer.marked:
-            entries = peer.between(peer.marked + 1, int(index))
+            entries = peer.between(peer.marked + 1, index)
         else:
             return
-        peer.marked = int(index)
         for entry in entries:
             if entry.committed is None:
                 entry.committed = time
                 self._note_change(entry, time)
+        agrees = index if self._is_bonded or self.is_compacted else self._add_to_history(peer, entries, index, time)
+        peer.marked, peer.agrees = index, agrees
+        if index > self._highest:
+            self._highest = max(self._highest, min(index, peer.last))
+
+    # -- the history
+
+    def _add_to_history(self, peer: _Peer, entries: list[Entry], index: int, time: float) -> int:
+        """Applies that a peer has committed ``entries``, up to ``index``. Returns its new value of ``agrees``."""
+        agrees = index if peer.agrees == peer.marked else peer.agrees
+        for entry in entries:
+            other = self.history.get(entry.index)
+            if other is entry:
+                continue
+            if other is not None and agrees == index and (other.is_gone or self._decides(peer)):
+                self._replace_history(peer, entry.index, time)
+            elif other is not None or agrees < index:
+                agrees = min(agrees, entry.index - 1)
+                self.set_replaced(entry, True, time)
+                continue
+            self.history[entry.index] = entry
+            self.set_replaced(entry, False, time)
+        if self._uncommitted:
+            self._check_uncommitted(time)
+        return agrees
+
+    def _decides(self, peer: _Peer) -> bool:
+        """Whether a peer leads, and no leader that was elected later holds the end of the history."""
+        if peer.leadership is None:
+            return False
+        end = self.history.get(self.highest_committed())
+        for other in self.peers.values():
+            if other.leadership and other.leadership.start > peer.leadership.start and end and other.holds(end):
+                return False
+        return True
+
+    def _replace_history(self, peer: _Peer, first: int, time: float) -> None:
+        """Removes the entries from the index ``first`` on from the history, except those that ``peer`` holds."""
+        for index in range(first, self._highest + 1):
+            if index in self.history and not peer.holds(self.history[index]):
+                self.set_replaced(self.history.pop(index), True, time)
+        for other in self.peers.values():
+            other.check_again_from(first)
+
+    def _check_uncommitted(self, time: float) -> None:
+        """Finds the acknowledged entries that were never committed, and are replaced now."""
+        undecided = []
+        for entry in self._uncommitted:
+            earlier: Entry | None = entry
+            while earlier is not None and earlier.index not in self.history:
+                earlier = earlier.previous
+            if earlier is not None and self.history[earlier.index] is not earlier:
+                self.set_replaced(entry, True, time)
+            elif earlier is not entry and not entry.is_gone:
+                undecided.append(entry)
+        self._uncommitted = undecided
+
+    def acknowledge(self, entry: Entry, time: float) -> None:
+        """Notes that a client was answered that the command of ``entry`` is committed."""
+        entry.is_acknowledged = True
+        if self._is_bonded:
+            self.set_replaced(entry, False, time)
+        elif entry.committed is None:
+            self._uncommitted.append(entry)
+            self._check_uncommitted(time)
+        if entry.is_gone:
+            self._note_change(entry, time)
+
+    def set_replaced(self, entry: Entry, is_replaced: bool, time: float) -> None:
+        """Notes whether other entries have taken the place of ``entry``."""
+        if entry.is_replaced != is_replaced:
+            entry.is_replaced = is_replaced
+            self._note_change(entry, time)
+
+    def highest_committed(self) -> int:
+        """Returns the highest index with an entry that is committed, and not reverted."""
+        index = self._highest
+        while index in self._at and not any(entry.outcome == "committed" for entry in self._at[index]):
+            index -= 1
+        return index
+
+    def at(self, index: int) -> tuple[Entry, ...]:
+        """Returns all entries that any log has had at an index, the newest first."""
+        return self._at.get(index, ())
+
+    # -- leaving, and what has changed
 
     def _leave(self, peer: _Peer, time: float) -> None:
-        del self._peers[peer.name]
+        del self.peers[peer.name]
+        if peer.leadership is not None:
+            peer.leadership.end = time
         for entry in list(peer.log.values()):
             if entry.committed is None:
                 self._remove(peer, entry, time)
@@ -298,100 +451,13 @@ class Entries:
                 entry.held -= 1
 
     def _note_change(self, entry: Entry, time: float) -> None:
-        self._changed.append(entry)
+        entry.changed = time
+        self.changed.append(entry)
         self._changed_at.append(time)
 
     def open_at(self, start: float) -> set[Entry]:
-        """Returns the entries from before ``start`` that are pending, or were committed or lost a copy since."""
-        found = set(self._changed[bisect_left(self._changed_at, start) :])
-        for peer in self._peers.values():
+        """Returns the entries that are pending, or that have changed since ``start``."""
+        found = set(self.changed[bisect_left(self._changed_at, start) :])
+        for peer in self.peers.values():
             found.update(entry for entry in peer.between(peer.marked + 1, peer.last) if entry.committed is None)
-        return {entry for entry in found if entry.appended < start}
-
-
-class _Cuts:
-    """A reader that counts the rows which do more than append to a log. Other rows discard nothing."""
-
-    def __init__(self) -> None:
-        self.count = 0
-        self.read = 0  # how many of them ``discards`` covers
-        self.discards: dict[int, Discard] = {}
-        self._last: dict[str, int] = {}  # by peer
-
-    def take(self, row: Row) -> None:
-        """Applies the next row."""
-        if row[KIND] == "log":
-            _, _, peer, first, entries, _, last = row
-            if not entries or first <= self._last.get(peer, 0):
-                self.count += 1
-            self._last[peer] = last
-
-
-class _Inherited(NamedTuple):
-    """What the rows of the end of a run do not show."""
-
-    entries: list[Entry]  # that were made before
-    discards: dict[int, Discard]
-
-
-_ENTRIES: Final = ReaderCache(lambda recorder: Entries(recorder.meta))
-_CUTS: Final = ReaderCache(lambda _: _Cuts())
-_INHERITED: Final[WeakKeyDictionary[Recorder, _Inherited]] = WeakKeyDictionary()
-
-
-def entries_of(recorder: Recorder) -> list[Entry]:
-    """Returns the entries of a run, in the order of their making. They change when the run goes on."""
-    reader = _ENTRIES.of(recorder)
-    entries = [entry for entry in reader.entries if entry.is_new or not recorder.dropped_rows]
-    if recorder in _INHERITED:
-        entries += _INHERITED[recorder].entries
-    return sorted(entries, key=attrgetter("appended", "index", "term"))
-
-
-def leaders_of(recorder: Recorder, entries: Iterable[Entry]) -> list[str | None]:
-    """Returns the peer that made each entry. For one that a log began with, that is the leader of its term."""
-    leaders = _ENTRIES.of(recorder).leaders
-    return [entry.leader or leaders.get(entry.term) for entry in entries]
-
-
-def discards_of(recorder: Recorder) -> dict[int, Discard]:
-    """Returns the discards of a run in order, by the id of their row. While logs only grow, it looks at no entry."""
-    if recorder in _INHERITED:
-        return _INHERITED[recorder].discards
-    cuts = _CUTS.of(recorder)
-    if cuts.read < cuts.count:
-        cuts.discards, cuts.read = _ENTRIES.of(recorder).discards, cuts.count
-    return cuts.discards
-
-
-def with_discards(rows: Iterable[Row], recorder: Recorder) -> Iterable[Row]:
-    """Returns these rows of a recorder, with ``(time, "discard", peer, discard)`` before each that discards entries."""
-    discards = discards_of(recorder)
-
-    def merged() -> Iterator[Row]:
-        for row in rows:
-            if id(row) in discards:
-                yield row[TIME], "discard", row[PEER], discards[id(row)]
-            yield row
-
-    return merged() if discards else rows
-
-
-@collector_paused()
-def hand_over(recorder: Recorder, part: Recorder, start: float) -> None:
-    """Gives ``part``, the end of a run from ``start`` on, the discards and the earlier entries that belong to it."""
-    reader = _ENTRIES.of(recorder)
-    earlier = [entry for entry in reader.open_at(start) if entry.is_new or not recorder.dropped_rows]
-    copies = [
-        replace(entry, previous=None, leader=leader) for entry, leader in zip(earlier, leaders_of(recorder, earlier))
-    ]
-    if recorder in _INHERITED:
-        for entry in _INHERITED[recorder].entries:
-            if entry.outcome == "pending" or max(entry.committed or 0.0, entry.discarded or 0.0) >= start:
-                copies.append(entry)
-    discards = {}
-    for key, discard in reversed(discards_of(recorder).items()):
-        if discard.row[TIME] < start:
-            break
-        discards[key] = discard
-    _INHERITED[part] = _Inherited(copies, dict(reversed(discards.items())))
+        return found

@@ -14,13 +14,13 @@ from operator import itemgetter
 from typing import Final
 
 from groupkit.sim.recorder import Recorder, Row, Sent, Waits
-from groupkit.timeline.analysis.entries import hand_over
+from groupkit.timeline.analysis.derived_rows import hand_over, with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.past import Past
-from groupkit.timeline.analysis.state import RunState, summarise
+from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.compare import planned_arrivals
 from groupkit.timeline.recording import EXCERPT, Recording
-from groupkit.timeline.schema import CALLED_AT, SENT_AT, TIME
+from groupkit.timeline.schema import CALLED_AT, KIND, PICTURE_ROWS, SENT_AT, TIME
 
 CHECKPOINT_ROWS: Final = 200  # between two checkpoints, at least
 
@@ -83,16 +83,18 @@ class Checkpoints:
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
+        if row[KIND] not in PICTURE_ROWS:  # a summary includes the derived rows that follow its last row
+            summarised, summary, _ = self.summaries[-1]
+            # Large summaries are further apart, so that they take little memory beside the run.
+            if self._taken - summarised >= max(CHECKPOINT_ROWS, 8 * len(summary)):
+                summary = [*self._state.rows(row[TIME]), *self._state.reached_rows(row[TIME])]
+                self.summaries.append((self._taken, summary, self._past))
+            self._taken += 1
         self._state.take(row)
         self._past = self._past.after(row)
-        self._taken += 1
-        summarised, summary, _ = self.summaries[-1]
-        # Large summaries are further apart, so that they take little memory beside the run.
-        if self._taken - summarised >= max(CHECKPOINT_ROWS, 8 * len(summary)):
-            self.summaries.append((self._taken, self._state.rows(row[TIME]), self._past))
 
 
-_CHECKPOINTS: Final = ReaderCache(Checkpoints)
+_CHECKPOINTS: Final = ReaderCache(Checkpoints, with_derived)
 
 
 def since(recorder: Recorder, start: float) -> Recorder:
@@ -103,7 +105,8 @@ def since(recorder: Recorder, start: float) -> Recorder:
     summaries = _CHECKPOINTS.of(recorder).summaries
     summarised, summary, past = summaries[bisect_right(summaries, first_row, key=itemgetter(0)) - 1]
     past = reduce(Past.after, rows[summarised:first_row], past)
-    summary = summarise([*summary, *rows[summarised:first_row]], Recording(recorder).peers, start)
+    state = RunState.after([*summary, *with_derived(rows[summarised:first_row], recorder)], Recording(recorder).peers)
+    summary = state.rows(start)
 
     complete = first_sent > 0 or not recorder.dropped_messages  # or else its frames must say what is missing
     excerpt = Recorder(
@@ -118,7 +121,7 @@ def since(recorder: Recorder, start: float) -> Recorder:
     excerpt.fates = {number: recorder.fates[number] for number, *_ in excerpt.sent if number in recorder.fates}
     excerpt.waits = {peer: _waits_since(waits, start) for peer, waits in recorder.waits.items()}
     excerpt.inputs = recorder.inputs[bisect_left(recorder.inputs, start, key=itemgetter(CALLED_AT)) :]
-    hand_over(recorder, excerpt, start)
+    hand_over(recorder, excerpt, start, summary, state.reached_rows(start))
     return excerpt
 
 

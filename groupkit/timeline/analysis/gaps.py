@@ -66,7 +66,6 @@ class Gaps:
         self.serving: list[str] = []  # the leaders that have a majority now
         self.blows: list[Fault] = []  # of the newest moment
         self._silence = Silence(run, self.state, self.faults)
-        self._longest: Gap | None = None  # of the outages before the newest gap
         self._leader: Leader | None = None  # the last one that had a majority
         self._served_at = run.start  # the last sign that the group worked: other leaders, or a commit
         self._left: dict[str, float] = {}  # when each peer last left the group
@@ -169,7 +168,6 @@ class Gaps:
     def _begin(self, time: float) -> Gap:
         """Begins a gap at ``time``, or lets the last one go on if it ended then."""
         if not self.gaps or time > self.gaps[-1].until(time) + SAME:
-            self._longest = self.longest(time)
             self.gaps.append(Gap(time, self._leader, self.faults.mark_at(time)))
         gap = self.gaps[-1]
         gap.end = gap.last_faults = None
@@ -213,8 +211,3 @@ class Gaps:
         """Whether a gap is no ordinary first election, as far as is known ``now``."""
         start = 0.0 if gap.start == self._start else gap.start  # the rows of its beginning may be gone
         return gap.cause != causes.FIRST_ELECTION or gap.until(now) - start > self._first_election
-
-    def longest(self, now: float) -> Gap | None:
-        """Returns the longest gap until ``now`` that is an outage."""
-        gaps = [gap for gap in (self._longest, *self.gaps[-1:]) if gap is not None and self.is_outage(gap, now)]
-        return max(gaps, key=lambda gap: gap.until(now) - gap.start, default=None)

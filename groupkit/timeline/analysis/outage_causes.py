@@ -8,7 +8,7 @@ they lasted then.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.timeline.analysis.faults import Fault
@@ -140,7 +140,7 @@ def of_protocol(leader: Leader, moment: Sequence[Row], election: Election | None
     if reason_code(election.why) == "timeout_now":
         faults = [election.timeout_now] if election.timeout_now else []
         return Cause(f"{election.candidate} was made to stand for election", "timeout_now", blows=faults)
-    return Cause(f"an election of {election.candidate} unseated {name}", "later_term", lasting)
+    return Cause(f"{election.candidate} stood for election, so {name} stepped down", "later_term", lasting)
 
 
 def absent_voters(leader: Leader, state: RunState, left: Mapping[str, float]) -> list[Fault]:
@@ -232,7 +232,7 @@ def _faults_text(faults: Sequence[Fault], words: Words, leader: str | None = Non
     parts = list(dict.fromkeys(_part(verb, alike, words, leader) for verb, alike in by_verb.items()))
     if len(parts) > MOST_PARTS:
         parts[MOST_PARTS - 1 :] = ["other faults lasted"]
-    return _listed(parts)
+    return listed(parts)
 
 
 def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) -> str:
@@ -242,14 +242,14 @@ def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) 
         links = list(dict.fromkeys(link for fault in faults for link in link_names(fault.all_pairs)))
         if len(links) == 1:
             return f"the link {links[0]} was cut"
-        return f"the links {_listed(links)} were cut" if len(links) <= LISTED else f"{len(links)} links were cut"
+        return f"the links {listed(links)} were cut" if len(links) <= LISTED else f"{len(links)} links were cut"
     if verb not in words:
         return OF_NETWORK.get(verb, f"{verb} lasted")
     names = sorted({str(fault.peer) for fault in faults})
     of_one, of_several = words[verb]
     if len(names) == 1:
         return f"the leader {leader} {of_one}" if names == [leader] else f"{names[0]} {of_one}"
-    return f"{_listed(names) if len(names) <= LISTED else counted(len(names), 'peer')} {of_several}"
+    return f"{named_peers(names)} {of_several}"
 
 
 def _side(names: Sequence[str]) -> str:
@@ -258,5 +258,11 @@ def _side(names: Sequence[str]) -> str:
     return " ".join(names) if len(names) <= 2 * LISTED else f"{' '.join(names[:LISTED])} … ({len(names)})"
 
 
-def _listed(parts: Sequence[str]) -> str:
+def named_peers(names: Collection[str]) -> str:
+    """Returns peers as text, such as ``a, b and c``. Many are counted."""
+    return listed(sorted(names)) if len(names) <= LISTED else counted(len(names), "peer")
+
+
+def listed(parts: Sequence[str]) -> str:
+    """Returns parts of a sentence with commas, and "and" before the last one."""
     return parts[0] if len(parts) == 1 else f"{', '.join(parts[:-1])} and {parts[-1]}"

@@ -13,6 +13,7 @@ holds at the end of the moment at which it becomes an outage.
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -40,7 +41,7 @@ class Outage(NamedTuple):
 
     For pictures, ``brief`` is the beginning of ``why`` without the faults that only lasted or came later. ``waits`` is
     false if the calls of the client fail at once. ``idle_since`` is the time of its last failure, while it is open and
-    no call waits.
+    no call waits. ``is_harmless``: it is a short transfer of the leadership during which no write has failed.
     """
 
     start: float
@@ -54,6 +55,25 @@ class Outage(NamedTuple):
     brief: str = ""
     waits: bool = True
     idle_since: float | None = None
+    is_harmless: bool = False
+
+
+class Totals(NamedTuple):
+    """The outages of the group that have ended: their ``number`` and ``seconds``, without the ``harmless`` ones."""
+
+    number: int = 0
+    seconds: float = 0.0
+    longest: Outage | None = None
+    harmless: int = 0
+
+    def with_one(self, outage: Outage) -> Totals:
+        """Returns the totals with one more outage."""
+        if outage.is_harmless:
+            return self._replace(harmless=self.harmless + 1)
+        duration, longest = outage.end - outage.start, self.longest
+        if longest is None or duration > longest.end - longest.start:
+            longest = outage
+        return self._replace(number=self.number + 1, seconds=self.seconds + duration, longest=longest)
 
 
 def outages_of(run: Recording, most: int | None = None, *, clients: bool = False) -> list[Outage]:
@@ -66,9 +86,9 @@ def outages_of(run: Recording, most: int | None = None, *, clients: bool = False
     return _OUTAGES.of(run.recorder).of_group(run.end, most) if _needs_leader(run) else []
 
 
-def longest_outage(run: Recording) -> Outage | None:
-    """Returns the longest outage of the group, if it had one. The cost does not grow with the run."""
-    return _OUTAGES.of(run.recorder).longest(run.end) if _needs_leader(run) else None
+def totals_of(run: Recording) -> Totals:
+    """Returns the totals of the outages of the group. The cost does not grow with the run."""
+    return _OUTAGES.of(run.recorder).totals(run.end) if _needs_leader(run) else Totals()
 
 
 def _needs_leader(run: Recording) -> bool:
@@ -98,12 +118,17 @@ class Outages:
         # For the first outages of ``_attempts``, in their order. A gap stands for its cause, which may still grow.
         self._causes: dict[Stretch, Cause | Gap] = {}
         self._in_gap: list[Stretch] = []  # those that have a gap for their cause, and may outlast it
+        self._failures: list[float] = []  # the times at which writes have failed
+        self._totals, self._totalled = Totals(), 0  # of so many of the first gaps, which no row can change any more
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         kind = row[KIND]
         if kind in ATTEMPT_KINDS:
             self._attempts.take(row)
+            match row:
+                case (time, "command", _, _, "lost" | "unknown" | "offline", _):
+                    self._failures.append(time)
             return
         is_change = kind in self._group.kinds or kind == "transfer"
         if is_change:
@@ -180,10 +205,16 @@ class Outages:
 
     # -- results
 
-    def longest(self, now: float) -> Outage | None:
-        """Returns the longest outage of the group until ``now``."""
-        gap = self._group.longest(now)
-        return None if gap is None else self._of_gap(gap, now)
+    def totals(self, now: float) -> Totals:
+        """Returns the totals of the outages of the group that have ended until ``now``."""
+        gaps, totals = self._group.gaps, self._totals
+        for number in range(self._totalled, len(gaps)):
+            gap = gaps[number]
+            if gap.end is not None and self._group.is_outage(gap, now):
+                totals = totals.with_one(self._of_gap(gap, now))
+            if number < len(gaps) - 2 and gap.until(now) + self._election_time < now:  # the last two may become one
+                self._totals, self._totalled = totals, number + 1
+        return totals
 
     def of_group(self, now: float, most: int | None) -> list[Outage]:
         """Returns the outages of the group until ``now``, or the newest ``most``."""
@@ -204,6 +235,11 @@ class Outages:
 
     def _of_gap(self, gap: Gap, now: float) -> Outage:
         outage = Outage(gap.start, gap.until(now), gap.end is None)
+        if gap.cause.reason == "transfer" and outage.end - outage.start < self._election_time / 2:
+            # A write that the transfer has hit fails later, when the next leader has replaced its entry.
+            hit = bisect_left(self._failures, outage.start)
+            has_failed = hit < len(self._failures) and self._failures[hit] <= outage.end + self._election_time
+            outage = outage._replace(is_harmless=not has_failed)
         return self._with_cause(outage, gap.cause, gap.first_faults, gap.last_faults)
 
     def _with_cause(self, outage: Outage, cause: Cause, first: FaultMark, last: FaultMark | None) -> Outage:

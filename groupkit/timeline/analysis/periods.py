@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
-from groupkit.timeline.analysis.entries import with_discards
+from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.majority import best_quorum
@@ -47,7 +47,7 @@ ABSENT: Final = "absent"  # a peer had not joined the group yet, or had left it
 FAULTY: Final = "faulty"  # a peer was frozen, or had a faulty disk or clock. Details: the labels by verb
 FAILED: Final = "failed"  # an election had no winner. Details: its term
 CUT: Final = "cut"  # at least one link was cut
-REVERTED: Final = "reverted"  # a committed index went back (bonded quorum). Details: from which index, to which
+REVERTED: Final = "reverted"  # the committed index of a peer went back. Details: from which index, to which
 BAR: Final = "bar"  # a bar of the figure, with its subject in place of a peer. Details: the fields of its ``Sign``
 WITHDRAWN: Final = "withdrawn"  # it was a bar, and has become a part of another
 
@@ -158,7 +158,7 @@ class Periods:
         self.first_served: float | None = None  # when a leader first had a majority
         self.no_majority: list[Finding] = []  # the periods in which no peer had one, so that none could be elected
         self.past = past or Past(())
-        self.reverts = Reverts(self)  # only a bonded quorum has any
+        self.reverts = Reverts(self, election_time(meta))
         self._changed_at: list[float] = []  # the time of each of ``changes``
         self._links = Links(peers, built)
         self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the period
@@ -192,13 +192,14 @@ class Periods:
         handler = _HANDLERS.get(kind)
         if handler is not None:
             handler(self, row)
+        is_consequence = kind == "violation" and self.past.violation is not None  # only the first one gets a mark
         self.past = self.past.after(row)
         if kind in self._bar_kinds:
             self._state.take(row)
             self._change_leader_bars(row[TIME])
             self._note_majority(row[TIME], by_role=kind == "state")
             self._fault_bars.change(self._state, self.past.removed, row[TIME], by_fault=kind in ("fault", "changed"))
-        if kind in MARKED_KINDS:
+        if kind in MARKED_KINDS and not is_consequence:
             self._mark(row)
         if len(self.changes) > len(self._changed_at):
             self._note_time(row[TIME])
@@ -267,9 +268,9 @@ class Periods:
     def _take_discard(self, row: Row) -> None:
         self._discards.take(row)
 
-    def _take_command(self, row: Row) -> None:
-        if self._bonded:
-            self.reverts.take(row)
+    def _take_loss(self, row: Row) -> None:
+        _, _, _, loss = row
+        self.reverts.take(loss)
 
     # -- leaders, and peers that are down or absent
 
@@ -489,13 +490,12 @@ def periods_of(recorder: Recorder) -> Periods:
 
 
 _PERIODS: Final = ReaderCache(
-    lambda recorder: Periods(recorder.meta, Recording(recorder).start, Past.at_start(recorder)), with_discards
+    lambda recorder: Periods(recorder.meta, Recording(recorder).start, Past.at_start(recorder)), with_derived
 )
 _HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind of row
     "state": Periods._take_state,
     "leave": Periods._take_leave,
-    "command": Periods._take_command,
-    "call": Periods._take_command,
+    "loss": Periods._take_loss,
     "discard": Periods._take_discard,
     "election": Periods._take_election,
     "vote": Periods._take_vote,

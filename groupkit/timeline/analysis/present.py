@@ -5,6 +5,7 @@ from __future__ import annotations
 from copy import copy
 
 from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.steps import Steps
@@ -29,9 +30,10 @@ class Present:
             self._left.add(row[PEER])
         elif row[KIND] == "join":
             self._left.discard(row[PEER])
-        if row[KIND] in INDEX_KINDS and row[PEER] in self.committed:
+        if row[KIND] in INDEX_KINDS:
             time, peer = row[TIME], row[PEER]
-            self.committed[peer].put(time, int(self.state.peers[peer].committed))
+            if peer in self.committed:
+                self.committed[peer].put(time, int(self.state.peers[peer].committed))
             self.group.put(time, int(self.state.group.index))
 
     def peers(self) -> dict[str, PeerState]:
@@ -42,4 +44,4 @@ class Present:
         return peers
 
 
-present_of = ReaderCache(Present).of
+present_of = ReaderCache(Present, with_derived).of

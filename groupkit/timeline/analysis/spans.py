@@ -17,6 +17,7 @@ from groupkit.timeline.sentences import first_few
 if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.sim.recorder import Row
+    from groupkit.timeline.analysis.losses import Loss
 
 
 class RoleSpan(NamedTuple):
@@ -166,10 +167,36 @@ class CommandProgress:
             self.committed = time
         if event != "indexed" and self.ended is None:
             self.ended = time
-        acknowledged = self.outcome == "committed"  # from then on only a bonded group can take it back
+        acknowledged = self.outcome == "committed"  # from then on it can only be reverted
         if (event in COMMAND_OUTCOMES or event in REPLIES) and (event == "reverted" or not acknowledged):
             self.outcome = event
             self.why = "" if event in ("committed", "answered") or info is None else info
+
+
+def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) -> list[CommandProgress]:
+    """Returns the ``submissions``, of which the lost ones are "reverted". ``losses`` is the result of ``losses_of``.
+
+    In the end of a run, the earlier writes that are lost during it come first.
+    """
+    found = {}  # by number: the write, and how many of its commands are lost
+    for cause, loss in losses:
+        found.update({one.write.number: one for one in loss.writes if cause is not None})
+    progress = submissions(rows)
+    if not found:
+        return progress
+    begun = {one.ident for one in progress if one.submitted is not None}
+    earlier = submissions(row for number in sorted(found.keys() - begun) for row in found[number].write.rows)
+    numbers = {one.ident for one in earlier}
+    progress = [*earlier, *(one for one in progress if one.ident not in numbers)]
+    for one in progress:
+        if one.ident in found:
+            write, lost = found[one.ident]
+            if not lost:
+                one.outcome, one.why = write.outcome, ""
+            elif one.outcome != "reverted":
+                indexes = [entry.index for entries in write.entries.values() for entry in entries]
+                one.outcome, one.why = "reverted", ("acknowledged_then_lost", max(indexes, default=one.index))
+    return progress
 
 
 def submissions(rows: Iterable[Row]) -> list[CommandProgress]:

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 
-INDEX_KINDS: Final = frozenset({"committed", "state", "leave"})  # of the rows that can change a committed index
+# Of the rows that can change a committed index. The last two are derived: see ``derived_rows.py``.
+INDEX_KINDS: Final = frozenset({"committed", "state", "leave", "loss", "reached"})
 NOT_LEADING: Final = frozenset({"", "down", "follower", "candidate", "observer"})  # roles; ``leader`` may be stale
 LEADING: Final = frozenset({"leader", "primary", "master", "coordinator"})  # roles, in small letters
 
@@ -60,8 +61,8 @@ class RunState:
         kind, peer = row[KIND], self.peers.get(row[PEER])
         if peer is not None:
             peer.take(row)
-            if kind in INDEX_KINDS:
-                self.group.take(row)
+        if kind in INDEX_KINDS and (peer is not None or row[PEER] is None):
+            self.group.take(row)
         if kind == "fault":
             self.faults.take(row)
         elif kind in CALL_KINDS:
@@ -114,6 +115,11 @@ class RunState:
         link_changes = [(time, "fault", peer, verb, args) for peer, verb, args in self.links.verbs_after(lasting)]
         return [*rows, *lasting, *link_changes]
 
+    def reached_rows(self, time: float) -> list[Row]:
+        """Returns the derived rows that complete ``rows``: the indexes that were committed before restarts."""
+        rows: list[Row] = [(time, "reached", name, peer.reached) for name, peer in self.peers.items()]
+        return [*rows, (time, "reached", None, self.group.index)]
+
 
 def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Row]:
     """Returns the state after ``rows`` as a few rows of the moment ``time``, which a recorder keeps in their place."""
@@ -137,8 +143,8 @@ def shown_role(peer: str, role: str, leader: str | None) -> str:
 class GroupIndex:
     """A reader for the committed ``index`` of the group: the highest that a peer has reached.
 
-    A restart does not lower it: the peer forgets what is committed, but the entries stay. Only a bonded quorum lets a
-    running peer take its index back. Then the index of the group is the highest that a running peer has.
+    A restart does not lower it: the peer forgets what is committed, but the entries stay. It falls if committed entries
+    are lost, or if a running peer takes its index back. Then it is the highest that a running peer has.
     """
 
     __slots__ = ("_down", "_running", "index")
@@ -172,13 +178,25 @@ class GroupIndex:
                 self._down.discard(peer)
         elif kind == "leave":
             self._running.pop(row[PEER], None)
+        elif kind == "loss":
+            _, _, _, loss = row
+            self._limit(min(self.index, loss.highest))
+        elif kind == "reached" and row[PEER] is None:
+            _, _, _, index = row
+            self._limit(index)
+
+    def _limit(self, index: int) -> None:
+        """Sets the index. A peer that has a higher one holds entries that are lost."""
+        self.index = index
+        self._running = {peer: min(own, index) for peer, own in self._running.items()}
 
 
 class PeerState:
     """The state of one peer at one time."""
 
     __slots__ = (
-        "bonds", "committed", "faults", "has_stood", "leader", "log", "online", "role", "term", "values", "voters",
+        "bonds", "committed", "faults", "has_stood", "leader", "log", "online", "reached", "role", "term", "values",
+        "voters",
     )  # fmt: skip
 
     def __init__(self) -> None:
@@ -187,6 +205,8 @@ class PeerState:
         self.leader: str | None = None
         self.has_stood = False  # for election, and has found no leader and no later term since
         self.committed = 0  # stays while the peer is down, and begins at 0 after a restart
+        # Its committed index, or the higher one before a restart, as far as its log still goes. It does not lack these.
+        self.reached = 0
         self.log = PeerLog()
         self.online = False
         self.bonds: set[str] = set()  # the peers to which its side of the bond is up
@@ -201,17 +221,23 @@ class PeerState:
         if kind == "log":
             _, _, _, first_index, entries, last_term, last_index = row
             self.log.put(first_index, entries, last_term, last_index)
+            self.end_log(last_index)
         elif kind == "committed":
+            _, _, _, index = row
             if self.role != "down":
-                _, _, _, self.committed = row
+                self.reached = index if self.reached == self.committed else max(self.reached, index)
+                self.committed = index
+        elif kind == "reached":
+            _, _, _, self.reached = row
         elif kind == "state":
             _, _, _, role, term, leader = row
             if self.role == "down" and role != "down":
                 self.committed = 0
+                self.end_log(self.log.last)
             self.has_stood = leader is None and (role == "candidate" or (self.has_stood and term == self.term))
             self.role, self.term, self.leader = role, term, leader
         elif kind == "leave":
-            self.role, self.leader, self.voters = "", None, None
+            self.role, self.leader, self.voters, self.reached = "", None, None, self.committed
             self.bonds.clear()
         elif kind == "applied":  # a snapshot has replaced the entries, which may have been of another history
             self.log.put(1, (), self.log.term, self.log.last)
@@ -231,6 +257,12 @@ class PeerState:
         elif kind == "fault":
             _, _, _, verb, args = row
             self.faults = faults_after(self.faults, verb, args)
+
+    def end_log(self, last: int) -> None:
+        """Notes that its log ends at the index ``last``."""
+        self.log.last = last
+        if self.reached > last:
+            self.reached = max(last, self.committed)
 
     @property
     def rate(self) -> float:

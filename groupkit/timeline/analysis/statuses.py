@@ -2,7 +2,7 @@
 
 A peer that restarts has the committed index 0 until a leader reaches it, though the entries are still in its log. They
 are no lag. So each status also has the index that the peer has ``reached``: its committed index, or the one before its
-crash, as far as its log still goes.
+crash, as far as its log still goes (``PeerState``).
 """
 
 from __future__ import annotations
@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.timeline.analysis.state import GroupIndex, PeerState
+from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerState
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.schema import KIND, PEER, TIME
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-STATUS_KINDS: Final = frozenset({"state", "leave", "committed", "log", "online"})
+STATUS_KINDS: Final = frozenset({*INDEX_KINDS, "log", "online"})
 FIELDS: Final = ("time", "role", "leader", "online", "term", "log", "committed", "reached")
 NOT_RUNNING: Final = (None, False, None, None, None, None)  # the fields after the role
 
@@ -30,48 +30,40 @@ class PeerStatuses:
         self._values: list[Any] = [start, None, *NOT_RUNNING]
         self._start = start
         self._peer = PeerState()
-        self._before_crash = 0  # its committed index then, until it has that index again
-        self._is_unknown = False  # whether that index stood in rows that are left out
+        self._is_unknown = False  # whether its index before a restart stood in rows that are left out
 
     def take(self, row: Row) -> None:
         """Applies the next row about this peer."""
         time, peer = row[TIME], self._peer
         if row[KIND] == "log":  # only its end is needed, and not its entries
-            _, _, _, _, _, _, peer.log.last = row
+            _, _, _, _, _, _, last = row
+            peer.end_log(last)
         else:
             peer.take(row)
-        reached = peer.committed
-        if self._before_crash:
-            self._before_crash = min(self._before_crash, peer.log.last)
-            reached = max(reached, self._before_crash)
+        if row[KIND] == "reached":
+            self._is_unknown = False
+        elif self._is_unknown or (time == self._start != 0 and row[KIND] == "state"):
+            self._is_unknown = peer.reached == 0 < peer.log.last
         if peer.role in ("", "down"):
-            self._before_crash = reached if peer.role else 0
             status: tuple[Any, ...] = (time, peer.role or None, *NOT_RUNNING)
         else:
-            if peer.committed >= self._before_crash:
-                self._before_crash = 0
-            known = None if self._lacks_index(time) else reached
-            status = (time, peer.role, peer.leader, peer.online, peer.term, peer.log.last, peer.committed, known)
+            reached = None if self._is_unknown else peer.reached
+            status = (time, peer.role, peer.leader, peer.online, peer.term, peer.log.last, peer.committed, reached)
         self._values.extend(status)
 
     def columns(self) -> dict[str, list[Any]]:
         """Returns the values of each of ``FIELDS``. Of several statuses of one moment, the last one counts."""
         return {field: self._values[position :: len(FIELDS)] for position, field in enumerate(FIELDS)}
 
-    def _lacks_index(self, time: float) -> bool:
-        """Whether the peer may have restarted before the first row that is left, and has committed nothing since."""
-        if self._is_unknown or time == self._start != 0:
-            self._is_unknown = self._peer.committed == 0 < self._peer.log.last
-        return self._is_unknown
-
 
 def statuses_of(rows: Iterable[Row], peers: Sequence[str], start: float) -> tuple[dict[str, PeerStatuses], Steps]:
-    """Returns the statuses of each peer, and the committed index of the group after each change."""
+    """Returns the statuses of each peer, and the committed index of the group. ``rows`` include the derived ones."""
     by_peer = {name: PeerStatuses(start) for name in peers}
     group, line = GroupIndex(), Steps([start], [0])
     for row in rows:
-        if row[KIND] in STATUS_KINDS and row[PEER] in by_peer:
-            by_peer[row[PEER]].take(row)
+        if row[KIND] in STATUS_KINDS and (row[PEER] in by_peer or row[PEER] is None):
+            if row[PEER] is not None:
+                by_peer[row[PEER]].take(row)
             group.take(row)
             if group.index != line.values[-1]:
                 line.times.append(row[TIME])

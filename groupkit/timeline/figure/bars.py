@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Mapping, Sequence
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from groupkit.timeline.analysis.majority import serves
@@ -21,11 +23,12 @@ DOWN: Final = "down"
 FAULT: Final = "fault"  # any other fault
 OUTAGE: Final = "outage"  # no leader has a majority
 STUCK: Final = "stuck"  # a client does not succeed, although the group works
-REVERTED: Final = "reverted"  # writes were committed, and are lost (bonded quorum)
+REVERTED: Final = "reverted"  # writes were acknowledged, and are lost
 MARK: Final = "mark"  # a moment, such as that of a join
 VIOLATION: Final = "violation"  # the moment at which a safety property did not hold
 
 DISCARD: Final = "discard"  # the subject of the marks of discarded entries
+WIPE: Final = "fault"  # that of a restart with an empty disk. Other faults have a length, and are no marks
 
 DURATION: Final = "{duration}"  # in a label; the layout replaces it by the length of the bar
 LISTED: Final = 5  # names or links in a label, at most
@@ -101,6 +104,27 @@ def leader_of(bar: Bar) -> str:
     return name
 
 
+def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
+    """Returns the bars of leaders, which are pale from where their outage begins.
+
+    That a leader is silent shows only when a timer runs out, and its outage is dated back (``analysis/silence.py``).
+    """
+    bars: list[Bar] = []
+    pale: dict[tuple[str, float], int] = {}  # by subject and end: the place in ``bars`` of a part that was split off
+    for bar in leaders:
+        place = bisect_left(outages, bar.end, key=attrgetter("end"))
+        if bar.look == LEADS and place < len(outages) and bar.start <= outages[place].start < bar.end:
+            start, labels = outages[place].start, _leader_sign(leader_of(bar), bar.term, False).labels
+            bars += [bar._replace(end=start, lasts=False), bar._replace(start=start, look=MINORITY, labels=labels)]
+            pale[bar.subject, bar.end] = len(bars) - 1
+        elif bar.look == MINORITY and (bar.subject, bar.start) in pale:
+            place = pale[bar.subject, bar.start]
+            bars[place] = bar._replace(start=bars[place].start)
+        else:
+            bars.append(bar)
+    return bars
+
+
 def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
     leads, short = f"{name} leads term {term}" if term else f"{name} leads", short_name(name)
     if majority:
@@ -112,7 +136,7 @@ def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:
 
 # Marks
 
-MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation", "fault"})
+MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation", "fault", "election"})
 
 
 def mark_of(row: Row) -> Sign | None:
@@ -126,7 +150,9 @@ def mark_of(row: Row) -> Sign | None:
             names = short_names([short_name(name) for name in sorted(voters)])
             return Sign(MARK, None, (f"voters: {names}", counted(len(voters), "voter"), "voters"))
         case (_, "fault", peer, "restart", ("wipe",)):
-            return Sign(MARK, None, (f"{peer} restarts with an empty disk", f"{short_name(peer)} wiped"))
+            return Sign(MARK, None, (f"{peer} restarts with an empty disk", f"{short_name(peer)}: disk wiped"))
+        case (_, "election", peer, _, False, ("handed_over", *_)):
+            return Sign(MARK, None, (f"planned transfer to {peer}", f"transfer to {short_name(peer)}", "transfer"))
         case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= LISTED:
             named = f"{property} violated by {' and '.join(peers)}"
             return Sign(VIOLATION, None, (named, f"{property} violated", "violation"))

@@ -18,7 +18,7 @@ def discards_among(marks: Iterable[Bar], start: float, end: float) -> list[Bar]:
     """Returns the marks of discarded entries in a picture from ``start`` to ``end``, with one bar for each burst."""
 
     def as_bar(chain: Sequence[Bar]) -> Bar:
-        labels = f"entries discarded {len(chain):,} times", f"{len(chain):,} discards"
+        labels = f"uncommitted entries discarded {len(chain):,} times", f"{len(chain):,} discards"
         return Bar(DISCARD, chain[0].start, chain[-1].end, MARK, None, labels)
 
     return _merged([bar for bar in marks if bar.subject == DISCARD and start <= bar.start <= end], start, end, as_bar)

@@ -16,7 +16,9 @@ from typing import Final, NamedTuple
 
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.content import Commits, Fall, Restart
+from groupkit.timeline.figure.reverts import lost_labels
 from groupkit.timeline.figure.shapes import (
+    ARROW_HEAD,
     BOLD,
     FONT,
     Area,
@@ -27,6 +29,7 @@ from groupkit.timeline.figure.shapes import (
     Ring,
     Scale,
     Shape,
+    arrow_down,
     index_ticks,
 )
 
@@ -287,27 +290,28 @@ class CommitLane:
     def _fall(self, fall: Fall) -> Iterator[Shape]:
         """Yields the red arrow of an index that falls."""
         x, top = self.time.pixel(fall.time), self.index.clipped(fall.before)
-        tip = max(self.index.clipped(fall.after), top + 7)
+        tip = max(self.index.clipped(fall.after), top + ARROW_HEAD)
         self.lines.append(Box(x - 4, top, x + 4, tip))
-        yield Line([(x, top), (x, tip - 5)], "red", 2.4)
-        yield Area([(x - 4.5, tip - 7), (x + 4.5, tip - 7), (x, tip + 1)], "red")
+        yield from arrow_down(x, top, tip)
 
     def _fall_labels(self, falls: Sequence[Fall]) -> Iterator[Label]:
         """Yields the labels of falls, the deepest first. Equal falls at about the same time share a label."""
         unnamed = sorted(falls, key=lambda fall: fall.after - fall.before)
         while unnamed:
-            time, _, before, after = unnamed[0]
+            time, _, before, after, lost = unnamed[0]
             near = [fall for fall in unnamed if abs(self.time.apart(fall.time, time)) < 3 * NEAR]
             together = [fall for fall in near if (fall.before, fall.after) == (before, after)]
             unnamed = [fall for fall in unnamed if fall not in together]
             peers, change = {fall.peer for fall in together}, f"{before} → {after}"
             texts = [f"{subject} fall{'s' * (len(peers) == 1)} back: {change}" for subject in _names(peers)]
-            texts += [f"{subject}: {change}" for subject in _names(peers)]
+            texts += [*(f"{subject}: {change}" for subject in _names(peers)), change]
+            if lost:
+                texts = lost_labels(lost)
             xs = [self.time.pixel(fall.time) for fall in together]
             top, tip = self.index.clipped(before), self.index.clipped(after)
             ys = ((top + tip) / 2, tip, top, tip + HALF + 4, top - HALF - 4)
             places = [place for y in ys for place in ((max(xs) + 8, y, "left"), (min(xs) - 8, y, "right"))]
-            yield from self._place([*texts, change], places, "red")
+            yield from self._place(texts, places, "red")
 
     # -- labels
 

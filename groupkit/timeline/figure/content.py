@@ -26,8 +26,10 @@ from groupkit.timeline.figure.bars import (
     STUCK,
     VIOLATION,
     Bar,
+    with_outages,
 )
 from groupkit.timeline.figure.harm import outage_bars, stuck_bars, with_stops
+from groupkit.timeline.figure.reverts import LossSentence, Reverted, loss_sentence
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
@@ -57,12 +59,13 @@ class Restart(NamedTuple):
 
 
 class Fall(NamedTuple):
-    """The moment at which the committed index of a peer went back."""
+    """The moment at which the committed index of a peer went back, or without a peer, at which writes were ``lost``."""
 
     time: float
     peer: str
     before: int
     after: int
+    lost: int = 0
 
 
 class Absence(NamedTuple):
@@ -92,7 +95,7 @@ class Content(NamedTuple):
 
     ``writes`` are those that were reverted. A mark is a bar without a length. ``original`` has the leaders and faults
     of the run that was forked. ``notes`` are the wordings of a warning about the whole figure, the longest first.
-    ``harm.py`` explains ``outages`` and ``stuck``.
+    ``harm.py`` explains ``outages`` and ``stuck``. ``loss`` is the sentence about the ``writes``.
     """
 
     leaders: Sequence[Bar] | None
@@ -105,6 +108,7 @@ class Content(NamedTuple):
     notes: Sequence[str] = ()
     outages: Sequence[Bar] = ()
     stuck: Sequence[Bar] = ()
+    loss: LossSentence | None = None
 
     def bars(self) -> list[Bar]:
         """Returns the bars of all lanes."""
@@ -131,14 +135,17 @@ def content_of(run: Recording, start: float, end: float) -> Content:
             falls.append(Fall(period.start, name, *period.details))
         elif period.kind == ABSENT and period.end != period.start:
             absences.append(Absence(name, period.start, math.inf if period.end is None else period.end))
-    now, commits = min(end, run.end), None
+    now, commits, outages = min(end, run.end), None, outage_bars(run, start, end)
+    all_losses = periods_of(run.recorder).reverts.bars
+    losses = [loss for loss in all_losses if loss.time <= end and loss.newest.time >= start]
+    falls = [fall for fall in falls if not _is_part_of(fall, all_losses)] + falls_of(losses)
     if "committed" in has:
         present = present_of(run.recorder)
         peers = {peer: line.between(start, end) for peer, line in present.committed.items()}
         original = Steps(*map(list, zip(*fork["committed"]))) if fork["committed"] else None
         commits = Commits(present.group.between(start, end), peers, sorted(restarts), falls, original, absences)
     return Content(
-        lanes["leaders"] if "leader" in has else None,
+        with_outages(lanes["leaders"], outages) if "leader" in has else None,
         commits,
         with_stops(run, lanes["faults"], lanes["leaders"]),
         now,
@@ -146,9 +153,20 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         lanes["marks"] + _between(fork["marks"], start, now),
         _between(fork["bars"], start, end),
         fork["notes"],
-        outage_bars(run, start, end),
+        outages,
         stuck_bars(run, start, end),
+        loss_sentence(losses, periods_of(run.recorder).past.violation) if losses else None,
     )
+
+
+def falls_of(losses: Iterable[Reverted]) -> list[Fall]:
+    """Returns the fall of the committed index for each loss whose entries are known."""
+    return [Fall(loss.time, "", loss.last, loss.first - 1, loss.count) for loss in losses if loss.first]
+
+
+def _is_part_of(fall: Fall, losses: Iterable[Reverted]) -> bool:
+    """Whether a peer falls back because of one of these losses. A loss has one arrow, and one size."""
+    return any(fall.after < loss.last and loss.first <= fall.before for loss in losses)
 
 
 def _between(bars: Iterable[Sequence[Any]], start: float, end: float) -> list[Bar]:

@@ -1,7 +1,7 @@
-"""The marks of discarded log entries, such as "a, d discard 2 entries".
+"""The marks of discarded log entries, such as "a, d discard 2 entries, never committed".
 
 The peers of one side of a partition are repaired one after another. So a mark also counts the discards that follow it
-within the time of an election.
+within the time of an election. A discard of committed entries gets no mark: ``reverts.py`` shows what it has cost.
 """
 
 from __future__ import annotations
@@ -30,11 +30,18 @@ class DiscardMarks:
     def take(self, row: Row) -> None:
         """Applies the next row "discard"."""
         time, _, peer, discard = row
+        if any(entry.was_committed for entry in discard.entries):
+            return
         if time - self._time > self._seconds:
             self._number, self._time, self._peers, self._entries = None, time, set(), set()
         self._peers.add(peer)
         self._entries.update((entry.at, entry.term) for entry in discard.entries)
         peers, entries = sorted(self._peers), counted(len(self._entries), "entry", ",")
         who = ", ".join(map(short_name, peers)) if len(peers) <= LISTED else counted(len(peers), "peer")
-        labels = f"{who} {'discards' if len(peers) == 1 else 'discard'} {entries}", f"{len(self._entries):,} discarded"
+        discard = f"{who} {'discards' if len(peers) == 1 else 'discard'} {entries}"
+        labels = (
+            f"{discard}, never committed",
+            f"{entries} discarded, never committed",
+            f"{len(self._entries):,} uncommitted discarded",
+        )
         self._number = self._board.put(self._number, DISCARD, self._time, self._time, Sign(MARK, None, labels))

@@ -1,6 +1,7 @@
 """What is red in a picture, what is amber, and what is worst. Red stops the service; amber is broken, but survived.
 
-- An outage of the group is red. Its bar is the only one that has its duration.
+- Lost writes and the first violation are red.
+- An outage of the group is red, unless it is a harmless transfer. Its bar is the only one that has its duration.
 - A client is amber while it is stuck or its calls fail, and the group works. After an outage a client needs a moment to
   find the new leader, so a rest of less than an election timeout is left out.
 - A fault is red where it stops the service: during the outage that it began by taking the leader or its majority away,
@@ -41,11 +42,11 @@ OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faul
 def rank_of(look: str, start: float, end: float, now: float) -> tuple[int, bool, float]:
     """Returns the key that sorts the worst harm first, for the sentence, for *Zoom* and for the close-ups.
 
-    First comes the earliest violation or else revert, then what lasts ``now``, and then what is over. Of the last two,
+    First come lost writes and the violation, then what lasts ``now``, and then what is over. Of the last two,
     outages come before stuck clients, and long ones before short ones.
     """
     if look in (VIOLATION, REVERTED):
-        return 0, look != VIOLATION, end
+        return 0, look != REVERTED, end
     return 1 if end >= now else 2, look != OUTAGE, start - end
 
 
@@ -56,7 +57,8 @@ def client_word(outage: Outage) -> str:
 
 def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
     """Returns a bar for each outage of the group that reaches into this time."""
-    return [_bar(OUTAGE, outage) for outage in _outages_since(run, start) if outage.start <= end]
+    outages = _outages_since(run, start)
+    return [_bar(OUTAGE, outage) for outage in outages if outage.start <= end and not outage.is_harmless]
 
 
 def stuck_bars(run: Recording, start: float, end: float) -> list[Bar]:

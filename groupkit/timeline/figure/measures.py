@@ -18,6 +18,7 @@ APART: Final = 8.0  # between two labels
 NARROW_BAND: Final = 4.0  # a band up to this width needs a stronger colour
 NARROW_BAR: Final = 6.0  # the same for a narrower bar of a fault
 
+MOST_LEADER_ROWS: Final = 3
 MOST_FAULT_ROWS: Final = 4
 MOST_LABELLED: Final = 16  # faults or bands that try to get a label
 FEWEST_INDEXES: Final = 3  # in the height of the lane, so that a single commit is a small step

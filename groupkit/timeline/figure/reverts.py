@@ -1,68 +1,122 @@
-"""The bars of writes that were committed and then reverted, under bonded quorum.
+"""The bars of acknowledged writes that were lost, and their sentence. ``analysis/losses.py`` finds these writes.
 
-A bar goes from the submission of a write to the moment at which it was reverted. Bars that overlap are one.
+A bar goes from the submission of its first write to the moment of the loss. Peers drop their copies one after another,
+so a bar also counts what is lost within the time of an election, or of the same leadership. Bars do not overlap.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.timeline.figure.bars import REVERTED, Board, Sign
-from groupkit.timeline.sentences import counted
+from groupkit.timeline.figure.shapes import moment_text
+from groupkit.timeline.sentences import counted, loss_reason, lost_text
 
 if TYPE_CHECKING:
-    from groupkit.sim.recorder import Row
+    from groupkit.timeline.analysis.losses import Loss
+
+ONE_MOMENT: Final = 1.0  # seconds: a sentence has one time for what is closer
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Reverted:
-    """The numbers of the ``writes`` of one bar. ``number`` is that of the bar, once it is shown."""
+    """One loss as pictures show it: at ``time``, the entries from the index ``first`` to ``last`` were reverted."""
 
-    start: float
-    end: float
-    writes: set[int]
-    number: int | None = None
+    time: float
+    why: str
+    first: int
+    last: int
+    newest: Loss  # the last one that it counts
+    start: float  # of its bar
+    count: int = 0  # of the commands that are lost
+    writes: dict[int, int] = field(default_factory=dict)  # number of a write -> how many of these are its own
+    number: int | None = None  # of its bar, while that is shown
 
 
 class Reverts:
-    """A reader for the rows of ``commands()``, which puts bars on a ``board``."""
+    """A reader for the rows "loss", which puts bars on a ``board``. A bar collects for ``seconds``."""
 
-    def __init__(self, board: Board) -> None:
-        self._board = board
-        self._submitted: dict[int, float] = {}  # by the number of the write
-        self.bars: list[Reverted] = []  # in order of time
+    def __init__(self, board: Board, seconds: float) -> None:
+        self._board, self._seconds = board, seconds
+        self._all: list[Reverted] = []
+        self._counted_in: dict[int, Reverted] = {}  # by the number of a write
 
-    def take(self, row: Row) -> None:
-        """Applies the next row of one of ``CALL_KINDS``."""
-        time, _, _, number, event, info = row
-        if event == "submitted":
-            self._submitted[number] = time
-        elif event == "pending":
-            self._submitted[number], *_ = info
-        elif event == "reverted":
-            self._submitted.setdefault(number, time)
-            self._add(Reverted(self._submitted[number], time, {number}))
-        elif event == "committed":  # a reverted write may be in the history that has won, too
-            for bar in [bar for bar in self.bars if number in bar.writes]:
-                bar.writes.remove(number)
-                self._show(bar)
+    @property
+    def bars(self) -> list[Reverted]:
+        """The losses whose writes have not all come back, in order of time."""
+        return [bar for bar in self._all if bar.count]
 
-    def _add(self, bar: Reverted) -> None:
-        while self.bars and bar.start <= self.bars[-1].end:
-            earlier = self.bars.pop()
-            if bar.number is not None:
-                self._board.withdraw(bar.number)
-            earlier.start, earlier.end = min(earlier.start, bar.start), bar.end
-            earlier.writes |= bar.writes
-            bar = earlier
-        self.bars.append(bar)
-        self._show(bar)
+    def take(self, loss: Loss) -> None:
+        """Applies the next loss."""
+        changed: dict[Reverted, None] = {}
+        for write, lost in loss.writes:
+            if earlier := self._counted_in.pop(write.number, None):
+                earlier.count -= earlier.writes.pop(write.number)
+                changed[earlier] = None
+            if lost:
+                bar = earlier if earlier and loss.more <= 0 else self._bar_for(loss)
+                before = self._all[-2].time if len(self._all) > 1 and bar is self._all[-1] else 0.0
+                bar.start = min(bar.start, max(write.submitted, before))
+                bar.count += lost
+                bar.writes[write.number], self._counted_in[write.number] = lost, bar
+                changed[bar] = None
+        for bar in changed:
+            self._show(bar)
+
+    def _bar_for(self, loss: Loss) -> Reverted:
+        """Returns the bar that counts a new loss."""
+        bar = self._all[-1] if self._all else None
+        if bar is not None and bar.count:
+            is_same_leadership = loss.leadership is not None and loss.leadership is bar.newest.leadership
+            if is_same_leadership or loss.time - bar.newest.time <= self._seconds:
+                bar.first, bar.last, bar.newest = (
+                    min(bar.first, loss.first or bar.first),
+                    max(bar.last, loss.last),
+                    loss,
+                )
+                return bar
+        self._all.append(Reverted(loss.time, loss.why, loss.first, loss.last, loss, start=loss.time))
+        return self._all[-1]
 
     def _show(self, bar: Reverted) -> None:
-        count = len(bar.writes)
-        labels = f"{counted(count, 'write', ',')} committed, then reverted", f"{count:,} reverted"
-        bar.number = self._board.put(bar.number, REVERTED, bar.start, bar.end, Sign(REVERTED, None, labels))
-        if not count:
+        if bar.count:
+            labels = f"{lost_text(bar.count)} lost", *lost_labels(bar.count)
+            bar.number = self._board.put(bar.number, REVERTED, bar.start, bar.newest.time, Sign(REVERTED, None, labels))
+        elif bar.number is not None:
             self._board.withdraw(bar.number)
-            self.bars.remove(bar)
+            bar.number = None
+
+
+def lost_labels(count: int) -> list[str]:
+    """Returns the labels of the arrow of a loss, the longest first."""
+    return [f"{counted(count, 'write', ',')} lost", f"{count:,} lost"]
+
+
+class LossSentence(NamedTuple):
+    """The sentence about lost writes, in parts: how many and when, ``why``, and which property was ``violated``."""
+
+    lead: str
+    why: str
+    violated: str  # "" if none was
+
+    @property
+    def reason(self) -> str:
+        """All that follows the ``lead``."""
+        return f"{self.why}. {self.violated}" if self.violated else self.why
+
+
+def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None) -> LossSentence:
+    """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it."""
+    first, count = bars[0], sum(bar.count for bar in bars)
+    when, why = f"at {moment_text(first.time)}", loss_reason(first.why, first.count)
+    if first.newest.time - first.time > ONE_MOMENT:
+        when = f"from {moment_text(first.time)} to {moment_text(first.newest.time)}"
+    lead = f"{lost_text(count)} {'was' if count == 1 else 'were'} lost"
+    lead += f" {when}" if len(bars) == 1 else f", the first {first.count:,} {when}"
+    if violation is None:
+        return LossSentence(lead, why, "")
+    time, property, _ = violation
+    other_time = f" at {moment_text(time)}" if abs(time - first.time) > ONE_MOMENT else ""
+    return LossSentence(lead, why, f"{property} was violated{other_time}")

@@ -18,6 +18,7 @@ Measure = Callable[[str, float], float]  # the width of a text in a font size
 FONT: Final = 12.0
 SMALL: Final = 10.5  # of a label in two lines, or in a low bar
 TINY: Final = 9.0  # of a label in two lines that would not fit otherwise
+ARROW_HEAD: Final = 7.0  # pixels
 BOLD: Final = 1.15  # bold text is so many times as wide
 TIP: Final = 5.0  # the length of the pointed end of a bar
 
@@ -162,6 +163,18 @@ def index_ticks(index: Scale) -> list[float]:
 def time_text(time: float) -> str:
     """Returns the label of a time on the axis, such as ``12.5 s``."""
     return f"{time:.9f}".rstrip("0").rstrip(".") + " s"
+
+
+def arrow_down(x: float, top: float, tip: float) -> list[Shape]:
+    """Returns the red arrow of an index that falls. It is at least as long as its head."""
+    tip = max(tip, top + ARROW_HEAD)
+    head = [(x - 4.5, tip - ARROW_HEAD), (x + 4.5, tip - ARROW_HEAD), (x, tip + 1)]
+    return [Line([(x, top), (x, tip - 5)], "red", 2.4), Area(head, "red")]
+
+
+def moment_text(seconds: float) -> str:
+    """Returns a time for a sentence, such as ``4.2 s`` or ``27 s``."""
+    return f"{seconds:.1f} s" if seconds < 9.95 else f"{seconds:.0f} s"
 
 
 def duration_text(seconds: float) -> str:

@@ -22,6 +22,7 @@ from groupkit.timeline.figure.bars import (
     REVERTED,
     STUCK,
     VIOLATION,
+    WIPE,
     Bar,
 )
 from groupkit.timeline.figure.bursts import discards_among, without_discards
@@ -197,7 +198,7 @@ def _labels(bars: Sequence[Bar], time: Scale, y: float, size: float, measure: Me
 
 
 def _groups(bars: Sequence[Bar], time: Scale, distance: float) -> list[_Group]:
-    """Returns the bars in groups that are ``distance`` pixels apart. Violations come first, and then the longest."""
+    """Returns the bars in groups that are ``distance`` pixels apart. Violations and wipes come first."""
     chains: list[list[Bar]] = []
     spans: list[Span] = []
     for bar in sorted(bars, key=lambda bar: bar.start):
@@ -218,8 +219,8 @@ def _groups(bars: Sequence[Bar], time: Scale, distance: float) -> list[_Group]:
     return sorted(groups, key=lambda group: _rank(group.chief))
 
 
-def _rank(bar: Bar) -> tuple[bool, float]:
-    return bar.look != VIOLATION, bar.start - bar.end
+def _rank(bar: Bar) -> tuple[bool, bool, float]:
+    return bar.look != VIOLATION, bar.subject != WIPE, bar.start - bar.end
 
 
 def _shared_texts(bars: Sequence[Bar], chief: Bar) -> list[str]:

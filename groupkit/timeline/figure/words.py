@@ -22,6 +22,7 @@ def in_words(run: Recording, start: float, end: float) -> str:
         content = content._replace(faults=with_bursts(content.faults, start, end))
     content = content._replace(marks=[*without_discards(content.marks), *discards_among(content.marks, start, end)])
     sentences = [
+        *([f"{content.loss.lead}: {content.loss.reason}"] if content.loss else []),
         f"The run from {_time(start)} to {_time(end)} s",
         *["Bonded quorum"] * (run.meta.get("quorum") == "bonded"),
         *filter(None, [rules_note(run.meta), *content.notes[:1]]),
@@ -31,8 +32,9 @@ def in_words(run: Recording, start: float, end: float) -> str:
     if content.commits is not None:
         group = content.commits.group
         sentences.append(f"The committed index goes from {group.values[0]} to {group.values[-1]}")
-        falls = content.commits.falls[:MOST_SENTENCES]
-        timed += [(t, f"At {_time(t)} s: {peer} falls back from index {old} to {new}") for t, peer, old, new in falls]
+        for time, peer, before, after, _ in content.commits.falls[:MOST_SENTENCES]:
+            fall = f"{peer} falls back from index {before}" if peer else "the committed index falls back"
+            timed.append((time, f"At {_time(time)} s: {fall} to {after}"))
     sentences += [text for _, text in sorted(timed, key=lambda one: one[0])]
     if left_out:
         sentences.append(f"Shorter periods that are left out: {left_out}")

@@ -30,16 +30,16 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
   const stopsOf = (/** @type {Bar} */ { subject, start, members }) => (red.get(`${subject} ${start} ${members}`) ?? []).map(([first, last]) => [first, last ?? now]);
   /** @type {Bar[]} */
   const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now), lasts: bar.end > now, stops: stopsOf(bar) }));
-  const { group, steps: peers, absences } = history;
+  const { group, steps: peers, absences, falls } = history;
   const original = fork.committed.length ? (fork.steps ??= stepsOfOriginal(fork)) : null;
   const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
   /** @type {(fields: any[]) => Bar} */
   const barOf = ([subject, start, end, look, term, labels]) => ({ subject, start, end: end ?? now, look, term, labels, members: [], stops: [] });
   return {
     leaders: latest.hasLeaders() ? lane("leads", "minority") : history.titled.length ? history.titled.map(barOf) : null,
-    commits: peers.size ? { group, peers, original, absences } : null,
+    commits: peers.size ? { group, peers, original, absences, falls } : null,
     faults: lane("down", "fault"),
-    marks: [...lane("mark", "violation"), ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now), ...lane("reverted")],
+    marks: [...lane("mark", "violation"), ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now)],
     original: fork.bars.map(barOf),
     now,
   };
@@ -345,7 +345,7 @@ export class ChartPanel extends CanvasPanel {
    * The text alternative, and the facts that tests read.
    * @param {Chart} chart
    */
-  describe({ content, time, bands, faults, top, bottom }) {
+  describe({ content, time, bands, losses, faults, top, bottom }) {
     const { store, box } = this;
     const { leaderships, steps, group } = store.history;
     const cluster = store.cluster();
@@ -363,7 +363,8 @@ export class ChartPanel extends CanvasPanel {
     setAttribute(box, "aria-valuenow", store.clock().toFixed(1));
     setAttribute(box, "aria-valuetext", `${formatTime(store.clock())} ${healthText(store)}${committed}`);
     const leaders = (content.leaders ?? []).filter(({ start, end, look }) => look === "leads" && start <= time.high && end >= time.low);
-    const seen = [...leaders, ...bands, ...faults.map(({ bar }) => bar)].sort((one, other) => one.start - other.start);
+    const lost = losses.map(([start, , , labels]) => ({ start, end: start, labels }));
+    const seen = [...leaders, ...bands, ...lost, ...faults.map(({ bar }) => bar)].sort((one, other) => one.start - other.start);
     setAttribute(box, "aria-description", `From ${formatTime(time.low)} to ${formatTime(time.high)}: ${factsOf(seen.slice(-MOST_FACTS))}`);
   }
 
@@ -398,7 +399,7 @@ function nearest(chart, bars, x) {
   return within(0) ?? within(AIM);
 }
 
-/** @param {(Bar | Band)[]} bars */
+/** @param {{start: number, end: number, labels: string[]}[]} bars */
 const factsOf = (bars) => [...new Set(bars.map((bar) => textsOf(bar)[0]))].join("; ");
 
 /**

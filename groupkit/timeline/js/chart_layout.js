@@ -3,10 +3,10 @@
 
 import { NO_TERM, firstAfter, plural } from "./drawing.js";
 import {
-  APART, AXIS, BURST_PAUSE, FAULT_ROW, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS, MOST_LABELLED, NARROW_BAND, NARROW_BAR,
-  SHORT_FAULT, SIZE, THINNEST,
+  APART, AXIS, BURST_PAUSE, FAULT_ROW, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS, MOST_LABELLED, MOST_LEADER_ROWS,
+  NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
 } from "./measures.js";
-import { Scale, area, colourOfTerm, fitting, label, line, range, rectangle, textsOf, timeText, timeTicks } from "./shapes.js";
+import { BOLD, Scale, area, arrowDown, colourOfTerm, fitting, label, line, range, rectangle, textsOf, timeText, timeTicks } from "./shapes.js";
 
 /** @import {Measure, Point, Shape} from "./shapes.js" */
 /**
@@ -16,7 +16,8 @@ import { Scale, area, colourOfTerm, fitting, label, line, range, rectangle, text
  */
 /** @typedef {{subject: string, start: number, end: number, look: string, term: number | null, labels: string[], members: string[], stops: Span[], lasts?: boolean}} Bar */
 /** @typedef {{start: number, end: number, open: boolean, look: string, why: string, labels: string[], note: string}} Band */
-/** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null}} Commits */
+/** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[]}} Commits */
+/** @typedef {[time: number, before: number, after: number, labels: string[]]} Fall of the committed index, where writes were lost */
 /** @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], now: number}} Content */
 /** @typedef {[left: number, right: number]} Span */
 /** @typedef {{bar: Bar, row: number, text: string, x: number}} Placed */
@@ -44,6 +45,7 @@ export class Chart {
     this.time = time;
     this.measure = measure;
     this.bands = this.visible(bands);
+    this.losses = (content.commits?.falls ?? []).filter(([moment]) => time.low <= moment && moment <= time.high);
     this.leaderRows = this.findLeaderRows();
     this.top = LEADER_ROW * this.leaderRows.length + LABEL_ROW;
     this.axis = height - AXIS;
@@ -88,15 +90,19 @@ export class Chart {
     const { leaders, original } = this.content;
     if (!leaders) return [];
     const leading = (/** @type {Bar[]} */ bars) => this.visible(bars).filter(({ look }) => look === "leads");
-    /** @type {Bar[][]} */
-    const [first, second] = [[], []];
     const outages = this.bands.filter(({ look }) => look === "outage");
-    for (const bar of leading(leaders.map((one) => untilOutage(one, outages))).sort((one, other) => one.start - other.start)) {
-      const overlaps = first.length && this.time.apart(bar.start, first[first.length - 1].end) > THINNEST;
-      (overlaps ? second : first).push(bar);
+    const bars = this.visible(withOutages(leaders, outages)).sort((one, other) => one.start - other.start);
+    const pale = bars.filter(({ look, start, end }) => look === "minority" && this.time.apart(start, end) > NARROW_BAR);
+    /** @type {Bar[][]} */
+    const rows = range(0, MOST_LEADER_ROWS).map(() => []);
+    for (const bar of [...leading(bars), ...pale]) {
+      const overlaps = (/** @type {Bar} */ other) => this.time.apart(Math.max(bar.start, other.start), Math.min(bar.end, other.end)) > THINNEST;
+      const free = rows.find((row) => !row.some(overlaps));
+      if (free || bar.look === "leads") (free ?? rows[rows.length - 1]).push(bar);
     }
+    const [first, ...others] = rows;
     const before = leading(original).map((bar) => ({ ...bar, look: "original", labels: [...bar.labels.map((text) => `original: ${text}`), ...bar.labels.slice(-2)] }));
-    return [first, ...[second, before].filter((row) => row.length)];
+    return [first, ...[...others, before].filter((row) => row.length)];
   }
 
   *leaderShapes() {
@@ -119,21 +125,35 @@ export class Chart {
     for (const band of this.bands) {
       const [left, right] = this.ends(band.start, band.end);
       const colour = band.look === "outage" ? "red" : "amber";
-      yield area(rectangle(left, top, right, bottom), colour, right - left > NARROW_BAND ? 0.18 : 0.45);
+      if (band.look === "outage") yield area(rectangle(left, top, right, bottom), colour, right - left > NARROW_BAND ? 0.18 : 0.45);
       yield line([[left, top], [right, top]], colour, 2);
     }
     /** @type {Span[]} */
     const taken = [];
+    yield* this.lossLabels(taken);
     const ranked = sortedBy(this.bands, (band) => [band.look !== "outage", -lengthOf(band)]);
-    for (const [rank, band] of ranked.slice(0, MOST_LABELLED).entries()) {
+    for (const band of ranked.slice(0, MOST_LABELLED)) {
       const [ends, isRed] = [this.ends(band.start, band.end), band.look === "outage"];
-      const texts = rank && isRed ? textsOf(band).slice(-1) : textsOf(band);
-      const text = texts.find((one) => isFree(this.centred(one, ends), taken));
+      const text = textsOf(band).find((one) => isFree(this.centred(one, ends), taken));
       if (text) {
         taken.push(this.centred(text, ends));
         yield line([[middle(ends), top - 3], [middle(ends), top]], isRed ? "red" : "amber", 1);
         yield label(text, middle(this.centred(text, ends)), top - 9, isRed ? "red" : "amber_text", "center", SIZE);
       } else if (!isRed) yield* this.labelBeside(band);
+    }
+  }
+
+  /** @param {Span[]} taken */
+  *lossLabels(taken) {
+    for (const [moment, , , texts] of this.losses.slice(0, MOST_LABELLED)) {
+      for (const text of texts) {
+        const width = this.measure(text, SIZE) * BOLD;
+        const left = Math.max(this.time.first, Math.min(this.time.pixel(moment) + APART, this.time.last - width));
+        if (!isFree([left, left + width], taken)) continue;
+        taken.push([left, left + width]);
+        yield label(text, left, this.top - 9, "red", "left", SIZE, true);
+        break;
+      }
     }
   }
 
@@ -152,25 +172,27 @@ export class Chart {
   placeFaults(rows) {
     const visible = this.visible(this.content.faults);
     const faults = [...visible.filter((bar) => bar.lasts), ...withBursts(visible.filter((bar) => !bar.lasts), this.time.high - this.time.low, burstOf)];
-    const rank = (/** @type {Bar} */ bar) => [!["violation", "reverted"].includes(bar.look), !bar.lasts, !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
+    const rank = (/** @type {Bar} */ bar) => [bar.look !== "violation", !isWipe(bar), !bar.lasts, !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
     const marks = this.visible(this.content.marks);
+    const last = marks.filter(({ look }) => look === "violation" && this.losses.length);
     const discards = withBursts(marks.filter(isDiscard), this.time.high - this.time.low, burstOfDiscards);
-    const placed = this.placeAll([...sortedBy([...faults, ...marks.filter((bar) => !isDiscard(bar))], rank), ...discards.toReversed()], rows);
-    const row = Math.max(0, rowsOf(placed) - 1);
-    return [...placed, ...discards.filter((bar) => !placed.some((one) => one.bar === bar)).map((bar) => ({ bar, row, text: "", x: 0 }))];
+    const ranked = sortedBy([...faults, ...marks.filter((bar) => !isDiscard(bar) && !last.includes(bar))], rank);
+    return this.placeAll([...ranked, ...last, ...discards.toReversed()], rows);
   }
 
   /** @type {(bars: Bar[], rows: number) => Placed[]} */
   placeAll(bars, rows) {
     let [placed, leftOver] = this.pack(bars, rows);
-    if (leftOver.every(isDiscard)) return placed;
-    [placed, leftOver] = this.pack(bars, rows - 1);
-    leftOver = leftOver.filter((bar) => !isDiscard(bar));
-    const row = rowsOf(placed);
-    const ends = this.ends(Math.min(...leftOver.map(({ start }) => start)), Math.max(...leftOver.map(({ end }) => end)));
-    const text = plural(leftOver.reduce((sum, { members }) => sum + (members.length || 1), 0), placed.length ? "more fault" : "fault");
-    const x = middle(this.centred(text, ends));
-    return [...placed, ...leftOver.map((bar, place) => (place ? { bar, row, text: "", x: 0 } : { bar, row, text, x }))];
+    if (leftOver.some(isFault)) {
+      [placed, leftOver] = this.pack(bars, rows - 1);
+      const faults = leftOver.filter(isFault);
+      const ends = this.ends(Math.min(...faults.map(({ start }) => start)), Math.max(...faults.map(({ end }) => end)));
+      const text = plural(faults.reduce((sum, { members }) => sum + (members.length || 1), 0), placed.some(({ bar }) => isFault(bar)) ? "more fault" : "fault");
+      placed.push({ bar: faults[0], row: rowsOf(placed), text, x: middle(this.centred(text, ends)) });
+      leftOver = leftOver.filter((bar) => bar !== faults[0]);
+    }
+    const row = Math.max(0, rowsOf(placed) - 1);
+    return [...placed, ...leftOver.map((bar) => ({ bar, row, text: "", x: 0 }))];
   }
 
   /** @type {(bars: Bar[], rows: number) => [Placed[], Bar[]]} */
@@ -206,9 +228,11 @@ export class Chart {
       const y = this.bottom + FAULT_ROW * (row + 1) - 3.5;
       const [left, right] = this.ends(bar.start, bar.end);
       let [colour, ink] = bar.lasts ? ["amber", "amber_text"] : ["none", "quiet"];
-      if (bar.look === "violation" || bar.look === "reverted") colour = ink = "red";
+      if (bar.look === "violation") colour = ink = "red";
       if (bar.lasts && bar.stops.some(([, end]) => end >= this.content.now)) ink = "red";
-      if (bar.look === "violation") yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
+      if (bar.look === "violation" && this.losses.every(([moment]) => Math.abs(this.time.apart(bar.start, moment)) > APART)) {
+        yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
+      }
       yield line([[left, y], [right, y]], colour === "none" && right - left < NARROW_BAR ? "faint" : colour, 3);
       for (const [start, end] of bar.stops) {
         if (start > this.time.high || end < this.time.low) continue;
@@ -233,15 +257,22 @@ export class Chart {
     const { time, bottom } = this;
     const times = this.columns();
     const [own, other] = indexesOf(commits, times);
-    const low = Math.min(...own, ...other);
-    const index = new Scale(low, Math.max(low + FEWEST_INDEXES, ...own, ...other), bottom - 1, this.top + 4);
+    const all = [...own, ...other, ...this.losses.flatMap(([, before, after]) => [before, after])];
+    const low = Math.min(...all);
+    const index = new Scale(low, Math.max(low + FEWEST_INDEXES, ...all), bottom - 1, this.top + 4);
     const pointsOf = (/** @type {number[]} */ indexes) => indexes.map((value, step) => /** @type {Point} */ ([time.pixel(times[step]), index.pixel(value)]));
     const points = pointsOf(own);
     yield area([...points, [points[points.length - 1][0], bottom], [time.first, bottom]], "ink", 0.05);
     if (other.some((value, step) => value !== own[step])) yield line(pointsOf(other), "quiet", 1, true);
     yield line(points, "ink", 1.5);
+    yield* this.arrows(index);
     const [, y] = points[Math.max(0, points.length - 49)];
     yield label("commits", time.last - 4, bottom - y >= 16 ? y + 8 : y - 9, "quiet", "right", SIZE);
+  }
+
+  /** @type {(index: Scale) => Shape[]} */
+  arrows(index) {
+    return this.losses.flatMap(([moment, before, after]) => arrowDown(this.time.pixel(moment), index.pixel(before), index.pixel(after)));
   }
 
   *timeAxis() {
@@ -264,10 +295,26 @@ export function indexesOf({ group, original }, times) {
   return [times.map((time) => indexAt(group, time)), known.map((time) => indexAt(original ?? [], time))];
 }
 
-/** @type {(bar: Bar, outages: Band[]) => Bar} */
-function untilOutage(bar, outages) {
-  const outage = outages.find(({ end }) => end >= bar.end);
-  return outage && bar.start <= outage.start && outage.start < bar.end ? { ...bar, end: outage.start } : bar;
+/**
+ * See `with_outages` in groupkit/timeline/figure/bars.py.
+ * @type {(leaders: Bar[], outages: Band[]) => Bar[]}
+ */
+function withOutages(leaders, outages) {
+  /** @type {Bar[]} */
+  const bars = [];
+  /** @type {Map<string, number>} */
+  const pale = new Map();
+  for (const bar of leaders) {
+    const [outage, place] = [outages.find(({ end }) => end >= bar.end), pale.get(`${bar.subject} ${bar.start}`)];
+    if (bar.look === "leads" && outage && bar.start <= outage.start && outage.start < bar.end) {
+      const name = bar.labels[bar.labels.length - (bar.term ? 2 : 1)];
+      const labels = [`${bar.labels[0]} without a majority`, `${name}: no majority`, name];
+      bars.push({ ...bar, end: outage.start }, { ...bar, start: outage.start, look: "minority", labels });
+      pale.set(`${bar.subject} ${bar.end}`, bars.length - 1);
+    } else if (bar.look === "minority" && place !== undefined) bars[place] = { ...bar, start: bars[place].start };
+    else bars.push(bar);
+  }
+  return bars;
 }
 
 /**
@@ -301,11 +348,17 @@ function burstOf(faults) {
 /** @type {(marks: Bar[]) => Bar} */
 function burstOfDiscards(marks) {
   const count = marks.length.toLocaleString("en");
-  return { ...marks[0], end: marks[marks.length - 1].end, look: "burst", labels: [`entries discarded ${count} times`, `${count} discards`] };
+  return { ...marks[0], end: marks[marks.length - 1].end, look: "burst", labels: [`uncommitted entries discarded ${count} times`, `${count} discards`] };
 }
 
 /** @type {(bar: Bar) => boolean} */
 const isDiscard = ({ subject }) => subject === "discard";
+
+/** @type {(bar: Bar) => boolean} */
+const isWipe = ({ subject }) => subject === "fault";
+
+/** @type {(bar: Bar) => boolean} */
+const isFault = (bar) => bar.members.length > 0 || isWipe(bar);
 
 /** @type {(span: Span) => number} */
 const middle = ([left, right]) => (left + right) / 2;

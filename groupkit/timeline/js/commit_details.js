@@ -17,7 +17,8 @@ export function* commitDetails(chart, commits) {
   const { time, top, bottom } = chart;
   const times = chart.columns();
   const [own, other] = indexesOf(commits, times);
-  const [low, high] = [Math.min(...own, ...other), Math.max(...own, ...other)];
+  const all = [...own, ...other, ...chart.losses.flatMap(([, before, after]) => [before, after])];
+  const [low, high] = [Math.min(...all), Math.max(...all)];
   const lowest = Math.max(0, low - Math.max(2, Math.round((high - low) / 4))); // room for peers that are behind from the start
   const index = new Scale(lowest, Math.max(high, lowest + 3), bottom - 2, top + 4);
   /** @type {(indexes: number[], first?: number) => Point[]} */
@@ -44,6 +45,7 @@ export function* commitDetails(chart, commits) {
     yield label(text, Math.max(x - 2, time.first + width), bottom - y > SIZE + 2 ? y + 7 : y - 7, "quiet", "right", SIZE);
   }
   yield line(pointsOf(own), "ink", 1.8);
+  yield* chart.arrows(index);
 }
 
 /**

@@ -13,6 +13,8 @@ import { DARK, LIGHT } from "./palette.js";
 /** @typedef {Area | Line | Label} Shape */
 
 const FONT = 12;
+const ARROW_HEAD = 7;
+export const BOLD = 1.15; // how much wider bold text is
 
 /** @type {(points: Point[], colour: string, opacity?: number) => Area} */
 export const area = (points, colour, opacity = 1) => ({ kind: "area", points, colour, opacity });
@@ -25,6 +27,12 @@ export const label = (text, x, y, colour, align = "center", size = FONT, bold = 
 
 /** @type {(left: number, top: number, right: number, bottom: number) => Point[]} */
 export const rectangle = (left, top, right, bottom) => [[left, top], [right, top], [right, bottom], [left, bottom]];
+
+/** @type {(x: number, top: number, end: number) => Shape[]} the red arrow of an index that falls */
+export function arrowDown(x, top, end) {
+  const tip = Math.max(end, top + ARROW_HEAD);
+  return [line([[x, top], [x, tip - 5]], "red", 2.4), area([[x - 4.5, tip - ARROW_HEAD], [x + 4.5, tip - ARROW_HEAD], [x, tip + 1]], "red")];
+}
 
 /** @type {(bar: {start: number, end: number, labels: string[]}) => string[]} the labels with the duration in them */
 export const textsOf = ({ start, end, labels }) => labels.map((text) => text.replace("{duration}", durationText(end - start)));

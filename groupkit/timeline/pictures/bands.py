@@ -1,23 +1,25 @@
 """The bands of the chart, and the sentence below it.
 
-A red band is a row of ``outages()``. An amber band is a stretch in which a client is stuck or failing while the group
-works. The sentence has the worst thing first: see ``rank_of`` in ``figure/harm.py``.
+A red band is a row of ``outages()``, except for a harmless transfer. An amber band is a stretch in which a client is
+stuck or failing while the group works. The sentence has the worst thing first: see ``rank_of`` in
+``figure/harm.py``.
 """
 
 from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from groupkit.timeline.analysis.outages import Outage, longest_outage, outages_of
+from groupkit.timeline.analysis.outages import Outage, outages_of, totals_of
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import DURATION, OUTAGE, REVERTED, STUCK, VIOLATION
-from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.content import content_of, falls_of
 from groupkit.timeline.figure.harm import client_word, rank_of, stuck_outages
-from groupkit.timeline.figure.shapes import duration_text
+from groupkit.timeline.figure.reverts import loss_sentence, lost_labels
+from groupkit.timeline.figure.shapes import duration_text, moment_text
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
@@ -30,7 +32,7 @@ class Band(NamedTuple):
     """An outage of the group or of a client, in virtual seconds. If it is ``open``, ``end`` is the end of the run.
 
     ``labels`` stand above it, the first that fits. ``note`` is what the health line adds while it lasts. The
-    sentence also has one without a length for a violation or reverted writes, with its beginning as the ``note``.
+    sentence also has one without a length for lost writes or a violation.
     """
 
     start: float
@@ -70,14 +72,17 @@ class Clause(NamedTuple):
 def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     """Returns the ``bands`` and the ``sentence``, as ``[lead, band]`` for each of its lines.
 
-    ``titled`` has the bars of ``title_bars``, as ``[peer, start, end, look, term, labels]``.
+    ``titled`` has the bars of ``title_bars``, as ``[peer, start, end, look, term, labels]``. ``falls`` has the arrows
+    of lost writes, as ``[time, index before, index after, labels]``.
     """
     bands = bands_of(run, most)
     sentence = [[lead, band and band.as_json()] for lead, band in sentence_of(run, bands)]
     titled = []
     for peer, start, end, look, term, labels, *_ in title_bars(run, math.inf):
         titled.append([peer, round(start, 6), None if math.isinf(end) else round(end, 6), look, term, labels])
-    return {"bands": [band.as_json() for band in bands], "sentence": sentence, "titled": titled}
+    losses = periods_of(run.recorder).reverts.bars[-most if most else 0 :]
+    falls = [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls_of(losses)]
+    return {"bands": [band.as_json() for band in bands], "sentence": sentence, "titled": titled, "falls": falls}
 
 
 def stops_as_json(run: Recording, start: float) -> list[list[Any]]:
@@ -99,13 +104,13 @@ def bands_of(run: Recording, most: int | None = None) -> list[Band]:
     stuck = _amber_bands(stuck_outages(run, most), election_time(run.meta))
     if most and len(outages) == most:  # earlier ones may lie in outages that are left out
         stuck = [band for band in stuck if band.start >= outages[0].start]
-    return sorted([*map(_red_band, outages), *stuck], key=lambda band: band.start)
+    red = [_red_band(outage) for outage in outages if not outage.is_harmless]
+    return sorted([*red, *stuck], key=lambda band: band.start)
 
 
 def _red_band(outage: Outage) -> Band:
     duration = f"at least {DURATION}" if outage.reason == "earlier" else DURATION
-    labels = [f"outage {duration}", duration]
-    return Band(outage.start, outage.end, outage.open, OUTAGE, outage.why, labels)
+    return Band(outage.start, outage.end, outage.open, OUTAGE, outage.why, [f"outage {duration}"])
 
 
 def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
@@ -125,39 +130,38 @@ def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
 
 
 def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
-    """Returns at most two lines: the worst of the losses, of what lasts, and of the longest and the last band."""
-    red, losses = [band for band in bands if band.look == OUTAGE], list(_losses(run))
-    longest = [_red_band(outage)] if (outage := longest_outage(run)) else []
-    harms = [*losses, *(band for band in bands if band.open), *longest, *(red or bands)[-1:]]
-    harms += sorted(bands, key=lambda band: band.duration)[-1:]  # a client may have waited longer than any outage
-    harms.sort(key=lambda band: rank_of(band.look, band.start, band.end, run.end))
-    clauses = []
-    for band in list({(band.look, band.start): band for band in harms}.values())[:2]:
-        lead = band.note
-        if band.look == STUCK:
-            lead = f"{lead if band.open else lead.replace(' is ', ' was ')} for {DURATION}".capitalize()
-        elif band.look == OUTAGE and (band.open or len(red) == 1):
-            lead = f"Outage {'for' if band.open else 'of'} {DURATION}"
-        elif band.look == OUTAGE:
-            lead = f"{'Longest' if band.start == longest[0].start else 'Last'} outage, {DURATION}"
-        clauses.append(Clause(f"{lead}{', since' if band.open else ' at'} {_time(band.start)}", band))
-    if not (red or losses) and "leader" in attributes_of(run.recorder):
-        clauses.append(Clause(f"No outage since {_time(run.start)}" if run.start else "No outage so far"))
+    """Returns at most two lines, the worst first: a loss or a violation, what lasts, past outages, a stuck client."""
+    totals, loss = totals_of(run), _loss_clause(run)
+    clauses = [loss] if loss else []
+    lasting = [band for band in bands if band.open]
+    for band in sorted(lasting, key=lambda band: rank_of(band.look, band.start, band.end, run.end)):
+        subject = "Outage" if band.look == OUTAGE else band.note.capitalize()
+        clauses.append(Clause(f"{subject} for {DURATION}, since {moment_text(band.start)}", band))
+    is_out = any(band.look == OUTAGE for band in lasting)
+    if totals.longest is not None:
+        lead = f"{'Earlier outage' if is_out else 'Outage'} of {DURATION}"
+        if totals.number > 1:
+            outages = counted(totals.number, "earlier outage" if is_out else "outage", ",")
+            lead = f"{outages}, {duration_text(totals.seconds)} in all. The longest, {DURATION}"
+        clauses.append(Clause(f"{lead} at {moment_text(totals.longest.start)}", _red_band(totals.longest)))
+    if stuck := [band for band in bands if band.look == STUCK and not band.open]:
+        band = max(stuck, key=lambda band: band.duration)
+        subject = band.note.replace(" is ", " was ").capitalize()
+        clauses.append(Clause(f"{subject} for {DURATION} at {moment_text(band.start)}", band))
+    if not (loss or totals.number or is_out) and "leader" in attributes_of(run.recorder):
+        calm = f"No outage since {moment_text(run.start)}" if run.start else "No outage so far"
+        transfers = f", apart from {counted(totals.harmless, 'planned transfer')} in which no write failed"
+        clauses.append(Clause(calm + transfers if totals.harmless else calm))
     return clauses[:2]
 
 
-def _losses(run: Recording) -> Iterator[Band]:
-    """Yields the moment of the first violation, and that at which writes were first reverted."""
+def _loss_clause(run: Recording) -> Clause | None:
+    """Returns the line about lost writes, or without any that about the first violation."""
     periods = periods_of(run.recorder)
+    if losses := periods.reverts.bars:
+        sentence, time = loss_sentence(losses, periods.past.violation), losses[0].time
+        return Clause(sentence.lead, Band(time, time, False, REVERTED, sentence.reason, ()))
     if periods.past.violation:
         time, property, why = periods.past.violation
-        yield Band(time, time, False, VIOLATION, why, (), f"{property} was violated")
-    if bars := periods.reverts.bars:
-        count = sum(len(bar.writes) for bar in bars)
-        note = f"{counted(count, 'write', ',')} {'was' if count == 1 else 'were'} reverted"
-        note += ", the first" * (len(bars) > 1)
-        yield Band(bars[0].end, bars[0].end, False, REVERTED, "another log won", (), note)
-
-
-def _time(seconds: float) -> str:
-    return f"{seconds:.1f} s" if seconds < 9.95 else f"{seconds:.0f} s"
+        return Clause(f"{property} was violated at {moment_text(time)}", Band(time, time, False, VIOLATION, why, ()))
+    return None

@@ -1,7 +1,7 @@
 """Lays out the chart of widgets and pages, for their still pictures. ``js/chart_layout.js`` does the same.
 
-From top to bottom: the leaders, the labels of the bands, the bands with the line of the commits, the faults, and the
-time axis. Each label stands centred on what it names. One that has no room gets shorter, or goes.
+From top to bottom: the leaders, the labels of losses and bands, the bands with the line of the commits, the
+faults, and the time axis. Each label stands at what it names. One that has no room gets shorter, or goes.
 
 A page zooms and changes its size without a kernel, so it has to repeat this layout. Both take their sizes and
 thresholds from ``figure/measures.py``, and a test compares their shapes.
@@ -10,11 +10,10 @@ thresholds from ``figure/measures.py``, and a test compares their shapes.
 from __future__ import annotations
 
 import math
-from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from groupkit.timeline.figure.bars import DISCARD, DURATION, LEADS, OUTAGE, REVERTED, VIOLATION, Bar
+from groupkit.timeline.figure.bars import DURATION, LEADS, MINORITY, OUTAGE, VIOLATION, WIPE, Bar
 from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.measures import (
@@ -27,12 +26,15 @@ from groupkit.timeline.figure.measures import (
     LEAST_LANE,
     MOST_FAULT_ROWS,
     MOST_LABELLED,
+    MOST_LEADER_ROWS,
     NARROW_BAND,
     NARROW_BAR,
     SIZE,
     THINNEST,
 )
+from groupkit.timeline.figure.reverts import lost_labels
 from groupkit.timeline.figure.shapes import (
+    BOLD,
     Area,
     Label,
     Line,
@@ -40,6 +42,7 @@ from groupkit.timeline.figure.shapes import (
     Point,
     Scale,
     Shape,
+    arrow_down,
     colour_of_term,
     duration_text,
     fitting,
@@ -68,6 +71,8 @@ class Chart:
     def __init__(self, content: Content, bands: Sequence[Band], time: Scale, height: float, measure: Measure) -> None:
         self.content, self.time, self.measure = content, time, measure
         self.bands = [band for band in bands if band.start <= time.high and band.end >= time.low]
+        falls = content.commits.falls if content.commits else ()
+        self.losses = [fall for fall in falls if fall.lost and time.low <= fall.time <= time.high]
         self.leader_rows = self._leader_rows()
         self.top = LEADER_ROW * len(self.leader_rows) + LABEL_ROW
         self.axis = height - AXIS
@@ -98,23 +103,27 @@ class Chart:
     # -- leaders
 
     def _leader_rows(self) -> list[list[Bar]]:
-        """Returns a row of leaders, a second one if two lead at once, and one for the original of a fork."""
+        """Returns a row of leaders, more if several lead at once, and one for the original of a fork."""
         if self.content.leaders is None:
             return []
-        first: list[Bar] = []
-        second: list[Bar] = []
-        outages = [band for band in self.bands if band.look == OUTAGE]
-        leaders = [_until_outage(bar, outages) for bar in self.content.leaders]
-        for bar in sorted(self._visible(leaders), key=lambda bar: bar.start):
-            if bar.look == LEADS:
-                overlaps = bool(first) and self.time.apart(bar.start, first[-1].end) > THINNEST
-                (second if overlaps else first).append(bar)
+        bars = sorted(self._visible(self.content.leaders), key=lambda bar: bar.start)
+        leading = [bar for bar in bars if bar.look == LEADS]
+        pale = [bar for bar in bars if bar.look == MINORITY and self.time.apart(bar.start, bar.end) > NARROW_BAR]
+        rows: list[list[Bar]] = [[] for _ in range(MOST_LEADER_ROWS)]
+        for bar in [*leading, *pale]:
+            free = [row for row in rows if not any(self._overlap(bar, other) for other in row)]
+            if free or bar.look == LEADS:
+                (free or rows[-1:])[0].append(bar)
+        first, *others = rows
         original = []
         for bar in self._visible(self.content.original):
             if bar.look == LEADS:
                 labels = [f"original: {label}" for label in bar.labels]
                 original.append(bar._replace(look="original", labels=[*labels, *bar.labels[-2:]]))
-        return [first, *filter(None, [second, original])]
+        return [first, *filter(None, [*others, original])]
+
+    def _overlap(self, one: Bar, other: Bar) -> bool:
+        return self.time.apart(max(one.start, other.start), min(one.end, other.end)) > THINNEST
 
     def _leaders(self) -> Iterator[Shape]:
         for row, bars in enumerate(self.leader_rows):
@@ -134,15 +143,16 @@ class Chart:
         for band in self.bands:
             left, right = self._ends(band.start, band.end)
             colour = "red" if band.look == OUTAGE else "amber"
-            yield Area(
-                rectangle(left, self.top, right, self.bottom), colour, 0.18 if right - left > NARROW_BAND else 0.45
-            )
+            if band.look == OUTAGE:  # beside a stuck client the group works, which a fill would cover
+                opacity = 0.18 if right - left > NARROW_BAND else 0.45
+                yield Area(rectangle(left, self.top, right, self.bottom), colour, opacity)
             yield Line([(left, self.top), (right, self.top)], colour, 2.0)
         taken: list[Span] = []
+        yield from self._loss_labels(taken)
         ranked = sorted(self.bands, key=lambda band: (band.look != OUTAGE, -round(band.duration, 4)))
-        for rank, band in enumerate(ranked[:MOST_LABELLED]):
+        for band in ranked[:MOST_LABELLED]:
             ends, is_red = self._ends(band.start, band.end), band.look == OUTAGE
-            for label in band.labels[-1:] if rank and is_red else band.labels:  # only the longest says "outage"
+            for label in band.labels:
                 text = label.replace(DURATION, duration_text(band.duration))
                 room = self._centred(text, ends)
                 if _is_free(room, taken):
@@ -154,6 +164,17 @@ class Chart:
             else:
                 if not is_red:
                     yield from self._label_beside(band)
+
+    def _loss_labels(self, taken: list[Span]) -> Iterator[Label]:
+        """Yields the count above the arrow of each loss. It begins at the arrow, since an outage often ends there."""
+        for loss in self.losses[:MOST_LABELLED]:
+            for text in lost_labels(loss.lost):
+                width = self.measure(text, SIZE) * BOLD
+                left = max(self.time.first, min(self.time.pixel(loss.time) + APART, self.time.last - width))
+                if _is_free((left, left + width), taken):
+                    taken.append((left, left + width))
+                    yield Label(text, left, self.top - 9, "red", "left", SIZE, bold=True)
+                    break
 
     def _label_beside(self, band: Band) -> Iterator[Label]:
         """Yields the label of an amber band at its right, if the lane is free there. A red one has the room above."""
@@ -169,32 +190,33 @@ class Chart:
     def _place_faults(self, rows: int) -> list[Placed]:
         """Puts faults and marks into at most ``rows`` rows. Those that find no room share the last row and a label.
 
-        Marks of discarded entries come last. Without room they have no label, and move no fault."""
+        Other marks are no faults, and are not counted. Those of discarded entries come last, and so does a violation
+        beside lost writes: the sentence names it. Without room they have no label, and move no fault."""
         content = self.content
         lasting = [bar for bar in self._visible(content.faults) if bar.lasts]  # no burst may hide these
         over = [bar for bar in self._visible(content.faults) if not bar.lasts]
+        marks = self._visible(without_discards(content.marks))
         faults = [*lasting, *with_bursts(over, self.time.low, self.time.high)]
-        others = self._visible([*without_discards(content.marks), *content.writes])
+        last = [bar for bar in marks if bar.look == VIOLATION and self.losses]
 
-        def rank(bar: Bar) -> tuple[bool, bool, bool, float, float]:
-            length = round(bar.end - bar.start, 4)
-            is_loss = bar.look in (VIOLATION, REVERTED)
-            return not is_loss, not bar.lasts, not bar.stops, -length, round(bar.start, 4)
+        def rank(bar: Bar) -> tuple[bool, bool, bool, bool, float, float]:
+            length, start = round(bar.end - bar.start, 4), round(bar.start, 4)
+            return bar.look != VIOLATION, bar.subject != WIPE, not bar.lasts, not bar.stops, -length, start
 
-        discards = discards_among(content.marks, self.time.low, self.time.high)
-        bars = [*sorted([*faults, *others], key=rank), *reversed(discards)]  # the newest first
+        ranked = sorted([*faults, *(bar for bar in marks if bar not in last)], key=rank)
+        bars = [*ranked, *last, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
         placed, left_over = self._pack(bars, rows)
-        if without_discards(left_over):
+        if any(map(_is_fault, left_over)):
             placed, left_over = self._pack(bars, rows - 1)
-            left_over = without_discards(left_over)
             row = max((fault.row + 1 for fault in placed), default=0)
-            ends = self._ends(min(bar.start for bar in left_over), max(bar.end for bar in left_over))
-            text = counted(sum(len(bar.members) or 1 for bar in left_over), "more fault" if placed else "fault")
-            placed.append(Placed(left_over[0], row, text, sum(self._centred(text, ends)) / 2))
-            placed += [Placed(bar, row, "", 0.0) for bar in left_over[1:]]
-        labelled = [fault.bar for fault in placed if fault.bar.subject == DISCARD]
+            more = [bar for bar in left_over if _is_fault(bar)]
+            ends = self._ends(min(bar.start for bar in more), max(bar.end for bar in more))
+            noun = "more fault" if any(_is_fault(fault.bar) for fault in placed) else "fault"
+            text = counted(sum(len(bar.members) or 1 for bar in more), noun)
+            placed.append(Placed(more[0], row, text, sum(self._centred(text, ends)) / 2))
+            left_over.remove(more[0])
         row = max((fault.row for fault in placed), default=0)
-        return placed + [Placed(bar, row, "", 0.0) for bar in discards if bar not in labelled]
+        return placed + [Placed(bar, row, "", 0.0) for bar in left_over]
 
     def _pack(self, bars: Sequence[Bar], rows: int) -> tuple[list[Placed], list[Bar]]:
         """Gives each bar the longest label for which a row has room. Also returns the bars that found none."""
@@ -225,11 +247,13 @@ class Chart:
             y = self.bottom + FAULT_ROW * (row + 1) - 3.5
             left, right = self._ends(bar.start, bar.end)
             colour, ink = ("amber", "amber_text") if bar.lasts else ("none", "quiet")
-            if bar.look in (VIOLATION, REVERTED):
+            if bar.look == VIOLATION:
                 colour = ink = "red"
             if bar.lasts and any(end >= self.content.now for _, end in bar.stops):
                 ink = "red"
-            if bar.look == VIOLATION:
+            if bar.look == VIOLATION and all(
+                abs(self.time.apart(bar.start, loss.time)) > APART for loss in self.losses
+            ):
                 yield Line([(left + 1, self.top), (left + 1, self.bottom)], "red", 1.5)
             if colour == "none" and right - left < NARROW_BAR:
                 colour = "faint"
@@ -250,13 +274,15 @@ class Chart:
         times = [time.low + (min(time.high, self.content.now) - time.low) * step / count for step in range(count + 1)]
         own = [commits.group.at(moment) for moment in times]
         other = [original.at(moment) for moment in times if moment <= original.times[-1]] if original else []
-        low = min(own + other)
-        index = Scale(low, max(low + FEWEST_INDEXES, *own, *other), self.bottom - 1, self.top + 4)
+        indexes = [*own, *other, *(index for fall in self.losses for index in (fall.before, fall.after))]
+        index = Scale(min(indexes), max(min(indexes) + FEWEST_INDEXES, *indexes), self.bottom - 1, self.top + 4)
         points = [(time.pixel(moment), index.pixel(value)) for moment, value in zip(times, own)]
         yield Area([*points, (points[-1][0], self.bottom), (time.first, self.bottom)], "ink", 0.05)
         if other and other != own[: len(other)]:
             yield Line([(x, index.pixel(value)) for (x, _), value in zip(points, other)], "quiet", 1.0, dashed=True)
         yield Line(points, "ink", 1.5)
+        for fall in self.losses:
+            yield from arrow_down(time.pixel(fall.time), index.pixel(fall.before), index.pixel(fall.after))
         _, y = points[max(0, count - 48)]
         has_room_below = self.bottom - y >= 16
         yield Label("commits", time.last - 4, y + 8 if has_room_below else y - 9, "quiet", "right", SIZE)
@@ -274,12 +300,8 @@ def colour_of(term: int | None) -> str:
     return colour_of_term(2 if term is None else term)
 
 
-def _until_outage(bar: Bar, outages: Sequence[Band]) -> Bar:
-    """Ends a leader's bar at the outage that follows. That of a silent leader begins before it loses its majority."""
-    place = bisect_left(outages, bar.end, key=lambda band: band.end)
-    if place < len(outages) and bar.start <= outages[place].start < bar.end:
-        return bar._replace(end=outages[place].start)
-    return bar
+def _is_fault(bar: Bar) -> bool:
+    return bool(bar.members) or bar.subject == WIPE
 
 
 def _is_free(span: Span, taken: Sequence[Span]) -> bool:

@@ -25,7 +25,7 @@ from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary
 FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
     {
         "vote", "election", "defeated", "unseated", "rivals", "change", "changed", "transfer", "fault", "violation",
-        "state", "log", "command", "call", "print", "values", "request", "discard",
+        "state", "log", "command", "call", "print", "values", "request", "discard", "loss",
     }
 )  # fmt: skip
 QUIET_ROLES: Final = frozenset({"follower", "candidate", "observer", "down", "peer"})  # "peer": without a role
@@ -46,7 +46,7 @@ class _Line:
 
 
 class FeedWriter:
-    """Makes the feed from the rows of a run, which it takes in order, ``with_discards``.
+    """Makes the feed from the rows of a run, which it takes in order, ``with_derived``.
 
     It holds about ``most`` lines."""
 
@@ -155,6 +155,9 @@ def is_in_feed(row: Row) -> bool:
     if kind in ("command", "call"):
         _, _, _, _, event, _ = row
         return event not in ("indexed", "pending")
+    if kind == "loss":
+        time, _, _, loss = row
+        return bool(loss.more and loss.time == time)  # the end of a run begins with the losses before it
     if kind == "state":
         _, _, _, role, _, _ = row
         return role not in QUIET_ROLES
@@ -210,6 +213,8 @@ def _line_as_json(line: _Line) -> list[Any]:
             peers = violators
         case (_, "fault", _, "add_peer", _):
             kind = "change"
+        case (_, "loss", _, _):
+            kind = "violation"
         case (_, "discard", _, (_, entries)):
             kind, shown_term = "log", entries[-1].term
     about = [str(name) for name in peers if name]

@@ -22,18 +22,19 @@ from groupkit.timeline.figure.fault_bars import split_text
 from groupkit.timeline.pictures.bands import Band
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import KIND
-from groupkit.timeline.sentences import counted
+from groupkit.timeline.sentences import counted, lost_text
 from groupkit.timeline.verbs import labels_of
 
 # The levels of health, with their colours.
 STARTING: Final = "starting"  # grey: the first election is under way
 WELL: Final = "well"  # green
 HURT: Final = "hurt"  # amber: something is broken, and the group works
-STOPPED: Final = "stopped"  # red: an outage, a split brain, or a safety property was violated
+STOPPED: Final = "stopped"  # red: an outage, a split brain, lost writes, or a violated safety property
 
 MOST_NAMED: Final = 3  # peers in one phrase; more are counted
 MOST_TROUBLES: Final = 3  # phrases in the line
 AT_THE_LIMIT: Final = "one more failure stops it"
+NO_MAJORITY: Final = "has no majority"
 
 PEER_FAULTS: Final = {  # by verb: the sign beside the peer, and what the line says that it has
     "slow_disk": ("slow disk", "a slow disk"),
@@ -76,18 +77,22 @@ class HealthReader:
     def __init__(self, recorder: Recorder) -> None:
         meta = self.meta = recorder.meta
         self.state = RunState(sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta))
-        self.kinds = {*PAST_KINDS, "fault", "voters", "leave"}  # of the rows that can change the verdict
+        self.kinds = {*PAST_KINDS, "fault", "voters", "leave", "loss"}  # of the rows that can change the verdict
         self._bonded = meta.get("quorum") == "bonded"
         if self._bonded:
             self.kinds.add("bond")
         self._names_leaders = "leader" in attributes_of(recorder)
         self._past = Past.at_start(recorder)
+        self._lost = 0  # acknowledged commands
 
     def take(self, row: Row) -> None:
-        """Applies the next row."""
+        """Applies the next row, which may be a derived one."""
         if row[KIND] in self.kinds:
             self.state.take(row)
             self._past = self._past.after(row)
+            if row[KIND] == "loss":
+                _, _, _, loss = row
+                self._lost = loss.total
 
     @property
     def _needs_leader(self) -> bool:
@@ -112,13 +117,19 @@ class HealthReader:
             level, head, rest = HURT, troubles[0], troubles[1:]
         else:
             level, head, rest = WELL, self._all_up().capitalize(), []
+        former = "" if rivals or head.endswith(NO_MAJORITY) else self._former_leaders(leaders)
+        rest, foremost = [former, *rest] if former else rest, [former]
+        harms = [f"{lost_text(self._lost)} lost"] if self._lost else []
         if past.violation:
             _, property, _ = past.violation
-            level, head, rest = STOPPED, f"{property} was violated", [f"now: {head}", *rest]
+            harms.append(f"{property} was violated")
+        if harms:
+            foremost = [f"now: {head}", former]
+            level, head, rest = STOPPED, harms[0], [foremost[0], *rest, *harms[1:]]
         if self._bonded:
             rest.append("bonded quorum")
         title = "" if past.title == "leader" else past.title
-        return Health(level, head, _wordings(rest), leaders, signs, title, blocked, list(past.removed))
+        return Health(level, head, _wordings(rest, foremost), leaders, signs, title, blocked, list(past.removed))
 
     def _leaders(self) -> list[str]:
         """Returns the peers that lead, the one of the highest term first."""
@@ -127,6 +138,14 @@ class HealthReader:
             return [name for name, peer in peers.items() if peer.role.lower() in LEADING]
         names = [name for name in peers if serves(self.state, name, self.meta)]
         return sorted(names, key=lambda name: -(peers[name].term or 0))
+
+    def _former_leaders(self, leaders: Sequence[str]) -> str:
+        """Returns the phrase about the running peers that have the role of a leader but no majority; "" for none."""
+        names = []
+        for name, peer in self.state.peers.items():
+            if name not in leaders and shown_role(name, peer.role, peer.leader) == "leader":
+                names += [] if "freeze" in peer.faults else [name]
+        return _phrase(names, "still believes it leads", "still believe they lead") if names else ""
 
     def _rivals(self, leaders: Sequence[str]) -> list[str]:
         """Returns the peers of a split brain: they lead in the same term, or their protocol has no terms."""
@@ -154,7 +173,7 @@ class HealthReader:
             return STOPPED, "No majority"
         for name, peer in self.state.peers.items():
             if shown_role(name, peer.role, peer.leader) == "leader" and "freeze" not in peer.faults:
-                return STOPPED, f"{short_name(name)} has no majority"
+                return STOPPED, f"{short_name(name)} {NO_MAJORITY}"
         if not self._past.had_leader:
             return STARTING, "No leader yet"
         return STOPPED, f"No {self._past.title or 'leader'}"
@@ -195,9 +214,12 @@ class HealthReader:
             yield AT_THE_LIMIT
 
 
-def _wordings(parts: Sequence[str]) -> list[str]:
-    """Returns the parts as one text, and then without one more each time. The ring does not show ``AT_THE_LIMIT``."""
-    by_importance = sorted(parts, key=lambda part: part != AT_THE_LIMIT)
+def _wordings(parts: Sequence[str], foremost: Sequence[str]) -> list[str]:
+    """Returns the parts as one text, and then without one more each time.
+
+    The ``foremost`` stay longest, and then ``AT_THE_LIMIT``, which the ring does not show.
+    """
+    by_importance = sorted(parts, key=lambda part: (part not in foremost, part != AT_THE_LIMIT))
     return [", ".join(part for part in parts if part in by_importance[:count]) for count in range(len(parts), 0, -1)]
 
 

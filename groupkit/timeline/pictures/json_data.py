@@ -34,7 +34,8 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.sim.verbs import Description
 from groupkit.timeline.analysis.ballots import with_ballots
-from groupkit.timeline.analysis.entries import Discard, discards_of, with_discards
+from groupkit.timeline.analysis.derived_rows import discards_of, with_derived
+from groupkit.timeline.analysis.entries import Discard
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
@@ -80,8 +81,10 @@ def whole_run(timeline: Recording) -> Frame:
     timers_from = newest_timers_from(recorder, end, TIMERS)
     if timers_from > start:
         notes.append(f"To stay small, it shows election timers from {timers_from:.4g} s on.")
-    rows = list(with_discards(rows, recorder))
-    state = RunState.after(progress.counted(before, "reading events"), peers, Latencies.of_run(recorder.meta))
+    rows = list(with_derived(rows, recorder))
+    state = RunState.after(
+        with_derived(progress.counted(before, "reading events"), recorder), peers, Latencies.of_run(recorder.meta)
+    )
     shown = with_timers(
         with_ballots(progress.counted(rows, "writing events"), recorder, end), recorder, start, end, state
     )
@@ -231,7 +234,7 @@ class RowWriter:
     def after(cls, recorder: Recorder, rows: Iterable[Row]) -> RowWriter:
         """Returns a writer for the rows that follow these."""
         writer = cls(recorder)
-        for row in rows:
+        for row in with_derived(rows, recorder):
             writer.take(row)
         return writer
 

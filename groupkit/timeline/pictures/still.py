@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import textwrap
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
-from groupkit.plain import cut
 from groupkit.plain.text import svg_text as escape
+from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.figure import svg
@@ -56,12 +57,13 @@ def headline(timeline: Recording) -> str:
 WIDTH = 900  # pixels, of a picture with the chart
 TOP = 36  # pixels for the health line
 LINE = 17  # pixels for a line of the sentence
+CLAUSE_LINES = 3  # at most: the reason of a user's invariant may have any length
 LOW_CHART = 132  # pixels: the height of a chart above the messages
 MOST_LANES = 25  # peers whose messages are drawn
 MOST_MESSAGES = 400  # of more messages the newest
 LEVEL_COLOURS = {WELL: "green", HURT: "amber_text", STOPPED: "red"}
 
-_HEALTH = ReaderCache(HealthReader)
+_HEALTH = ReaderCache(HealthReader, with_derived)
 _CLIENTS = ReaderCache(lambda _: Clients())
 
 
@@ -139,12 +141,11 @@ def _chart(timeline: Recording, left: float, start: float, details: bool) -> Ite
     if titled := title_bars(timeline, timeline.end):
         content = content._replace(leaders=titled)
     bands = bands_of(timeline, OUTAGES if start > timeline.start else None)
-    sentence = sentence_of(timeline, bands)
-    height = HEIGHT - TOP - LINE * len(sentence) - 6
-    letters = round((WIDTH - left) / 6.5)
-    lines = [
-        Label(cut(clause.text, letters), left, LINE * row + 10, "ink", "left") for row, clause in enumerate(sentence)
-    ]
+    texts = []
+    for clause in sentence_of(timeline, bands):
+        texts += textwrap.wrap(clause.text, round((WIDTH - left) / 6.5), max_lines=CLAUSE_LINES, placeholder=" …")
+    height = HEIGHT - TOP - LINE * len(texts) - 6
+    lines = [Label(text, left, LINE * row + 10, "ink", "left") for row, text in enumerate(texts)]
     if content.commits is not None and content.commits.falls:  # a line that falls needs its label, and numbers
         details = True
     margin = 0.0

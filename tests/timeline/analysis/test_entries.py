@@ -10,7 +10,7 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, MemoryLog, Timeline, fork, run
 from groupkit.plain import Stamp
 from groupkit.textbook import Raft
-from groupkit.timeline.analysis.entries import discards_of
+from groupkit.timeline.analysis.derived_rows import discards_of
 from tests.releases.test_stored_runs import RUNS, opened
 from tests.timeline.live_logs import KINDS, repaired_run
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.ballots import with_ballots
-from groupkit.timeline.analysis.entries import with_discards
+from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.analysis.timers import with_timers
 from groupkit.timeline.pictures.json_data import (
@@ -48,13 +48,15 @@ def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
     kept = recorder.rows
     end = bisect_right(kept, round(until, 6), key=lambda row: round(_row_time(row), 6))
     first = max(0, bisect_left(kept, time, hi=end, key=_row_time) - ROWS_BEFORE)
-    state = RunState.after(kept[:first], sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta))
+    state = RunState.after(
+        with_derived(kept[:first], recorder), sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)
+    )
     start = _row_time(kept[first]) if first < len(kept) else 0.0
     shown_since = round(start, 6) if first else network.timeline.start  # rounded as the time of the first rows
     header = {**beginning(state, recorder, start), "since": shown_since, "until": until}
     chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
     since = _row_time(chosen[0]) if chosen else until
-    remaining = with_timers(with_discards(chosen, recorder), recorder, since, until + ROUNDING, state)
+    remaining = with_timers(with_derived(chosen, recorder), recorder, since, until + ROUNDING, state)
     writer, is_last = RowWriter.after(recorder, kept[:first]), False
     shown = writer.first_rows(start)
     while not is_last:

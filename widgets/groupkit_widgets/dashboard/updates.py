@@ -31,7 +31,7 @@ from groupkit.cluster.waits.obstacles import NO_LEADER, who_is_cut_off, why_no_p
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.sim.faults import repairs
 from groupkit.sim.places import Latencies
-from groupkit.timeline.analysis.entries import with_discards
+from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.periods import Periods, periods_of
 from groupkit.timeline.analysis.state import RunState
@@ -69,10 +69,10 @@ SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed
 
 # The state before the rows of a full frame. All widgets of a cluster share it.
 _BASES = ReaderCache(
-    lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta))
+    lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)), with_derived
 )
-_BASE_WRITERS = ReaderCache(RowWriter)
-_FEEDS = ReaderCache(lambda _: FeedWriter(SENTENCES_AT_START), with_discards)  # of the whole run
+_BASE_WRITERS = ReaderCache(RowWriter, with_derived)
+_FEEDS = ReaderCache(lambda _: FeedWriter(SENTENCES_AT_START), with_derived)  # of the whole run
 
 _row_time, _row_kind = itemgetter(0), itemgetter(1)  # of (time, kind, peer, ...)
 _sent_number, _sent_time = itemgetter(0), itemgetter(1)  # of (number, sent, arrival, source, destination, message)
@@ -131,7 +131,7 @@ class FrameWriter:
         timers_since = newest_timers_from(recorder, view["now"], TIMERS_AT_START)
         rows = [
             row
-            for row in with_timers(with_discards(kept, recorder), recorder, since, view["now"], base)
+            for row in with_timers(with_derived(kept, recorder), recorder, since, view["now"], base)
             if _row_kind(row) != "timer" or _row_time(row) >= timers_since
         ]
         frame = self._frame(network, view, rows, self._newest_messages(network))
@@ -166,7 +166,7 @@ class FrameWriter:
             self._broken = _is_broken(network)
         sent = recorder.sent[max(0, self._message_mark - recorder.dropped_messages) :]
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
-        count, rows = len(rows), list(with_discards(rows, recorder))
+        count, rows = len(rows), list(with_derived(rows, recorder))
         for row in rows if self._with_feed else ():
             self._feed.take(row)
         frame = self._frame(network, view, rows, sent[-MESSAGES_AT_ONCE:])

@@ -1,0 +1,206 @@
+"""Finds the acknowledged writes that are lost, and says why. All frames and pictures show this one finding.
+
+A command is lost when all of its entries are reverted (``entries.py``): their last copy has gone, or the history has
+other entries in their place. The cause makes no difference: a wiped disk, a rule that is off, or a wrong protocol.
+
+Under bonded quorum both sides of a split have a history, and either may still win. There an entry counts as replaced
+when the last running peer with a copy takes another log, or the peer that acknowledged it does. That peer records this,
+too (``raft/acknowledged.py``).
+
+A lost command can come back, as when a peer with a copy restarts and wins an election.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.timeline.analysis.entries import RESTARTED, UNSYNCED, WIPED, Entries, Entry, Leadership
+from groupkit.timeline.analysis.outage_causes import listed, named_peers
+from groupkit.timeline.analysis.writes import Write, Writes
+from groupkit.timeline.recording import rules_off
+from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME
+
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Row
+
+DISK_WORDS: Final = {  # after the name of one peer, and of several
+    WIPED: ("restarted with an empty disk", "restarted with empty disks"),
+    UNSYNCED: ("crashed before its disk had synced them", "crashed before their disks had synced them"),
+    RESTARTED: ("restarted without them", "restarted without them"),
+}
+# Without these rules, Raft still loses no write.
+HARMLESS_RULES: Final = frozenset(
+    {"pre_vote", "check_quorum", "read_index", "applied_once", "timers_randomised", "newcomers_catch_up"}
+)
+
+
+class LostWrite(NamedTuple):
+    """A write of which ``lost`` commands are lost now; 0 if all have come back."""
+
+    write: Write
+    lost: int
+
+
+class Loss(NamedTuple):
+    """What one row has changed: committed entries are reverted, or writes are lost or have come back."""
+
+    time: float
+    writes: tuple[LostWrite, ...]
+    more: int  # how many more commands are lost than before; negative if some have come back
+    total: int  # how many commands of the whole run are lost now
+    highest: int  # the highest committed index that is left
+    first: int  # the lowest and the highest index of the entries that are reverted by this row; 0 if there are none
+    last: int
+    leadership: Leadership | None  # in which the last of them was made
+    why: str
+
+
+class Losses:
+    """A reader for the ``losses`` of a run, and for the ``entries`` and ``writes`` from which they follow."""
+
+    def __init__(self, meta: Mapping[str, Any], is_whole: bool) -> None:
+        self.entries = Entries(meta)
+        self.writes = Writes(self.entries, meta, is_whole)
+        self.losses: list[tuple[Row, Loss]] = []  # each with the row that caused it
+        self._is_raft, self._is_bonded = bool(meta.get("quorum")), meta.get("quorum") == "bonded"
+        self._rules_off = [rule for rule in rules_off(dict(meta)) if rule not in HARMLESS_RULES]
+        self._read = 0  # so many changes of entries were looked at
+        self._reverted: set[Entry] = set()
+        self._lost: dict[Write, set[int]] = {}  # the positions of its commands
+        self._total = 0
+
+    def take(self, row: Row) -> None:
+        """Applies the next row."""
+        entries = self.entries
+        entries.take(row)
+        self.writes.take(row)
+        before: dict[Write, int] = {}  # how many commands were lost, for each write that this row may change
+        if self._is_bonded:
+            self._take_bonded(row, before)
+        if len(entries.changed) == self._read and not before:
+            return
+        changed, self._read = entries.changed[self._read :], len(entries.changed)
+        if not self._is_raft and (entries.is_compacted or not entries.leaders):
+            return  # an entry that leaves the log of such a node may be in its snapshot
+        reverted = []
+        for entry in changed:
+            if not (entry.is_gone and entry.was_promised):
+                self._reverted.discard(entry)
+            elif entry not in self._reverted:
+                self._reverted.add(entry)
+                reverted.append(entry)
+            if (self._lost or entry.is_gone) and entry in self.writes.command_of:
+                write, position = self.writes.command_of[entry]
+                is_lost = self.writes.is_lost(write, position)
+                if is_lost and position not in self._lost.get(write, ()):  # it may be acknowledged after it has gone
+                    reverted.append(entry)
+                self._set_lost(write, position, is_lost, before)
+        self._note_loss(row, reverted, before)
+
+    def _take_bonded(self, row: Row, before: dict[Write, int]) -> None:
+        """Marks the entries as replaced that were given up for another log."""
+        time, entries = row[TIME], self.entries
+        if id(row) in entries.discards:
+            for entry in entries.changed[self._read :]:
+                holders = {peer.name for peer in entries.peers.values() if peer.holds(entry) and not peer.is_down}
+                if entry.was_promised and row[PEER] in entry.discarded_by and row[PEER] not in holders:
+                    write, _ = self.writes.command_of.get(entry, (None, 0))
+                    if not holders or (write is not None and write.is_acknowledged and write.origin == row[PEER]):
+                        entries.set_replaced(entry, True, time)
+        elif row[KIND] in CALL_KINDS:
+            _, _, origin, number, event, _ = row
+            if event not in ("reverted", "committed"):
+                return
+            write = self.writes.by_number[number]
+            for position in range(len(write.commands)):
+                acknowledged = [entry for entry in write.entries.get(position, ()) if entry.is_acknowledged]
+                if not acknowledged:  # the rows of its entries are dropped
+                    self._set_lost(write, position, event == "reverted", before)
+                for entry in acknowledged:
+                    if event == "reverted" and not entries.peers[origin].holds(entry):
+                        entries.set_replaced(entry, True, time)
+
+    def _set_lost(self, write: Write, position: int, is_lost: bool, before: dict[Write, int]) -> None:
+        if is_lost or write in self._lost:
+            lost = self._lost.setdefault(write, set())
+            before.setdefault(write, len(lost))
+            if is_lost:
+                lost.add(position)
+            else:
+                lost.discard(position)
+
+    def _note_loss(self, row: Row, reverted: list[Entry], before: dict[Write, int]) -> None:
+        writes, more = [], 0
+        for write, count in before.items():
+            if len(self._lost[write]) != count:
+                writes.append(LostWrite(write, len(self._lost[write])))
+                more += len(self._lost[write]) - count
+        if not writes and not reverted:
+            return
+        self._total += more
+        first, last, leadership, why = 0, 0, None, "another log won"
+        if reverted:
+            reverted.sort(key=attrgetter("index"))
+            first, last = reverted[0].index, reverted[-1].index
+            leadership, why = reverted[-1].leadership, self._why(row, reverted)
+        highest = self.entries.highest_committed()
+        loss = Loss(row[TIME], tuple(writes), more, self._total, highest, first, last, leadership, why)
+        self.losses.append((row, loss))
+
+    # -- the cause
+
+    def _why(self, row: Row, reverted: Sequence[Entry]) -> str:
+        """Returns what the rows show of the reason why these entries are reverted by ``row``."""
+        disks = _of_disks(reverted)
+        if disks and row[KIND] == "log" and id(row) not in self.entries.discards:  # the last copy was on a disk
+            return disks
+        why = self._of_leaders(row[PEER], reverted)
+        if disks:
+            return f"{why}, after {disks}"
+        if reverted[0].committed is None:
+            return f"{why}; {reverted[0].leader or 'a leader'} had answered before the commit"
+        if self._is_bonded:
+            return f"{why}, as bonded quorum allows"
+        if len(self._rules_off) == 1:
+            return f"{why}, while the rule {self._rules_off[0]} was off"
+        return f"{why}, while the rules {listed(self._rules_off)} were off" if self._rules_off else why
+
+    def _of_leaders(self, name: str, reverted: Sequence[Entry]) -> str:
+        """Returns which leader has replaced entries, as the peer ``name`` has just shown."""
+        entries, first, last = self.entries, reverted[0], reverted[-1]
+        peer = entries.peers[name]
+        if peer.holds(first):  # this peer is on the side that has lost
+            successor = entries.history.get(min(last.index, entries.highest_committed()))
+            winner = successor.leader if successor else None
+        else:
+            successor, winner = peer.log.get(first.index), peer.leader
+        if successor is not None and _is_rival(successor.leadership, last):
+            both = listed(sorted([str(last.leader), str(successor.leader)]))
+            return f"{both} led at the same time, and the log of {successor.leader} won"
+        elected = entries.peers[winner].leadership if winner in entries.peers else None
+        if elected is not None and elected.start >= first.appended:
+            return f"{winner} was elected without them"
+        return "another log won" if peer.holds(first) else f"{name} dropped them from its log"
+
+
+def _is_rival(leadership: Leadership | None, entry: Entry) -> bool:
+    """Whether another leadership had begun when ``entry`` was made, and overlaps with that of the entry."""
+    own = entry.leadership
+    if leadership is None or own is None or leadership is own:
+        return False
+    return leadership.start <= entry.appended and (leadership.end is None or leadership.end > own.start)
+
+
+def _of_disks(entries: Sequence[Entry]) -> str:
+    """Returns how disks have lost copies of these entries, or "" if none has."""
+    by_fault: dict[str, set[str]] = {}
+    for entry in entries:
+        for peer, fault in (entry.lost_by or {}).items():
+            by_fault.setdefault(fault, set()).add(peer)
+    parts = []
+    for fault, (of_one, of_several) in DISK_WORDS.items():
+        if peers := by_fault.get(fault):
+            parts.append(f"{named_peers(peers)} {of_one if len(peers) == 1 else of_several}")
+    return ", and ".join(parts)

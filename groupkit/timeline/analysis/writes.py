@@ -1,0 +1,214 @@
+"""Finds the log entries of each write, also of one whose caller never learned their place.
+
+In groupkit's Raft, a command that was forwarded has an identity: the life of its peer, such as "b#2", and a serial
+number, which counts the commands of that life. A leader appends those of its own clients without one, and records their
+place first.
+
+A user's node records neither. An entry belongs to the request with an equal command. If the node wraps its commands, it
+belongs to the request at the moment of which the node has appended it.
+
+A command can have several entries: it may be sent to several leaders, and some protocols give an entry a new term.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from groupkit.plain import short_repr
+from groupkit.timeline.analysis.entries import Entries, Entry
+from groupkit.timeline.schema import CALL_KINDS, KIND, PEER
+
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Row
+
+
+@dataclass(slots=True, eq=False)
+class Write:
+    """One call with its ``commands``, as a row of ``commands()``. A command is known by its position in them."""
+
+    number: int
+    origin: str
+    submitted: float
+    commands: Sequence[Any]
+    rows: list[Row]  # all that are about it
+    entries: dict[int, list[Entry]] = field(default_factory=dict)  # by position
+    outcome: str = "pending"  # the first one that its caller got
+
+    @property
+    def is_acknowledged(self) -> bool:
+        """Whether its caller was answered that it is committed."""
+        return self.outcome in ("committed", "answered")
+
+
+Command = tuple[Write, int]  # with its position
+
+
+class Writes:
+    """A reader for the writes ``by_number``, and the ``command_of`` each entry. ``entries`` takes each row first."""
+
+    def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool) -> None:
+        self.by_number: dict[int, Write] = {}
+        self.command_of: dict[Entry, Command] = {}
+        self._entries, self._is_raft = entries, bool(meta.get("quorum"))
+        self._read = 0  # so many of the entries were looked at
+        self._all_found = is_whole  # each entry that a client has caused is linked to its write
+        self._callers: dict[int, Row] = {}  # by the number of a call that has not begun yet
+        # Of groupkit's Raft:
+        self._lives: dict[str, list[list[Command]]] = {}  # by peer: the commands of each life, in order
+        self._life_named: dict[str, list[Command]] = {}  # by its name in identities
+        self._places: dict[tuple[str | None, int, int], Command] = {}  # by leader, term and index; until it is appended
+        # Of users' nodes:
+        self._waiting: dict[str, list[Write]] = {}  # by the text of their command: those that may still be appended
+        self._newest: dict[str | None, Write] = {}  # by origin
+
+    def take(self, row: Row) -> None:
+        """Applies the next row."""
+        kind = row[KIND]
+        if kind == "log":
+            for entry in self._entries.entries[self._read :]:
+                command = self._find_in_raft(entry) if self._is_raft else self._find_in_nodes(entry)
+                if command is not None:
+                    self._link(entry, *command)
+            self._read = len(self._entries.entries)
+        elif kind in CALL_KINDS:
+            self._take_call(row)
+        elif kind == "caller":
+            _, _, _, number, _ = row
+            self._callers[number] = row
+        elif kind in ("join", "fault") and self._is_raft:
+            match row:
+                case (_, "join", _, _) | (_, "fault", _, "restart", _):
+                    self._lives.setdefault(row[PEER], []).append([])
+
+    def _take_call(self, row: Row) -> None:
+        time, _, peer, number, event, info = row
+        if not number:  # its peer was down
+            return
+        if event in ("submitted", "pending"):
+            submitted, commands = (time, info[1]) if event == "submitted" else info[:2]
+            caller = self._callers.pop(number, None)
+            self._begin(Write(number, peer, submitted, commands, [row] if caller is None else [caller, row]))
+            return
+        if number not in self.by_number:  # the recorder has dropped its first rows
+            count = info[-1] if event in ("indexed", "committed") else 1
+            self.by_number[number] = Write(number, peer, time, [None] * count, [])
+        write = self.by_number[number]
+        write.rows.append(row)
+        if event == "indexed":
+            term, first, count = info
+            if self._entries.peers[peer].leads(term):
+                for position in range(count):
+                    self._places[peer, int(term), first + position] = write, position
+        elif event == "committed":
+            write.outcome = event
+            self._acknowledge_place(write, info, time)
+        elif event == "reverted":
+            write.outcome = "committed"
+        elif write.outcome == "pending":
+            write.outcome = event
+            if not self._is_raft:
+                self._end_request(write, time)
+
+    def _begin(self, write: Write) -> None:
+        self.by_number[write.number] = write
+        if not self._is_raft:
+            self._newest[write.origin] = write
+            self._waiting.setdefault(short_repr(write.commands[0]), []).append(write)
+        elif lives := self._lives.get(write.origin):
+            lives[-1] += [(write, position) for position in range(len(write.commands))]
+
+    def _link(self, entry: Entry, write: Write, position: int) -> None:
+        if entry not in self.command_of:
+            self.command_of[entry] = write, position
+            write.entries.setdefault(position, []).append(entry)
+
+    # -- groupkit's Raft
+
+    def _find_in_raft(self, entry: Entry) -> Command | None:
+        placed = self._places.pop((entry.leader, int(entry.term), entry.index), None)
+        if entry.identity is None:
+            return placed
+        name, serial = entry.identity
+        if name in self._life_named:
+            lives = [self._life_named[name]]
+        else:  # The number in the name also counts earlier runs on the same disk. Without those it is exact.
+            peer, _, number = str(name).rpartition("#")
+            all_lives = self._lives.get(peer, []) if number.isdecimal() else []
+            lives = [*all_lives[int(number) - 1 : int(number)], *reversed(all_lives)] if all_lives else []
+        for life in lives:
+            if 0 < serial <= len(life):
+                write, position = life[serial - 1]
+                if entry.matches(entry.term, write.commands[position]):
+                    self._life_named[name] = life
+                    return write, position
+        return None
+
+    def _acknowledge_place(self, write: Write, place: Sequence[int], time: float) -> None:
+        """Marks the entries of a write at the place that its caller was answered."""
+        term, first, count = place
+        log = self._entries.peers[write.origin].log
+        for position in range(count):
+            entry = log.get(first + position)
+            if entry is not None and int(entry.term) == int(term):
+                self._link(entry, write, position)
+            for entry in write.entries.get(position, ()):
+                if (entry.index, entry.term) == (first + position, term):
+                    self._entries.acknowledge(entry, time)
+
+    # -- users' nodes
+
+    def _find_in_nodes(self, entry: Entry) -> Command | None:
+        newest = self._newest.get(entry.leader)
+        if newest is not None and (newest.entries or newest.submitted != entry.appended or newest.outcome == "refused"):
+            newest = None
+        equal = self._waiting.get(short_repr(entry.command), [])
+        if newest is not None and newest in equal:
+            return newest, 0
+        for other in self._entries.at(entry.index):
+            if other in self.command_of and other.matches(other.term, entry.command):
+                return self.command_of[other]
+        free = [write for write in equal if all(one.is_gone for one in write.entries.get(0, ()))]
+        if free:
+            return next((write for write in free if write.outcome == "pending"), free[-1]), 0
+        if entry.command is None:  # the empty entry of a new leader
+            return None
+        if newest is None:
+            self._all_found = False
+            return None
+        return newest, 0
+
+    def _end_request(self, write: Write, time: float) -> None:
+        entries = write.entries.get(0, [])
+        waiting = self._waiting.get(short_repr(write.commands[0]), [])
+        if write in waiting and (entries or write.outcome != "unknown"):
+            waiting.remove(write)
+        if write.is_acknowledged:
+            # An answer after the entry has gone may well say that the request has failed.
+            kept = [entry for entry in entries if entry.committed is not None or entry.discarded is None]
+            committed = [entry for entry in kept if entry.committed is not None]
+            for entry in (committed or kept)[-1:]:
+                self._entries.acknowledge(entry, time)
+
+    # -- results
+
+    def is_lost(self, write: Write, position: int) -> bool:
+        """Whether a command was acknowledged, and all of its entries are gone."""
+        entries = write.entries.get(position, ())
+        if not any(entry.is_acknowledged for entry in entries):
+            return False
+        # An entry with a new term is a copy. In groupkit's Raft a second entry stands in another leader's log.
+        return all(entry.is_gone or (self._is_raft and entry.committed is None) for entry in entries)
+
+    def applied(self, write: Write) -> int | None:
+        """Returns how many commands of a write are in the history. None: the rows do not show that."""
+        if not self._is_raft and (self._entries.is_compacted or not self._entries.history):
+            return None
+        may_have_entries = write.is_acknowledged or not (self._all_found or write.outcome in ("offline", "refused"))
+        if may_have_entries and not write.entries:
+            return None
+        count = 0
+        for entries in write.entries.values():
+            count += any(entry.was_promised and not entry.is_gone for entry in entries)
+        return count

@@ -1,0 +1,278 @@
+"""Lost writes in frames, sentences and pictures equal those that callers and the last leader's machine show."""
+
+import re
+from functools import cache
+
+import matplotlib.pyplot as plt
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, Counter, Node, Timeline, run, textbook
+from groupkit.timeline.analysis.derived_rows import losses_of
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.pictures.bands import bands_of, sentence_of
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.pictures.still import health_of
+from tests.page import Page
+from tests.timeline.lossy_runs import CAUSES, Journal, Play, lossy_run
+from tests.timeline.pictures.test_chart import flat, shapes_of
+
+NAMED = [(cause, seed % 2, is_back) for seed, cause in enumerate(CAUSES) for is_back in (False, True)]
+NAMED = [case for case in NAMED if case[0] != "random"]
+MORE = [(cause, seed, seed % 4 < 2) for cause in CAUSES for seed in range(2, 34 if cause == "random" else 6)]
+CASES = [
+    *NAMED,
+    ("random", 0, True),
+    ("random", 33, True),
+    *(pytest.param(*one, marks=pytest.mark.slow) for one in MORE),
+]
+
+
+@cache
+def played(cause, seed, is_back):
+    return run(lambda: lossy_run(cause, seed, is_back))
+
+
+def first_line(timeline):
+    return sentence_of(timeline, bands_of(timeline))[0].text
+
+
+def sizes(texts):
+    """Returns each number that stands before a word about a loss."""
+    return {
+        int(size)
+        for text in texts
+        for size in re.findall(r"(\d+) (?:acknowledged )?(?:writes? )?(?:were |was )?lost", text)
+    }
+
+
+@pytest.mark.parametrize(("cause", "seed", "is_back"), CASES)
+def test_the_frames_and_the_sentence_have_the_writes_that_the_last_leader_lacks(cause, seed, is_back):
+    play = played(cause, seed, is_back)
+    timeline, total = play.timeline, sum(play.lost)
+    calls = timeline.commands(details=True)
+    assert (calls.outcome == "reverted").tolist() == [lost > 0 for lost in play.lost]
+    assert calls.applied.tolist() == play.applied
+    assert calls.query("outcome == 'reverted'").committed.notna().all()
+    pd.testing.assert_frame_equal(calls.drop(columns="applied"), timeline.commands())
+    entries = timeline.entries()
+    committed = entries.query("outcome == 'committed'")
+    assert committed["index"].is_unique
+    assert {text.strip("'") for text in committed.command} - {"BLANK"} == play.kept
+    lost = {
+        repr(one) for (_, commands), n in zip(play.calls, play.lost) if n for one in commands if one not in play.kept
+    }
+    assert lost <= set(entries.query("outcome == 'reverted'").command)
+    assert total or cause == "random"
+    if total:
+        assert first_line(timeline).startswith(f"{total} acknowledged write")
+        assert play.why.replace(" them", "") in re.sub(r" (them|it)\b", "", first_line(timeline))
+        assert health_of(timeline).head.startswith(f"{total} acknowledged write")
+    assert timeline.status().lag.iloc[-1].min() == 0
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
+def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cause, seed, is_back):
+    play = played(cause, seed, is_back)
+    timeline, total = play.timeline, sum(play.lost)
+    content = content_of(timeline, 0, timeline.end)
+    assert [fall.lost for fall in content.commits.falls] == [total]
+    assert len([bar for bar in content.marks if bar.look == "violation"]) == bool(timeline.violations)
+    view = 0, timeline.end, 520, 150
+    shapes, page = shapes_of(timeline, *view), Page({**whole_run(timeline), "chart": view})
+    for shape, other in zip(shapes, page.shapes, strict=True):
+        assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
+    assert sizes(shape.get("text", "") for shape in page.shapes) == {total} == sizes([page.health["head"]])
+    assert any(shape.get("width") == 2.4 for shape in page.shapes), "the arrow"
+    if "bonded" not in cause and "at once" not in cause and "alone" not in cause:  # there the other side is ahead
+        (fall,) = content.commits.falls
+        assert content.commits.group.at(fall.time + 1e-6) <= fall.after + 3 < fall.before + 3
+
+
+@pytest.mark.parametrize("cause", ["wiped", pytest.param("bonded", marks=pytest.mark.slow)])
+def test_the_figure_begins_with_the_sentence(cause):
+    play = played(cause, 0, False)
+    ax = play.timeline.plot(closeups=False)
+    ax.figure.canvas.draw()
+    texts = [text.get_text() for text in ax.figure.findobj(plt.Text)]
+    plt.close(ax.figure)
+    lead, reason = first_line(play.timeline).split(": ", 1)
+    assert f"{lead}:" in texts and any(play.why in text and reason.startswith(text) for text in texts)
+    assert sizes(texts) == {sum(play.lost)}
+
+
+@pytest.mark.sampled(5)
+@pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
+def test_a_saved_run_and_its_end_have_the_same(cause, seed, is_back, tmp_path):
+    whole = played(cause, seed, is_back).timeline
+    calls, entries = whole.commands(details=True), whole.entries().query("outcome == 'reverted'")
+    whole.save(tmp_path / "run.jsonl.gz")
+    loaded = Timeline.load(tmp_path / "run.jsonl.gz")
+    pd.testing.assert_frame_equal(loaded.commands(details=True), calls)
+    assert first_line(loaded) == first_line(whole)
+    times = [loss.time for _, loss in losses_of(whole.recorder)]
+    for start in times[0] - 0.001, times[0] - 1, times[-1] + 0.5:
+        for longer in whole, whole.last(whole.end - start / 2):
+            last = longer.last(whole.end - start)
+            found = last.commands(details=True)
+            shown = calls[calls.ident.isin(found.ident) & (calls.ident > 0)]
+            assert found[found.ident > 0].astype(str).values.tolist() == shown.astype(str).values.tolist()
+            if start < times[0]:
+                assert (found.outcome == "reverted").sum() == (calls.outcome == "reverted").sum()
+                assert last.entries().query("outcome == 'reverted'").command.tolist() == entries.command.tolist()
+            assert first_line(last) == first_line(whole)
+            assert health_of(last).head == health_of(whole).head
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(8))
+def test_the_end_of_a_run_has_the_lag_of_the_whole_run(seed):
+    timeline = played("random", seed, True).timeline
+    whole = timeline.status(every=0.125).lag
+    for start in whole.index[9:100:6]:
+        lag = timeline.last(timeline.end - start - 0.01).status(every=0.125).lag
+        pd.testing.assert_frame_equal(lag.iloc[1:], whole.loc[lag.index[1:]])
+
+
+def test_after_a_power_cut_peers_that_agree_are_not_behind_and_the_checker_sees_the_loss():
+    from groupkit.check import CounterModel, check
+
+    async def main():
+        async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
+            group = cluster[await cluster.when().leader_elected()].group
+            for peer in cluster:
+                cluster.unsynced_disk(peer, 30)
+            for _ in range(20):
+                await group.execute(Counter.Increment(1))
+            cluster.kill(*cluster)
+            for peer in cluster:
+                cluster.restart(peer)
+            await cluster.clock.advance(10)
+            await group.query(Counter.Value())
+            return cluster.timeline, cluster.history()
+
+    timeline, history = run(main)
+    assert timeline.status().lag.iloc[-1].tolist() == [0, 0, 0]
+    assert not check(history, CounterModel())
+    assert first_line(timeline).startswith("20 acknowledged writes were lost at ")
+    assert timeline.events().text.str.contains("20 acknowledged writes are lost: a, b and c crashed").sum() == 1
+    assert [line[3] for line in whole_run(timeline)["says"] if "writes are lost" in line[3]] != []
+
+
+def test_writes_that_a_restarted_leader_brings_back_are_not_lost():
+    async def main():
+        async with Cluster(3, node=textbook.Raft, seed=1, strict=False) as cluster:
+            leader = await cluster.when().leader_elected()
+            await cluster[leader].request("old")
+            others = [peer.id for peer in cluster if peer.id != leader]
+            cluster.kill(leader)
+            cluster.restart(await cluster.when().leader_elected(), wipe=True)
+            cluster.restart(leader)
+            for _ in range(3):  # its term gets ahead of that of the wiped peers
+                cluster.kill(await cluster.when().leader_elected())
+                cluster.recover()
+            await cluster.clock.advance(2)
+            cluster.kill(*cluster)
+            for name in others:
+                cluster.restart(name, wipe=True)
+            await cluster[await cluster.when().leader_elected()].request("new")
+            before = cluster.timeline.commands().outcome.tolist()
+            cluster.kill(cluster.leader())
+            cluster.restart(leader)
+            await cluster[await cluster.when().leader_elected()].request("next")
+            return before, cluster.timeline
+
+    before, timeline = run(main)
+    assert before == ["reverted", "answered"]
+    assert timeline.commands().outcome.tolist() == ["answered", "reverted", "answered"]
+    assert first_line(timeline).startswith("1 acknowledged write was lost at ") and "without it" in first_line(timeline)
+
+
+# Right protocols
+
+
+class Wraps(textbook.Raft):
+    def on_client_request(self, request, command):
+        super().on_client_request(request, {"key": request.key, "command": command})
+
+
+class Forwards(textbook.Raft):
+    def on_client_request(self, request, command):
+        if self.leader in (None, self.id):
+            super().on_client_request(request, command)
+        else:
+            self.forward(request, self.leader)
+
+
+def calm_run(node, seed):
+    async def main():
+        options = {"node": node} if node else {"machine": Journal}
+        async with Cluster(5, seed=seed, **options) as cluster:
+            play = Play(cluster, seed, node is not None)
+            names = list("abcde")
+            await cluster.clock.advance(3)
+            cluster.random_faults(seed)
+            for _ in range(12):
+                await play.writes(names, 1)
+                await play.wait(play.random.uniform(0, 1.5))
+            cluster.recover()
+            await play.end(names)
+            return play
+
+    return run(main)
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("node", [None, Wraps, Forwards])
+def test_a_right_protocol_loses_nothing_and_applied_has_what_became_of_each_write(node, seed):
+    play = calm_run(node, seed)
+    calls = play.timeline.commands(details=True)
+    assert calls.applied.tolist() == play.applied
+    assert not losses_of(play.timeline.recorder) and "lost" not in health_of(play.timeline).head
+
+
+class KeepsTheEnd(Node):
+    """A primary with backups, which drop the beginning of their logs as nodes with snapshots do."""
+
+    def __init__(self):
+        self.term, self.leader, self.log, self.committed = 1, "a", [], 0
+
+    def on_client_request(self, request, command):
+        self.on_entry(self.id, command)
+        self.broadcast("entry", command=command)
+        self.answer(request, None)
+
+    def on_entry(self, sender, command):
+        self.log, self.committed = [*self.log[-2:], (1, command)], self.committed + 1
+
+
+class GivesNewTerms(KeepsTheEnd):
+    """Each request begins a term, in which the next peer proposes the whole log again, as in Multi-Paxos."""
+
+    def on_client_request(self, request, command):
+        commands = [*(old for _, old in self.log), command]
+        self.on_log(self.id, self.term + 1, commands)
+        self.broadcast("log", term=self.term, commands=commands)
+        self.answer(request, None)
+
+    def on_log(self, sender, term, commands):
+        self.term, self.leader, self.committed = term, sender, len(commands)
+        self.log = [(term, command) for command in commands]
+
+
+@pytest.mark.parametrize("node", [KeepsTheEnd, GivesNewTerms])
+@pytest.mark.parametrize("commands", ["xxxxxx", "uvwxyz"])
+def test_a_node_that_compacts_or_rewrites_its_log_loses_nothing(node, commands):
+    async def main():
+        async with Cluster(3, node=node) as cluster:
+            for command, peer in zip(commands, "aaaaaa" if node is KeepsTheEnd else "abcabc"):
+                await cluster[peer].request(command)
+                await cluster.clock.advance(1)
+            return cluster.timeline
+
+    timeline = run(main)
+    calls = timeline.commands(details=True)
+    assert set(calls.outcome) == {"answered"} and "lost" not in health_of(timeline).head
+    assert calls.applied.isna().all(), "what is not known is missing"
