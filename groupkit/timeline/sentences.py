@@ -172,11 +172,11 @@ def discard_text(row: Row, entries: Sequence[Any]) -> str:
     low, high = min(int(entry.term) for entry in entries), max(int(entry.term) for entry in entries)
     terms = f"term {low}" if low == high else f"terms {low}–{high}"
     indexes = _indexes(first.at, last.at - first.at + 1)
+    then = f"and logged {len(added)}" if added else f"and its log ends at index {last_index} now"
     if any(entry.was_committed for entry in entries):  # a count would compete with that of the lost writes
-        text = f"{peer} discarded its log of {terms} from the committed index {first.at} on"
-    else:
-        text = f"{peer} discarded {counted(len(entries), 'entry')} of {terms} at {indexes}, never committed"
-    return f"{text}, and logged {len(added)}" if added else f"{text}, and its log ends at index {last_index} now"
+        return f"{peer} discarded committed entries of {terms} from index {first.at} on, {then}"
+    never = f"{'it was' if len(entries) == 1 else 'they were'} never committed"
+    return f"{peer} discarded {counted(len(entries), 'entry')} of {terms} at {indexes}, {then}; {never}"
 
 
 def lost_text(count: int) -> str:

@@ -27,7 +27,7 @@ def test_the_lane_holds_the_group_and_each_fall(seed):
         start, end = sorted(random.sample(range(30), 2))
         low, high = index_range(Commits(group, peers, [], falls), start, end)
         shown = group.values[start : end + 1]
-        shown += [index for time, _, *indexes in falls if start <= time <= end for index in indexes]
+        shown += [index for time, _, *indexes, _ in falls if start <= time <= end for index in indexes]
         assert low < min(shown) and max(shown) < high
 
 

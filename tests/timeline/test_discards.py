@@ -1,5 +1,6 @@
 """Every view shows the same discards of log entries: sentences, marks, and the data of the panel of the logs."""
 
+import math
 import re
 
 import pytest
@@ -17,6 +18,7 @@ from tests.timeline.analysis.test_entries import played
 from tests.timeline.pictures.test_chart import flat, measure, shapes_of
 
 SENTENCE = re.compile(r"(\w) discarded (\d+) entr\w+ of terms? (\d+)(?:–(\d+))? at index\w* (\d+)(?:–(\d+))?, and ")
+HARMFUL = re.compile(r"(\w) discarded committed entries of terms? \S+ from index (\d+) on, and ")
 
 
 @pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
@@ -25,13 +27,22 @@ def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
     events = timeline.events().query("text.str.contains(' discarded ')")
     assert len(events) == len(live.discards) > 0 and set(events["kind"]) == {"log"}
     for event, (time, peer, entries) in zip(events.itertuples(), live.discards):
-        name, count, low, high, first, last = SENTENCE.match(event.text).groups()
         indexes, terms = zip(*entries)
+        known = [facts for (index, term, _), facts in live.facts.items() if (index, term) in entries]
+        if harmful := HARMFUL.match(event.text):
+            assert harmful.groups() == (peer, str(indexes[0]))
+            assert any(facts.get("committed", math.inf) <= time for facts in known)
+            continue
+        assert event.text.endswith(" never committed")
+        assert sum(facts.get("committed", math.inf) > time for facts in known) >= len(entries)
+        name, count, low, high, first, last = SENTENCE.match(event.text).groups()
         assert (event.time, name, int(count)) == (time, peer, len(entries))
         assert (int(low), int(high or low)) == (min(terms), max(terms))
         assert (int(first), int(last or first)) == (indexes[0], indexes[-1])
     feed = [(time, text) for time, kind, _, text, *_ in whole_run(timeline)["says"] if kind == "log"]
-    assert [text for _, text in feed if " discarded " in text] == events["text"].tolist()
+    assert [text for _, text in feed if " discarded " in text] == [
+        re.sub(r"; \d+ ackn.*", "", one) for one in events.text
+    ]
     assert len(set(feed)) == len(feed)
     for event in events.itertuples():  # a snapshot gets no second line
         assert not any(time == round(event.time, 6) and f"{event.peer}'s log" in text for time, text in feed)
@@ -73,12 +84,13 @@ def test_a_live_page_a_late_one_and_the_past_have_the_discard(monkeypatch):
         assert discards(page) == {"a": lost, "d": lost}
     assert discards(Page(whole_run(timeline.until(14)))) == {}
     for page in pages:
-        assert "a discarded 2 entries of term 1 at indexes 1–2, and logged 3" in [line[3] for line in page.feed]
+        said = "a discarded 2 entries of term 1 at indexes 1–2, and logged 3; they were never committed"
+        assert said in [line[3] for line in page.feed]
     assert "At 14.08 s: a, d discard 2 entries" in in_words(timeline, 0, 21)
-    assert ">a, d discard 2 entries<" in timeline._repr_html_()
+    assert ">a, d discard 2 entries, never committed<" in timeline._repr_html_()
     figure = Layout(content_of(timeline, 0, 21), Scale(0, 21, 60, 800), 400).bars(measure)
     labels = [(shape.text, shape.colour) for shape in figure if isinstance(shape, Label)]
-    assert ("logs", "quiet") in labels and labels.count(("a, d discard 2 entries", "ink")) == 1
+    assert ("logs", "quiet") in labels and labels.count(("a, d discard 2 entries, never committed", "ink")) == 1
 
 
 def discarding(story, times):
@@ -98,13 +110,14 @@ def discarding(story, times):
         ([10.0, 11.0, 11.25], ["a, b discard 1 entry", "c discards 1 entry"]),
         ([10.0] * 5, ["a, b, c, d, e discard 1 entry"]),
         ([10.0] * 6, ["6 peers discard 1 entry"]),
-        ([10.0, 20.0, 30.0, 40.0], ["entries discarded 4 times"]),
+        ([10.0, 20.0, 30.0, 40.0], ["uncommitted entries discarded 4 times"]),
         ([10.0, 20.0, 30.0, 40.5], [f"{peer} discards 1 entry" for peer in "abcd"]),
     ],
 )
 def test_marks_that_are_close_merge(story, times, labels):
     marks = discards_among(content_of(discarding(story, times).timeline, 0, 120).marks, 0, 120)
-    assert [mark.labels[0] for mark in marks] == labels and marks[0].start == 10.0
+    assert [mark.labels[0].removesuffix(", never committed") for mark in marks] == labels and marks[0].start == 10.0
+    assert all(re.search("never committed|uncommitted", mark.labels[0]) for mark in marks)
 
 
 @pytest.mark.parametrize("height", [100, 160])
@@ -120,5 +133,5 @@ def test_in_the_chart_a_mark_is_not_red_and_takes_no_label_from_a_fault(story, t
         assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
     colours = {shape.text: shape.colour for shape in shapes if isinstance(shape, Label)}
     assert any(text.startswith("f frozen") for text in colours)
-    marks = {colour for text, colour in colours.items() if "discard" in text}
+    marks = {colour for text, colour in colours.items() if "discard" in text or "never committed" in text}
     assert marks == {"quiet"} or (not marks and height == 100)

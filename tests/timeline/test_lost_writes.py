@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter, Node, Timeline, run, textbook
+from groupkit.check import CounterModel, linearizable
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
@@ -136,8 +137,6 @@ def test_the_end_of_a_run_has_the_lag_of_the_whole_run(seed):
 
 
 def test_after_a_power_cut_peers_that_agree_are_not_behind_and_the_checker_sees_the_loss():
-    from groupkit.check import CounterModel, check
-
     async def main():
         async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
             group = cluster[await cluster.when().leader_elected()].group
@@ -154,7 +153,7 @@ def test_after_a_power_cut_peers_that_agree_are_not_behind_and_the_checker_sees_
 
     timeline, history = run(main)
     assert timeline.status().lag.iloc[-1].tolist() == [0, 0, 0]
-    assert not check(history, CounterModel())
+    assert not linearizable(history, CounterModel())
     assert first_line(timeline).startswith("20 acknowledged writes were lost at ")
     assert timeline.events().text.str.contains("20 acknowledged writes are lost: a, b and c crashed").sum() == 1
     assert [line[3] for line in whole_run(timeline)["says"] if "writes are lost" in line[3]] != []

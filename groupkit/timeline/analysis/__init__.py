@@ -8,6 +8,8 @@ Start with ``state.py``.
 - ``periods.py``: who led, who was down, and how each election ended.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
 - ``entries.py``: what became of each log entry, and which peer discarded it when.
+- ``writes.py``, ``losses.py``: the entries of each write; the acknowledged writes that are lost, and why.
+- ``derived_rows.py``: puts discards and losses among the rows, for all other readers.
 - ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
 - ``steps.py``: a step line, the form of an index over time.
 - ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.

@@ -179,7 +179,7 @@ class Losses:
         if successor is not None and _is_rival(successor.leadership, last):
             both = listed(sorted([str(last.leader), str(successor.leader)]))
             return f"{both} led at the same time, and the log of {successor.leader} won"
-        elected = entries.peers[winner].leadership if winner in entries.peers else None
+        elected = entries.peers[winner].leadership if winner and winner in entries.peers else None
         if elected is not None and elected.start >= first.appended:
             return f"{winner} was elected without them"
         return "another log won" if peer.holds(first) else f"{name} dropped them from its log"

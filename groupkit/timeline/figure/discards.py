@@ -42,6 +42,6 @@ class DiscardMarks:
         labels = (
             f"{discard}, never committed",
             f"{entries} discarded, never committed",
-            f"{len(self._entries):,} uncommitted discarded",
+            f"{len(self._entries):,} never committed",
         )
         self._number = self._board.put(self._number, DISCARD, self._time, self._time, Sign(MARK, None, labels))

@@ -34,6 +34,10 @@ class Reverted:
     writes: dict[int, int] = field(default_factory=dict)  # number of a write -> how many of these are its own
     number: int | None = None  # of its bar, while that is shown
 
+    def reach(self, loss: Loss) -> None:
+        """Extends its indexes to the entries of a later loss."""
+        self.first, self.last = min(self.first, loss.first or self.first), max(self.last, loss.last)
+
 
 class Reverts:
     """A reader for the rows "loss", which puts bars on a ``board``. A bar collects for ``seconds``."""
@@ -62,6 +66,8 @@ class Reverts:
                 bar.count += lost
                 bar.writes[write.number], self._counted_in[write.number] = lost, bar
                 changed[bar] = None
+        if loss.first and not loss.writes and self._all and loss.time - self._all[-1].newest.time <= self._seconds:
+            self._all[-1].reach(loss)  # such as the empty entry of a leader, whose last copy goes a moment later
         for bar in changed:
             self._show(bar)
 
@@ -71,11 +77,8 @@ class Reverts:
         if bar is not None and bar.count:
             is_same_leadership = loss.leadership is not None and loss.leadership is bar.newest.leadership
             if is_same_leadership or loss.time - bar.newest.time <= self._seconds:
-                bar.first, bar.last, bar.newest = (
-                    min(bar.first, loss.first or bar.first),
-                    max(bar.last, loss.last),
-                    loss,
-                )
+                bar.reach(loss)
+                bar.newest = loss
                 return bar
         self._all.append(Reverted(loss.time, loss.why, loss.first, loss.last, loss, start=loss.time))
         return self._all[-1]

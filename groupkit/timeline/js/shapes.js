@@ -34,8 +34,14 @@ export function arrowDown(x, top, end) {
   return [line([[x, top], [x, tip - 5]], "red", 2.4), area([[x - 4.5, tip - ARROW_HEAD], [x + 4.5, tip - ARROW_HEAD], [x, tip + 1]], "red")];
 }
 
-/** @type {(bar: {start: number, end: number, labels: string[]}) => string[]} the labels with the duration in them */
-export const textsOf = ({ start, end, labels }) => labels.map((text) => text.replace("{duration}", durationText(end - start)));
+/**
+ * The labels with the duration in them. See `Bar.texts` in groupkit/timeline/figure/bars.py.
+ * @type {(bar: {start: number, end: number, labels: string[]}) => string[]}
+ */
+export function textsOf({ start, end, labels }) {
+  const chosen = end - start > 0.0005 ? labels : labels.filter((text) => !text.includes("{duration}"));
+  return (chosen.length ? chosen : labels).map((text) => text.replace("{duration}", durationText(end - start)));
+}
 
 /** @type {(texts: string[], width: number, measure: Measure, size?: number) => string} */
 export const fitting = (texts, width, measure, size = FONT) => texts.find((text) => measure(text, size) <= width) ?? "";

@@ -1,11 +1,12 @@
 """The chart of pages and still pictures, and the sentence below it."""
 
+import asyncio
 from itertools import combinations
 from xml.etree import ElementTree
 
 import pytest
 
-from groupkit import Cluster, Counter, fork, run
+from groupkit import Cluster, Counter, Rules, fork, run
 from groupkit.timeline.figure import content
 from groupkit.timeline.figure.shapes import Label, Scale, duration_text
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
@@ -62,7 +63,7 @@ def test_a_page_draws_the_same_shapes_and_no_labels_touch(seed):
 
 
 @pytest.mark.parametrize("after", [0, 8])
-def test_the_bar_of_a_silent_leader_leaves_out_the_outage(after):
+def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage(after):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             leader = await cluster.when().leader_elected()
@@ -80,10 +81,54 @@ def test_the_bar_of_a_silent_leader_leaves_out_the_outage(after):
     view = 0, timeline.end, 100 * timeline.end, 150  # a pixel is 10 ms
     in_python = [shape._asdict() for shape in shapes_of(timeline, *view)]
     for shapes in in_python, Page({**whole_run(timeline), "chart": view}).shapes:
-        bars = [flat(shape["points"])[::2] for shape in shapes if shape["colour"].startswith("term")]
-        edges = [x / 100 for bar in bars for x in (min(bar), max(bar))]
+        bars = [shape for shape in shapes if shape["colour"].startswith("term")]
+        xs = {opacity: [flat(bar["points"])[::2] for bar in bars if bar["opacity"] == opacity] for opacity in (1, 0.25)}
+        edges = [x / 100 for bar in xs[1] for x in (min(bar), max(bar))]
+        assert [min(bar) / 100 for bar in xs[0.25]] == pytest.approx([outage.start], abs=0.001)
         next_leader = [outage.end, timeline.end] if after else []
         assert edges[1:] == pytest.approx([outage.start, *next_leader], abs=0.001)
+
+
+def test_a_second_peer_that_believes_it_leads_is_in_the_chart_and_in_the_health_line():
+    async def main():
+        async with Cluster(5, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
+            old = await cluster.when().leader_elected()
+            await cluster.clock.advance(3)
+            cluster.isolate(old)
+            await cluster.clock.advance(20)
+            return old, cluster.leader(), cluster.timeline
+
+    old, new, timeline = run(main, seed=1)
+    page = Page({**whole_run(timeline), "chart": (0, timeline.end, 520, 160)})
+    rows = {shape["text"]: shape["y"] for shape in page.shapes if " leads " in shape.get("text", "")}
+    (second,) = (y for text, y in rows.items() if text.startswith(f"{new} leads"))
+    assert rows[f"{old} leads term 1 without a majority"] != second
+    assert page.health["rests"][-1] == f"{old} still believes it leads"
+
+
+@pytest.mark.parametrize("loses_a_write", [False, True])
+def test_a_short_transfer_is_red_only_if_a_write_failed(loses_a_write):
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            group = cluster[await cluster.when().leader_elected()].group
+            await cluster.clock.advance(3)
+            target = min(set(cluster.timeline.peers) - {cluster.leader()})
+            moved = group.transfer_leadership(target)
+            await cluster.when().leader_changed()
+            await moved
+            write = group.execute(Counter.Increment(1), timeout=0.0001 if loses_a_write else None)
+            await asyncio.gather(write, return_exceptions=True)
+            await cluster.clock.advance(5)
+            return target, cluster.timeline
+
+    target, timeline = run(main, seed=1)
+    assert timeline.outages().reason.tolist() == ["transfer"]
+    shapes = shapes_of(timeline, 0, timeline.end, 520, 160)
+    assert any(shape.colour == "red" for shape in shapes) == loses_a_write
+    assert bool(content.content_of(timeline, 0, timeline.end).outages) == loses_a_write
+    assert any(getattr(shape, "text", "") == f"planned transfer to {target}" for shape in shapes)
+    line = sentence_of(timeline, bands_of(timeline))[0].text
+    assert (line == "No outage so far, apart from 1 planned transfer in which no write failed") != loses_a_write
 
 
 @pytest.mark.sampled(2)

@@ -126,7 +126,7 @@ def test_shorter_wordings_keep_what_the_ring_does_not_show():
 def test_a_split_has_the_same_sides_everywhere_and_no_line_breaks_inside_one():
     story = Story("abcdef", voters=list("abcdef")).everybody(1, "a").at(1).fault("kill", "b").state("b", "down", 1)
     timeline = story.at(2).fault("partition", None, ("b", "e", "f"), ("a", "c", "d")).at(9).timeline
-    assert health_of(timeline).rests[0] == "b is down, split b e f | a c d"
+    assert health_of(timeline).rests[0] == "a still believes it leads, b is down, split b e f | a c d"
     assert "split b e f | a c d" in content_of(timeline, 0, 9).faults[-1].labels
     [(_, band)] = Page(whole_run(timeline)).sentence
     assert band["why"].replace("\N{NO-BREAK SPACE}", "_").endswith(" split into b_e_f_| a_c_d while b was down")

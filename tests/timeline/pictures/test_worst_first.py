@@ -55,10 +55,10 @@ def outage(seconds):
 
 # The worst first: what happens, how long after its start it is shown, and how its line begins.
 HARMS = [
+    (revert, 200, "1 acknowledged write was lost at"),
     (violation, 0, "Election Safety was violated at"),
-    (revert, 200, "1 write was reverted at"),
     (None, 0, "A client is stuck for 3.0 s, since 997 s"),
-    (outage(5), 0, "utage, 5.0 s at"),
+    (outage(5), 0, "5.0 s at"),
     (outage(4), 0, "4.0 s at"),
 ]
 
@@ -77,9 +77,12 @@ def test_the_sentence_and_the_close_ups_begin_with_the_worst_whenever_it_happene
     timeline = story.at(END).timeline
     worst_first = [times[harm] for harm in harms]
     clauses = [clause for clause in sentence_of(timeline, bands_of(timeline)) if clause.band]
-    only_one = harms == HARMS[3:] and worst_first[0] > worst_first[1]  # the longest outage is also the last
-    assert [clause.band.start for clause in clauses] == worst_first[: 1 if only_one else 2]
-    assert harms[0][2] in clauses[0].text.replace("Outage of", "Outage,")
+    sharing = [later for first, later in (HARMS[:2], HARMS[3:]) if first in harms and later in harms]  # one line
+    assert [clause.band.start for clause in clauses] == [times[harm] for harm in harms if harm not in sharing][:2]
+    assert harms[0][2] in clauses[0].text
+    assert (HARMS[1][2] in clauses[0].text) == (HARMS[1] in harms)
+    if harms == HARMS[3:]:
+        assert clauses[0].text.startswith("2 outages, 9.0 s in all. The longest, 5.0 s at ")
     closeups = choose(content_of(timeline, 0, END).bars(), Scale(0, END, 0, 900), 2.0, 3, END)
     assert [near.outage.start for near in closeups] == worst_first[:3]
     assert Page(whole_run(timeline)).sentence[0][1]["start"] == worst_first[0], "Zoom goes there"
@@ -95,7 +98,7 @@ def test_an_outage_that_lasts_comes_before_a_longer_one_and_a_stuck_client_after
     ]
     assert [line.split(":")[0] for line in lines(story.state("a", "follower", 1).at(61).timeline)] == [
         "Outage for 1.0 s, since 60 s",
-        "Longest outage, 2.0 s at 10 s",
+        "Earlier outage of 2.0 s at 10 s",
     ]
     assert lines(story.at(59).timeline.until(19).last(3)) == ["No outage since 16 s"]
 
