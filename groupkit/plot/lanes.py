@@ -282,7 +282,7 @@ class Lanes(Artist):
 
     def measure(self, text: str, size: float) -> float:
         """Returns the width of a text in this font size."""
-        return _width(text, self._font) * size
+        return unit_width(text, self._font) * size
 
     @property
     def time(self) -> Scale:
@@ -458,7 +458,7 @@ def _time_text(time: float, _: int) -> str:
 
 
 @lru_cache(maxsize=4096)
-def _width(text: str, font: FontProperties) -> float:
+def unit_width(text: str, font: FontProperties) -> float:
     """Returns the width of a text in font size 1, and a little more: letters that are fitted to dots can be wider."""
     width, _, _ = text_to_path.get_text_width_height_descent(text, font, ismath=False)
     return 1.07 * width / font.get_size_in_points()

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import io
-from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from html import escape
-from importlib.util import find_spec
 from typing import Any
 
 from groupkit.experiments.explore.live_run import STEP, run_live
 from groupkit.experiments.explore.models.model import Limits
 from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.search import Search, Subject, new_judge
-from groupkit.plain.text import valid_xml
+from groupkit.experiments.explore.sequence.picture import as_figure, as_html
+from groupkit.experiments.explore.sequence.rows import Diagram, diagram_of
 from groupkit.timeline.timeline import Timeline
 
 
@@ -36,8 +34,7 @@ class Exploration:
     - ``unused``: handlers that never ran.
     - ``notes``: what else was tried, and why the result may mean little.
 
-    ``plot()`` marks each call of a client above the line of its peer, and the answer below it. A message that has not
-    arrived by the last step is a short, pale line.
+    As the last value of a cell, it shows its steps as the sequence diagram of ``plot()``.
     """
 
     _replies: Mapping[int, str] = {}  # to clients, by the number of the step. Pickles of earlier versions lack them
@@ -65,11 +62,14 @@ class Exploration:
     def __bool__(self) -> bool:
         return self.verdict == "holds"
 
+    def _check_broken(self) -> None:
+        if self.verdict != "broken":
+            raise LookupError(f"there is no counter-example: the verdict is {self.verdict!r}")
+
     @cached_property
     def cluster(self) -> Any:
         """A live cluster at the last step, to continue by hand. Its clock is paused."""
-        if self.verdict != "broken":
-            raise LookupError(f"there is no counter-example: the verdict is {self.verdict!r}")
+        self._check_broken()
         return run_live(self._model, self._actions, self._invariants.fresh() if self._limits.invariants else [])
 
     @cached_property
@@ -78,8 +78,31 @@ class Exploration:
         return self.cluster.timeline.until(STEP * len(self._actions))  # type: ignore[no-any-return]
 
     def plot(self, **options: Any) -> Any:
-        """Draw the steps as a space-time diagram, with their numbers on its axis. See ``groupkit.plot.spacetime``."""
-        return plot_steps(self.timeline, len(self.steps), options)
+        """Draw the steps as a sequence diagram: time runs down, and each step has a numbered row.
+
+        An arrow has the kind and the fields of its message. Below it stands what has changed at the receiver. A message
+        that has not arrived by the last step is dashed. The foot has the violation, and the last values of the peers.
+
+        If a class has ``shows``, the diagram keeps to these attributes, those of Raft's pictures, and those that the
+        last step or a crash has changed. Otherwise it has all. It never has those in ``ignore``.
+
+        Parameters
+        ----------
+        **options
+            With ``ax``, ``start``, ``end``, ``around`` or ``messages``, it draws ``groupkit.plot.spacetime`` instead,
+            with the numbers of the steps on its axis.
+
+        Returns
+        -------
+        matplotlib.axes.Axes
+        """
+        if options:
+            return plot_steps(self.timeline, len(self.steps), options)
+        self._check_broken()
+        return as_figure(self._diagram(), with_replies(self.steps, self._replies))
+
+    def _diagram(self) -> Diagram:
+        return diagram_of(self._model, self._actions, self._subject.ignore, self.why)
 
     def _lines(self) -> tuple[str, list[str]]:
         """Returns the headline, and the lines with assumptions, notes and unused handlers."""
@@ -88,33 +111,21 @@ class Exploration:
         assumed = [f"assumed: {line}" for line in self.assumptions if self and line not in self.notes]
         return text, [*assumed, *self.notes, *unused]
 
-    def _steps_with_replies(self) -> list[str]:
-        """Returns ``steps`` as they are shown. They stay without replies, for ``Stepping``."""
-        return ["; ".join(filter(None, [step, self._replies.get(number)])) for number, step in enumerate(self.steps, 1)]
-
     def __repr__(self) -> str:
         headline, more = self._lines()
-        steps = [f"  {number}. {step}" for number, step in enumerate(self._steps_with_replies(), 1)]
+        steps = [f"  {number}. {step}" for number, step in enumerate(with_replies(self.steps, self._replies), 1)]
         return "\n".join([headline, *steps, *more])
 
     def _repr_html_(self) -> str:
         headline, more = self._lines()
-        steps = "".join(f"<li>{escape(step)}</li>" for step in self._steps_with_replies())
         rest = "".join(f"<div>{escape(line)}</div>" for line in more)
-        return f"<div><strong>{escape(headline)}</strong>{rest}<ol>{steps}</ol>{self._picture()}</div>"
+        picture = as_html(self._diagram(), with_replies(self.steps, self._replies)) if self.verdict == "broken" else ""
+        return f"<div><div><strong>{escape(headline)}</strong></div>{rest}{picture}</div>"
 
-    def _picture(self) -> str:
-        """Returns the diagram as an HTML image; "" without steps, or if matplotlib or pandas is not installed."""
-        if not self.steps or find_spec("matplotlib") is None or find_spec("pandas") is None:
-            return ""
-        from matplotlib.figure import Figure
 
-        figure = Figure(figsize=(10, 1.4 + 0.8 * len(self._model.peers)), layout="constrained")
-        self.plot(ax=figure.subplots())
-        file = io.BytesIO()
-        figure.savefig(file, format="svg", metadata={"Date": None})
-        data = b64encode(valid_xml(file.getvalue().decode()).encode()).decode()
-        return f'<img alt="space-time diagram of the steps" src="data:image/svg+xml;base64,{data}">'
+def with_replies(steps: Sequence[str], replies: Mapping[int, str]) -> list[str]:
+    """Returns ``steps`` as they are shown. The attribute stays without replies, so that ``Stepping`` can take them."""
+    return ["; ".join(filter(None, [step, replies.get(number)])) for number, step in enumerate(steps, 1)]
 
 
 def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:

@@ -109,6 +109,9 @@ class Stepper(Stepping, SavedWidget):
         else:
             self._send_view(hint=hint.text + (" Another hint shows the next step." if hint.steps else ""))
 
+    def _repr_html_(self) -> None:
+        """Returns no HTML: some front ends would show the diagram of a ``Stepping`` in place of the widget."""
+
     def _still(self) -> tuple[str, str] | None:
         with self._in_time():
             drawn_actions, svg = self._last_picture

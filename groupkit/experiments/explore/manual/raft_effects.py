@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Literal, NamedTuple
 
 from groupkit.experiments.explore.manual.position import Effect, Position
 from groupkit.experiments.explore.models.model import Action, ProtocolModel, StepOutcome, Wanted
@@ -10,6 +11,15 @@ from groupkit.plain import opened
 from groupkit.raft.protocol import LEADER, Raft
 from groupkit.timeline.sentences import first_few, reason_text, sentence
 from groupkit.timeline.short_texts import command_text
+
+
+class Reply(NamedTuple):
+    """What became of a client's request. ``step`` is that of the request, or 0 if it came from another peer."""
+
+    kind: Literal["answer", "refusal", "lost"]
+    step: int
+    text: str  # the answer, or the reason
+    sentence: str  # the same with the peer and the request
 
 
 def raft_effects(model: ProtocolModel, way: Sequence[Position], outcome: StepOutcome) -> Iterator[Effect]:
@@ -23,8 +33,9 @@ def raft_effects(model: ProtocolModel, way: Sequence[Position], outcome: StepOut
         yield from (Effect("state", text) for text in _state_changes(old, new))
     elif old.vote != new.vote:
         yield Effect("lost", f"{new.id} has lost its vote for {old.vote} in term {old.term}")
-    yield from _lost_requests(model, action, old, outcome)
-    yield from _replies(model, way, old, new)
+    actions = way[-1].actions
+    for reply in raft_replies(model, actions, [position.local_state(action.peer) for position in way]):
+        yield Effect("answer" if reply.kind == "answer" else "refusal", reply.sentence)
 
 
 def _raft(position: Position, peer: str) -> Raft:
@@ -53,39 +64,56 @@ def _state_changes(old: Raft, new: Raft) -> Iterator[str]:
             yield f"{peer} " + text.format(first_few(commands, text=command_text))
 
 
-def _lost_requests(model: ProtocolModel, action: Action, old: Raft, outcome: StepOutcome) -> Iterator[Effect]:
-    """Yields a sentence if a request is lost in this step. In a search, a request is never sent again."""
+def raft_replies(model: ProtocolModel, actions: Sequence[Action], states: Sequence[int]) -> Iterator[Reply]:
+    """Yields what becomes of requests in the last of ``actions``.
+
+    ``states`` has the local states of the peer of that step: at the beginning, and after each step.
+    """
+    rafts: list[Raft] = [model.states.values[state].peer for state in states]
+    yield from _lost_requests(model, actions, rafts[-2], model.outcome(states[-2], actions[-1]))
+    yield from _replies(model, actions, rafts)
+
+
+def _lost_requests(model: ProtocolModel, actions: Sequence[Action], old: Raft, outcome: StepOutcome) -> Iterator[Reply]:
+    """Yields a request that is lost in the last step. In a search, a request is never sent again."""
+    action = actions[-1]
     if action.kind == "request" and old.leader is None:
-        yield Effect("refusal", f"{old.id} knows no leader, so the request for {model.describe(action)} is lost")
+        why = f"{old.id} knows no leader"
+        yield Reply("lost", len(actions), why, f"{why}, so the request for {model.describe(action)} is lost")
     elif action.sender:
         message = model.under_way((action.sender, action.peer), action.number)
         if (message.kind == "forward" and not outcome.sent) or (message.kind == "change_voters" and old.role != LEADER):
-            yield Effect("refusal", f"{old.id} no longer leads that term, so the request is lost")
+            why = f"{old.id} no longer leads that term"
+            yield Reply("lost", 0, why, f"{why}, so the request is lost")
         elif message.kind == "forward_reply" and not all(index for *_, index in message.fields["places"]):
-            yield Effect("refusal", f"the request is lost: {reason_text(('overtaken',))}")
+            why = reason_text(("overtaken",))
+            yield Reply("lost", 0, why, f"the request is lost: {why}")
 
 
-def _replies(model: ProtocolModel, way: Sequence[Position], old: Raft, new: Raft) -> Iterator[Effect]:
-    """Yields the answers and refusals that the peer gives to its clients in this step.
+def _replies(model: ProtocolModel, actions: Sequence[Action], rafts: Sequence[Raft]) -> Iterator[Reply]:
+    """Yields the answers and refusals that the peer gives to its clients in the last step.
 
     A client gets its answer when the peer that it has asked commits the entry, unless that peer has crashed since.
     """
+    old, new = rafts[-2:]
     peer = new.id
-    for step, action in reversed(list(enumerate(way[-1].actions))):
+    for step, action in reversed(list(enumerate(actions, 1))):
         if action == Action("restart", peer):
             return
         if (action.kind, action.peer) != ("request", peer):
             continue
-        then, changes_voters = _raft(way[step], peer), isinstance(model.asked(action), Wanted)
+        then, changes_voters = rafts[step - 1], isinstance(model.asked(action), Wanted)
         request = f"the request for {model.describe(action)}"
         identity = (peer, action.number + 1 if changes_voters else action.number)  # as ``RaftModel`` gives it
         # A command that a leader got from its own client has no identity, so its index and term stand for it.
         own_index = then.log.last + 1 if then.role == LEADER and not changes_voters else None
         for index, (term, _, entry_identity) in enumerate(new.log.entries[old.commit : new.commit], old.commit + 1):
             if entry_identity == identity or (index, term) == (own_index, then.term):
-                yield Effect("answer", f"{peer} answers {request}: committed at index {index}")
+                text = f"committed at index {index}"
+                yield Reply("answer", step, text, f"{peer} answers {request}: {text}")
             elif index == own_index:
-                yield Effect("refusal", f"{request} is lost: {reason_text(('overwritten', term))}")
+                text = reason_text(("overwritten", term))
+                yield Reply("lost", step, text, f"{request} is lost: {text}")
         for entry_identity, why in new.refusals[len(old.refusals) :]:
             if entry_identity == identity:
-                yield Effect("refusal", f"{peer} refuses {request}: {reason_text(why)}")
+                yield Reply("refusal", step, reason_text(why), f"{peer} refuses {request}: {reason_text(why)}")

@@ -12,8 +12,9 @@ import time
 import warnings
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from html import escape
 from threading import RLock
 from typing import Any, Final
 
@@ -27,8 +28,10 @@ from groupkit.experiments.explore.manual.effects import effects
 from groupkit.experiments.explore.manual.position import Board, Position
 from groupkit.experiments.explore.models.copies import Copier
 from groupkit.experiments.explore.models.model import Action, Limits
-from groupkit.experiments.explore.result import Exploration, check_same, plot_steps
+from groupkit.experiments.explore.result import Exploration, check_same, plot_steps, with_replies
 from groupkit.experiments.explore.search import Search, Subject
+from groupkit.experiments.explore.sequence.picture import as_figure, as_html
+from groupkit.experiments.explore.sequence.rows import Diagram, diagram_of
 from groupkit.experiments.explore.space import HandlerFailed, Left, allowed
 from groupkit.internal.arguments import check_switch, whole
 from groupkit.internal.arguments import seconds as checked_seconds
@@ -100,7 +103,7 @@ class Story:
 class Stepping:
     """A protocol by hand: you choose which message arrives, which timer runs out, and who crashes.
 
-    ``groupkit_widgets.Stepper`` is the same with a picture.
+    As the last value of a cell, it shows the diagram of ``plot()``. ``groupkit_widgets.Stepper`` adds buttons.
 
     Parameters
     ----------
@@ -366,14 +369,34 @@ class Stepping:
         return cluster.timeline.until(STEP * len(now.actions))  # type: ignore[no-any-return]
 
     def plot(self, **options: Any) -> Any:
-        """Draw the steps as a space-time diagram, see ``groupkit.plot.spacetime``."""
-        return plot_steps(self.timeline, self._place, options)
+        """Draw the steps as a sequence diagram. ``Exploration.plot`` explains it, and the ``options``."""
+        if options:
+            return plot_steps(self.timeline, self._place, options)
+        return as_figure(*self._diagram())
+
+    def _diagram(self) -> tuple[Diagram, list[str]]:
+        """Returns the sequence diagram, and the steps for its text alternative."""
+        with self._turn:
+            model, now, why = self._board.model, self._now, ""
+            with suppress(TimeoutError):  # of the search for the goal: the steps can be drawn without its result
+                why = self._board.titled(self._violation() or "")
+            first = next((place for place, position in enumerate(self._positions) if position.violation), self._place)
+            if first < self._place:
+                why = f"after step {first}: {why}" if first else f"at the start: {why}"
+            diagram = diagram_of(model, now.actions, self._board.subject.ignore, why)
+            return diagram, with_replies(self.steps, model.replies(now.actions))
+
+    def _headline(self) -> str:
+        head = f"{self._board.model.name} after {counted(self._place - self._start, 'step')}"
+        violation = self._board.titled(self._now.violation)
+        return f"{head}: {violation}" if violation else head
 
     def __repr__(self) -> str:
-        head = f"{self._board.model.name} after {counted(self._place - self._start, 'step')}"
         steps = [f"  {number}. {step}" for number, step in enumerate(self.steps[self._start :], 1)]
-        violation = self._board.titled(self._now.violation)
-        return "\n".join([f"{head}: {violation}" if violation else head, *steps])
+        return "\n".join([self._headline(), *steps])
+
+    def _repr_html_(self) -> str | None:
+        return f"<div><div><strong>{escape(self._headline())}</strong></div>{as_html(*self._diagram())}</div>"
 
 
 def _chosen(position: Position, step: Any) -> Action:

@@ -1,0 +1,208 @@
+"""Lays out a sequence diagram: a vertical line for each peer, and the rows of the steps from top to bottom.
+
+No two labels can collide: each has a line of the picture to itself, and a long one is wrapped. Only the names and the
+values of the peers stand side by side, each within the column of its peer. Lengths are pixels, and y goes down.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final
+
+from groupkit.experiments.explore.sequence.rows import Arrow, Diagram, Row, Words
+from groupkit.experiments.explore.sequence.values import Values, shared_and_own
+from groupkit.plain import cut
+from groupkit.plain.text import valid_xml
+from groupkit.timeline.figure.shapes import BOLD, FONT, SMALL, Area, Label, Line, Measure, Shape, rectangle
+
+WIDTH: Final = 750
+LEFT: Final = 40  # the room for the numbers of the steps
+RIGHT: Final = WIDTH - 4
+LINE: Final = 17  # the height of a line of text
+PAD: Final = 4  # beside a label, and above and below a row
+WRAP: Final = 480  # the width of a label, unless its arrow is longer
+LEAST_WRAP: Final = 290
+COLUMN: Final = 130  # in a narrower column, the place of a text does not show whose it is, so it gets the name
+NAMES_AFTER: Final = 440  # the names return after this height, so that they are in view on a small screen
+LONGEST_NAME: Final = 24  # characters
+LONGEST_VIOLATION: Final = 1000
+
+LOOKS: Final = {  # the colour and the size of the text, and whether it is bold
+    "event": ("ink", FONT, False),
+    "values": ("ink", FONT, False),
+    "client": ("ink", FONT, True),
+    "crash": ("amber_text", FONT, True),
+    "error": ("red", FONT, True),
+    "aside": ("quiet", SMALL, False),
+}
+
+
+class Layout:
+    """The ``shapes`` of a diagram in the order of painting, and its ``height``. It is ``WIDTH`` wide."""
+
+    def __init__(self, diagram: Diagram, measure: Measure) -> None:
+        self._measure = measure
+        self._column = (RIGHT - LEFT) / len(diagram.peers)
+        self._x = {peer: LEFT + self._column * (place + 0.5) for place, peer in enumerate(diagram.peers)}
+        self._y: float = PAD  # all above it is laid out
+        self._names_end = 0.0  # where the names have stood last
+        # Four layers. A label has a patch of paper, which hides the line of a peer. The stripes lie over these patches.
+        self._lifelines: list[Shape] = []
+        self._patches: list[Shape] = []
+        self._stripes: list[Shape] = []
+        self._front: list[Shape] = []
+
+        self._names()
+        self._values(diagram.first, ())
+        down: Collection[str] = diagram.rows[0].down
+        for row in diagram.rows:
+            if self._y - self._names_end > NAMES_AFTER:
+                self._names()
+            self._row(row, down)
+            down = row.down
+        self._foot(diagram, down)
+        self.height = math.ceil(self._y + PAD)
+        self.shapes = [*self._lifelines, *self._patches, *self._stripes, *self._front]
+
+    # The parts of a diagram, each below the one before.
+
+    def _names(self) -> None:
+        """Adds the names of the peers. If they are wider than their columns, they take turns on several lines."""
+        names = {peer: cut(_printable(peer), LONGEST_NAME) for peer in self._x}
+        widths = {peer: self._width(name, "client") for peer, name in names.items()}
+        ends: list[float] = []  # of the last name in each line
+        for peer, name in names.items():
+            left = _inside(self._x[peer], widths[peer], least=0)
+            line = next((line for line, end in enumerate(ends) if end <= left), len(ends))
+            ends[line : line + 1] = [left + widths[peer]]
+            self._front.append(Label(name, left + widths[peer] / 2, self._y + LINE * (line + 0.6), "ink", bold=True))
+        self._y = self._names_end = self._y + LINE * len(ends) + PAD
+
+    def _values(self, values: Mapping[str, Values], down: Collection[str]) -> None:
+        """Adds the values of the peers. What they all have in common stands once."""
+        shared, own = shared_and_own(values)
+        own = {peer: ["down"] if peer in down else own.get(peer, []) for peer in self._x}
+        if self._column >= COLUMN:
+            top = bottom = self._y
+            for peer, texts in own.items():
+                self._y = top
+                self._write(texts, self._x[peer], "values", self._column - PAD)
+                bottom = max(bottom, self._y)
+            self._y = bottom
+        else:
+            alike: dict[tuple[str, ...], list[str]] = {}
+            for peer, texts in own.items():
+                alike.setdefault(tuple(texts), []).append(peer)
+            for same, peers in alike.items():
+                self._write_values_of(", ".join(peers), same)
+        self._write_values_of("all others" if down else "all peers", shared)
+        self._y += PAD
+
+    def _write_values_of(self, who: str, texts: Sequence[str]) -> None:
+        if texts:
+            self._write([f"{who}: {', '.join(texts)}"], (LEFT + RIGHT) / 2, "values", RIGHT - LEFT)
+
+    def _row(self, row: Row, down: Collection[str]) -> None:
+        """Adds a step with its number. ``down``: the peers that were down before it, which have no line."""
+        if not row.parts:
+            return
+        top = self._y
+        self._y += PAD
+        if row.number:
+            self._front.append(Label(str(row.number), LEFT - 12, self._y + LINE / 2, "ink", "right", bold=True))
+        for part in row.parts:
+            if isinstance(part, Words):
+                self._words(part, with_name=self._column < COLUMN and part is row.parts[0])
+            else:
+                self._arrow(part)
+        self._y += PAD
+        if row.number % 2:
+            self._stripes.append(Area(rectangle(0, top, WIDTH, self._y), "ink", 0.05))
+        for peer, x in self._x.items():
+            if peer not in down:
+                self._lifelines.append(Line([(x, top), (x, top + PAD if peer in row.down else self._y)], "faint", 1.0))
+
+    def _words(self, words: Words, with_name: bool) -> None:
+        """Adds texts on the line of their peer. Near an edge they wrap early, to stay close to that line."""
+        x, (first, *rest) = self._x[words.peer], words.texts
+        room = min(WRAP, max(LEAST_WRAP, 2 * min(x - LEFT, RIGHT - x)))
+        self._write([f"{words.peer}: {first}" if with_name else first, *rest], x, words.look, room)
+
+    def _arrow(self, arrow: Arrow) -> None:
+        """Adds a message below its label. If it has not arrived, it is dashed, and ends before each receiver."""
+        start, arrives = self._x[arrow.sender], arrow.fate == "arrives"
+        short = 0 if arrives else min(24, self._column / 3)
+        tips = [self._x[peer] - math.copysign(short, self._x[peer] - start) for peer in arrow.receivers]
+        left, right = min(start, *tips), max(start, *tips)
+        look = "event" if arrives else "aside"
+        self._write([arrow.text], (left + right) / 2, look, max(WRAP, right - left))
+        y, colour = self._y + 4, "ink" if arrives else "quiet"
+        self._front.append(Line([(left, y), (right, y)], colour, 1.3 if arrives else 1.0, dashed=not arrives))
+        self._front.append(Area(rectangle(start - 2, y - 2, start + 2, y + 2), colour))
+        for tip in tips:
+            back = tip - math.copysign(9 if arrives else 6, tip - start)
+            if arrow.fate == "lost":
+                self._front += [Line([(tip - 4, y - up), (tip + 4, y + up)], "amber_text", 1.8) for up in (4, -4)]
+            elif arrives:
+                self._front.append(Area([(tip, y), (back, y - 4), (back, y + 4)], colour))
+            else:
+                self._front.append(Line([(back, y - 3), (tip, y), (back, y + 3)], colour, 1.0))
+        self._y += 9
+
+    def _foot(self, diagram: Diagram, down: Collection[str]) -> None:
+        """Adds the violation, and the values after the last step."""
+        self._front.append(Line([(0, self._y), (WIDTH, self._y)], "red" if diagram.violation else "faint", 1.5))
+        self._y += PAD
+        if diagram.violation:
+            self._write([cut(diagram.violation, LONGEST_VIOLATION)], (LEFT + RIGHT) / 2, "error", RIGHT - LEFT)
+        if len(diagram.rows) > 1:  # without a step, they stand just above
+            self._names()
+            self._values(diagram.last, down)
+
+    # Text.
+
+    def _write(self, texts: Sequence[str], middle: float, look: str, room: float) -> None:
+        """Adds texts around ``middle``, on as many lines as they need to be at most ``room`` wide."""
+        colour, size, bold = LOOKS[look]
+        for line in self._wrapped(texts, look, room):
+            width, y = self._width(line, look), self._y
+            left = _inside(middle, width, least=LEFT)
+            box = rectangle(left, y + 1, left + width, y + LINE - 1)
+            self._patches.append(Area(box, "paper"))
+            if look == "values":
+                self._front.append(Area(box, "accent", 0.22))
+            self._front.append(Label(line, left + width / 2, y + LINE / 2, colour, size=size, bold=bold))
+            self._y += LINE
+
+    def _wrapped(self, texts: Sequence[str], look: str, room: float) -> list[str]:
+        """Returns the texts with commas between them, as lines. A line ends after a whole text if it can."""
+        pieces = [f"{_printable(text)}, " for text in texts[:-1]] + [_printable(text) for text in texts[-1:]]
+        for pattern in (r".*?, |.+", r"\S+ *| +", "."):  # what is too wide breaks at commas, spaces, and then anywhere
+            smaller = []
+            for piece in pieces:
+                smaller += [piece] if self._width(piece.rstrip(), look) <= room else re.findall(pattern, piece)
+            pieces = smaller
+        lines: list[str] = []
+        for piece in pieces:
+            if lines and self._width((lines[-1] + piece).rstrip(), look) <= room:
+                lines[-1] += piece
+            else:
+                lines.append(piece)
+        return [line.strip() for line in lines]
+
+    def _width(self, text: str, look: str) -> float:
+        """Returns the width of a label, with the space beside it."""
+        _, size, bold = LOOKS[look]
+        return self._measure(text, size) * (BOLD if bold else 1) + 2 * PAD
+
+
+def _inside(middle: float, width: float, least: float) -> float:
+    """Returns the left edge of a label around ``middle``, which is moved aside if it would leave the picture."""
+    return max(least, min(middle - width / 2, RIGHT - width))
+
+
+def _printable(text: str) -> str:
+    """Returns a text for one line, without control characters."""
+    return "".join(letter if letter.isprintable() else " " for letter in valid_xml(text))

@@ -1,0 +1,225 @@
+"""What a sequence diagram says: a row of texts and arrows for each step, and the values before and after all steps.
+
+How it works
+------------
+``_Run`` follows the steps through the model. It notes the local state of each peer after each step, and for each
+message the step that sent it. A message is drawn in the step in which it arrives or is lost. One that has no such step
+is drawn in the step that sent it, as an arrow that ends before its receiver.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Final, Literal, NamedTuple
+
+from groupkit.experiments.explore.manual.raft_effects import raft_replies
+from groupkit.experiments.explore.models.model import Action, ProtocolModel, StepOutcome
+from groupkit.experiments.explore.models.raft import RaftModel
+from groupkit.experiments.explore.sequence.values import WHOLE, Values, changes, shortened, values_along
+from groupkit.plain import cut, short_repr
+
+LONGEST: Final = 300  # characters of a printed line or an error
+MOST_PRINTED: Final = 5  # lines of one step
+MOST_NAMED: Final = 4  # receivers of a message that has not arrived
+MOST_TO_ITSELF: Final = 4  # messages of one step
+
+
+class Words(NamedTuple):
+    """Texts on the line of a peer. They share a line of the picture as far as they fit."""
+
+    peer: str
+    texts: Sequence[str]
+    look: Literal["event", "client", "crash", "error", "values", "aside"]
+
+
+class Arrow(NamedTuple):
+    """A message with its label. Only one that has not arrived has several receivers."""
+
+    sender: str
+    receivers: Sequence[str]
+    text: str
+    fate: Literal["arrives", "lost", "on its way"]
+
+
+class Row(NamedTuple):
+    """One step. ``number`` is 0 for what the peers sent at their start. ``down``: the peers that are down after it."""
+
+    number: int
+    parts: Sequence[Words | Arrow]
+    down: Collection[str]
+
+
+class Diagram(NamedTuple):
+    """All that a sequence diagram says. ``first`` and ``last`` have the values of the peers that run."""
+
+    peers: Sequence[str]
+    first: Mapping[str, Values]
+    rows: Sequence[Row]
+    last: Mapping[str, Values]
+    violation: str
+
+
+def diagram_of(model: ProtocolModel, actions: Sequence[Action], ignore: Collection[str], violation: str) -> Diagram:
+    """Returns the diagram of these steps. ``ignore`` is as for ``explore``; ``violation`` may be empty."""
+    run = _Run(model, actions, ignore)
+    rows = [Row(0, list(run.not_arrived(0)), model.down)]
+    rows += [run.row(step) for step in range(1, len(actions) + 1)]
+    first = {peer: values[0] for peer, values in run.values.items() if peer not in model.down}
+    last = {peer: values[-1] for peer, values in run.values.items() if peer not in rows[-1].down}
+    return Diagram(model.peers, first, rows, last, violation)
+
+
+class _Run:
+    """The steps, followed through the model. Steps count from 1, and index 0 of a list is the beginning."""
+
+    def __init__(self, model: ProtocolModel, actions: Sequence[Action], ignore: Collection[str]) -> None:
+        self._model, self._actions = model, actions
+        self._states: dict[str, list[int | None]] = {peer: [None] for peer in model.peers}
+        self._outcomes: dict[int, StepOutcome] = {}  # of the steps in which a handler runs
+        self._sent_in: dict[int, int] = {}  # the step that takes a message -> the step that sent it
+        self._under_way: list[tuple[int, Action]] = []  # the step that sent a message, and its delivery
+        self._repeated: set[tuple[int, Action]] = set()  # those of them that have arrived once
+        for start in model.starts(actions):
+            if not start.draws and start not in actions:  # else it is a step
+                self._states[start.peer] = [self._handle(0, None, start)]
+        for step, action in enumerate(actions, 1):
+            self._follow(step, action)
+        self.values = values_along(model, actions, self._states, ignore)
+
+    def _follow(self, step: int, action: Action) -> None:
+        for states in self._states.values():
+            states.append(states[-1])
+        if action.sender:
+            delivery = action.event._replace(kind="deliver")
+            sent = next(sent for sent, other in self._under_way if other == delivery)
+            self._sent_in[step] = sent
+            if action.kind == "repeat":
+                self._repeated.add((sent, delivery))
+            else:
+                self._under_way.remove((sent, delivery))
+        if action.kind not in ("lose", "stop"):
+            before = self._states[action.peer][step]
+            self._states[action.peer][step] = self._handle(step, before, action)
+
+    def _handle(self, step: int, before: int | None, action: Action) -> int | None:
+        """Notes what a peer does in an event. Returns its next local state; after an exception, the earlier one."""
+        outcome = self._outcomes[step] = self._model.outcome(-1 if before is None else before, action)
+        self._under_way += [(step, Action("deliver", to, number, action.peer)) for to, number in outcome.sent]
+        return before if outcome.error else outcome.state
+
+    def _down_after(self, step: int) -> list[str]:
+        return [*self._model.down, *[action.peer for action in self._actions[:step] if action.kind == "stop"]]
+
+    def row(self, step: int) -> Row:
+        """Returns the row of a step: its event, and then what the peer did."""
+        action = self._actions[step - 1]
+        parts = [self._arrow(step, action) if action.sender else self._event(action)]
+        if step in self._outcomes:
+            parts += [words for words in self._effects(step, action) if words.texts]
+            parts += self.not_arrived(step)
+        return Row(step, parts, self._down_after(step))
+
+    def _event(self, action: Action) -> Words:
+        """Returns the words for a step that is no message."""
+        peer, described = action.peer, ""
+        if action.kind in ("request", "timer"):
+            described = self._model.describe(action.event)
+        match action.kind:
+            case "request":
+                return Words(peer, [f"a client asks for {described}"], "client")
+            case "timer":
+                timer = described.removesuffix(f" of {peer} runs out").removesuffix(f" runs out at {peer}")
+                return Words(peer, [f"{timer} runs out"], "event")
+            case "start":
+                return Words(peer, ["starts"], "event")
+        return Words(peer, ["crashes and restarts" if action.kind == "restart" else "crashes and stays down"], "crash")
+
+    def _arrow(self, step: int, action: Action) -> Words | Arrow:
+        """Returns the arrow of a step in which a message arrives or is lost."""
+        sent, remarks = self._sent_in[step], []
+        between = self._actions[sent : step - 1]
+        # An arrow is level, so it seems to be sent now. That misleads if its sender has done something since.
+        if any(other.peer == action.sender and other.kind != "lose" for other in between):
+            remarks.append(f"sent in step {sent}" if sent else "sent at the start")
+        for earlier, other in enumerate(between, sent + 1):
+            if other.kind == "repeat" and other.handled == action.event._replace(kind="deliver"):
+                remarks = [f"a copy of step {earlier}"] if self._sent_in[earlier] == sent else remarks
+        remarks += {"lose": ["lost"], "repeat": ["will arrive again"]}.get(action.kind, [])
+        text = self._message(action) + (f" – {', '.join(remarks)}" if remarks else "")
+        return Arrow(action.sender, [action.peer], text, "lost" if action.kind == "lose" else "arrives")
+
+    def not_arrived(self, step: int) -> Iterator[Arrow]:
+        """Yields the messages of a step that no later step takes. Those of a broadcast share an arrow."""
+        down = self._down_after(len(self._actions))
+        receivers: dict[tuple[str, str, bool], list[str]] = {}
+        for sent, delivery in self._under_way:
+            if sent == step and (sent, delivery) not in self._repeated:
+                key = delivery.sender, self._message(delivery), delivery.peer in down
+                receivers.setdefault(key, []).append(delivery.peer)
+        for (sender, text, is_lost), names in receivers.items():
+            to = ", ".join(names) if len(names) <= MOST_NAMED else f"{len(names)} peers"
+            if is_lost:
+                yield Arrow(sender, names, f"{text} – never arrives at {to}", "lost")
+            else:
+                yield Arrow(sender, names, f"{text} – still on its way to {to}", "on its way")
+
+    def _message(self, action: Action) -> str:
+        """Returns the kind and the fields of a message. groupkit's Raft has its fields as a sentence."""
+        message = self._model.under_way((action.sender, action.peer), action.number)
+        if isinstance(self._model, RaftModel):
+            text = self._model.describe(action.event)
+            return text if text.startswith(message.kind) else f"{message.kind}: {text}"
+        return _call(message.kind, message.fields)
+
+    def _effects(self, step: int, action: Action) -> Iterator[Words]:
+        """Yields what the peer did in a step, except for its messages to others. Some of the words have no text."""
+        peer, outcome = action.peer, self._outcomes[step]
+        notes: dict[str, list[str]] = {"own": [], "print": [], "raised": []}
+        for kind, *details in outcome.notes:
+            if kind in notes:
+                first, *_ = details
+                notes[kind].append(_call(first.kind, first.fields) if kind == "own" else cut(first, LONGEST))
+        if action.draws:
+            yield Words(peer, [f"draws {action.drawn}"], "event")
+        if notes["own"]:
+            yield Words(peer, [f"to itself: {', '.join(_first(notes['own'], MOST_TO_ITSELF))}"], "aside")
+        yield Words(peer, changes(*self.values[peer][step - 1 : step + 1], action.kind == "restart"), "values")
+        for line in _first(notes["print"], MOST_PRINTED):
+            yield Words(peer, [f"prints: {line}"], "aside")
+        replies = list(self._replies(step, action))
+        for text in replies:
+            yield Words(peer, [text], "client")
+        for error in notes["raised"]:
+            yield Words(peer, [f"raises {error.splitlines()[0]}"], "error")
+        is_idle = outcome.state == self._states[peer][step - 1] and not (outcome.sent or outcome.notes or replies)
+        if is_idle:
+            yield Words(peer, ["changes nothing"], "aside")
+
+    def _replies(self, step: int, action: Action) -> Iterator[str]:
+        """Yields what the peer replies to clients. A reply to an earlier request names its step."""
+        replies: list[tuple[str, int, str]] = []  # the kind, the step of the request, and the value or the reason
+        if isinstance(self._model, RaftModel):
+            states = [state for state in self._states[action.peer][: step + 1] if state is not None]
+            for reply in raft_replies(self._model, self._actions[:step], states):
+                replies.append((reply.kind, reply.step, reply.text))
+        else:
+            asked = {other.number: at for at, other in enumerate(self._actions, 1) if other.kind == "request"}
+            for note in self._outcomes[step].notes:
+                match note:
+                    case ("answer" | "refusal") as kind, number, value:
+                        replies.append((kind, asked[number], shortened(short_repr(value, WHOLE))))
+        for kind, asked_in, text in replies:
+            of_step = f" of step {asked_in}" if asked_in not in (0, step) else ""
+            if kind == "lost":
+                yield f"the request{of_step} is lost: {text}"
+            else:
+                yield f"{'answers' if kind == 'answer' else 'refuses'} the client{of_step}: {text}"
+
+
+def _call(kind: str, fields: Mapping[str, object]) -> str:
+    texts = [f"{name}={shortened(short_repr(value, WHOLE))}" for name, value in fields.items()]
+    return f"{kind}({', '.join(texts)})"
+
+
+def _first(texts: list[str], most: int) -> list[str]:
+    return texts if len(texts) <= most else [*texts[: most - 1], f"… {len(texts) - most + 1} more"]

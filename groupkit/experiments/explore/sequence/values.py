@@ -1,0 +1,106 @@
+"""The attributes of the peers in a sequence diagram: which ones are shown, and their values as text."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from os.path import commonprefix
+from typing import Final
+
+from groupkit.experiments.explore.models.model import Action, ProtocolModel
+from groupkit.experiments.explore.models.raft import RaftModel
+from groupkit.nodes.mistakes import attribute_names
+from groupkit.nodes.recording import STANDARD
+from groupkit.plain import short_repr
+
+Values = dict[str, str]  # the attributes of one peer, as text
+States = Sequence[int | None]  # the local states of one peer, at the beginning and after each step; None: not started
+NOT_SET: Final = "(not set)"
+LONGEST: Final = 120  # characters of a value in the picture
+WHOLE: Final = 1_000_000  # characters of a value in which a change is noticed
+
+
+def values_along(
+    model: ProtocolModel, actions: Sequence[Action], states: Mapping[str, States], ignore: Collection[str]
+) -> dict[str, list[Values]]:
+    """Returns the shown attributes of each peer: at the beginning, and after each of ``actions``.
+
+    An attribute in ``ignore`` is left out: the search keeps its value from any way to a state, not from this one.
+    """
+    values = {peer: _all_values(model, own, ignore) for peer, own in states.items()}
+    # ``shows`` may leave out what explains the violation. The last step has changed that, or a crash has erased it.
+    needed = set(STANDARD)
+    for step, action in enumerate(actions, 1):
+        if action.kind == "restart" or step == len(actions):
+            needed.update(changed(*values[action.peer][step - 1 : step + 1]))
+    for peer, own in states.items():
+        if shows := _shows(model, own[-1]):
+            shown = needed.union(shows)
+            values[peer] = [{name: text for name, text in each.items() if name in shown} for each in values[peer]]
+    return values
+
+
+def _shows(model: ProtocolModel, state: int | None) -> tuple[str, ...]:
+    node = None if state is None else model.view(state)
+    return attribute_names(getattr(node, "shows", ()), "shows", type(node))
+
+
+def _all_values(model: ProtocolModel, states: States, ignore: Collection[str]) -> list[Values]:
+    """Returns the attributes of one peer in each of its ``states``, always in the same order."""
+    started = [state for state in dict.fromkeys(states) if state is not None]
+    names: list[str] = []
+    for state in started:
+        names += [name for name in STANDARD if not callable(getattr(model.view(state), name, None))]
+        names += [*_shows(model, state), *model.attributes(state)]
+    names = [name for name in dict.fromkeys(names) if name not in ignore]
+    texts = {state: _texts(model, state, names) for state in started}
+    return [{} if state is None else texts[state] for state in states]
+
+
+def _texts(model: ProtocolModel, state: int, names: Sequence[str]) -> Values:
+    """Returns those of the attributes that the node has. They may also be properties, or defaults of its class."""
+    node, texts = model.view(state), {}
+    for name in names:
+        if hasattr(node, name):
+            texts[name] = short_repr(getattr(node, name), WHOLE)
+    if isinstance(model, RaftModel):
+        texts["vote"] = model.attributes(state)["vote"]
+    return texts
+
+
+def changed(old: Values, new: Values) -> list[str]:
+    """Returns the names of the attributes that differ."""
+    return [name for name in new | old if old.get(name) != new.get(name)]
+
+
+def changes(old: Values, new: Values, with_old: bool) -> list[str]:
+    """Returns a text for each attribute that has changed: ``vote=None``, or ``with_old`` ``vote=None (was 'a')``."""
+    texts = []
+    for name in changed(old, new):
+        before, after = old.get(name, NOT_SET), new.get(name, NOT_SET)
+        was = f" (was {shortened(before, after)})" if with_old and name in old else ""
+        texts.append(f"{name}={shortened(after, before)}{was}")
+    return texts
+
+
+def shared_and_own(values: Mapping[str, Values]) -> tuple[list[str], dict[str, list[str]]]:
+    """Returns the texts of the values that all peers have in common, and for each peer those of its other values."""
+    shared: dict[str, str] = {}
+    own: dict[str, list[str]] = {peer: [] for peer in values}
+    for peer, texts in values.items():
+        for name, text in texts.items():
+            others = [other.get(name, NOT_SET) for other in values.values() if other.get(name) != text]
+            if others or len(values) == 1:
+                own[peer].append(f"{name}={shortened(text, others[0] if others else '')}")
+            else:
+                shared[name] = f"{name}={shortened(text)}"
+    return list(shared.values()), own
+
+
+def shortened(text: str, other: str = "") -> str:
+    """Returns a value in about ``LONGEST`` characters. It keeps the place where it begins to differ from ``other``."""
+    if len(text) <= LONGEST:
+        return text
+    same = len(commonprefix([text, other])) - LONGEST // 4
+    if same > LONGEST // 4:
+        text = f"{text[0]}…{text[same:]}"
+    return text if len(text) <= LONGEST else f"{text[: LONGEST // 2]}…{text[-LONGEST // 2 :]}"
