@@ -157,7 +157,9 @@ class Timeline(Recording):
         a violation or reverted writes, then what lasts, then the longest outages. Labels that do not fit are shortened
         or left out. In a notebook and as SVG, the figure has a text alternative.
 
-        Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer.
+        Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer. Without
+        ``role``, its bars name what the class ``shows``, except for attributes that change all the time. Equal states
+        have equal colours.
 
         Parameters
         ----------
