@@ -11,6 +11,7 @@ The files of this package; start with ``over_time.py``:
 
 - ``over_time.py``: ``committed``, ``leadership`` and ``roles``. ``closeups.py`` chooses their close-ups, and
   ``panes.py`` makes axes for them. ``lanes.py`` paints their shapes, along the scales of ``scales.py``.
+- ``state_bars.py``: the bars of peers without a role, which name what their class ``shows``.
 - ``spacetime_diagram.py``: ``spacetime``. ``lifelines.py`` draws its peers, ``fault_marks.py`` its cuts, and
   ``free_labels.py`` places its texts.
 - ``call_marks.py``: the calls of clients and their answers, in ``spacetime``.

@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Any
 from matplotlib.axes import Axes
 from matplotlib.figure import FigureBase
 
+from groupkit.plot.alternative import describe
 from groupkit.plot.lanes import Middle, Pane
 from groupkit.plot.panes import Size, checked, draw
 from groupkit.plot.scene import lane_names, peers_by_place, roles_of
+from groupkit.plot.state_bars import NO_ROLE, STATE, ShownStates
 from groupkit.timeline.analysis import spans
 from groupkit.timeline.analysis.periods import FAILED, periods_of
 from groupkit.timeline.figure.bars import DOWN, DURATION, GAP, Bar, leader_of, short_name
@@ -49,6 +51,7 @@ LOOKS = {
     CANDIDATE: Look(None, 0.3, "ink"),
     FOLLOWER: Look(None, 1.0, "on_term"),
     NO_WINNER: Look("amber", 1, "on_term"),
+    STATE: Look(None, 1.0, "on_term"),
 }
 INDEX_NAMES = ("committed index", "committed", "index")
 NO_LEADER = "no leader"  # the name of a row
@@ -203,11 +206,15 @@ def roles(
     return draw(timeline, partial(_roles_pane, timeline), request)
 
 
-def _roles_pane(timeline: Timeline, start: float, end: float, close: bool) -> tuple[Pane, float]:
+def _roles_pane(
+    timeline: Timeline, start: float, end: float, close: bool, states: ShownStates | None = None
+) -> tuple[Pane, float]:
     content = content_of(timeline, start, end)
     bars: dict[str, list[Bar]] = {peer: [] for peer in peers_by_place(timeline)}
     for span in roles_of(timeline):
-        if span.role not in ("leader", "down"):
+        if states is not None and span.role == NO_ROLE:
+            bars[span.peer] += states.bars(span) or [_role_bar(span)]
+        elif span.role not in ("leader", "down"):
             bars[span.peer].append(_role_bar(span))
     for bar in content.faults:
         for peer in bar.members if bar.look == DOWN else ():
@@ -216,14 +223,21 @@ def _roles_pane(timeline: Timeline, start: float, end: float, close: bool) -> tu
     leader_bars = _bars_by_leader(content)
     rows = [(name, bars[peer] + leader_bars.get(peer, [])) for peer, name in lane_names(timeline).items()]
     content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.look != DOWN])
-    return Pane(start, end, content, Rows(rows), _captions(timeline)), _height(rows, close)
+    captions = _captions(timeline, states.caption if states else "")
+    return Pane(start, end, content, Rows(rows), captions), _height(rows, close)
 
 
 def figure_of(timeline: Timeline, **options: Any) -> Axes:
     """Draws ``Timeline.plot``: the index if the protocol has one, or else its leaders, or else a row for each peer."""
     has = attributes_of(timeline.recorder)
-    pane_of = _index_pane if "committed" in has else _leaders_pane if "leader" in has else _roles_pane
-    return draw(timeline, partial(pane_of, timeline), checked(timeline, "", **options))
+    request = checked(timeline, "", **options)
+    if "committed" in has or "leader" in has:
+        return draw(timeline, partial(_index_pane if "committed" in has else _leaders_pane, timeline), request)
+    states = ShownStates(timeline, request.start, request.end)
+    axes = draw(timeline, partial(_roles_pane, timeline, states=states), request)
+    if words := states.in_words():
+        describe(axes, words)
+    return axes
 
 
 class CommittedIndex:
@@ -296,7 +310,7 @@ class Rows:
             if all(bar.look != GAP for bar in bars):
                 yield Line([(time.first, middle), (time.last, middle)], "grid", 1.0)
             for bar in (bar for bar in bars if bar.start <= time.high and bar.end >= time.low):
-                reach = half * LOW if bar.look in (*LOOKS, DOWN) else half
+                reach = half * LOW if bar.look in (CANDIDATE, FOLLOWER, NO_WINNER, DOWN) else half
                 yield from _bar(bar, time, middle - reach, middle + reach, measure)
 
 
@@ -311,7 +325,7 @@ def _bar(bar: Bar, time: Scale, top: float, bottom: float, measure: Measure) -> 
 
 
 def _role_bar(span: spans.RoleSpan) -> Bar:
-    role, term = "up" if span.role == "peer" else span.role, span.term
+    role, term = "up" if span.role == NO_ROLE else span.role, span.term
     brief = [f"term {term}", str(term)] if role == FOLLOWER else [role]
     labels = [f"{role}, term {term}", *brief] if term else [role]
     return Bar(span.peer, span.start, span.end, CANDIDATE if role == CANDIDATE else FOLLOWER, term, labels)

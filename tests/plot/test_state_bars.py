@@ -1,0 +1,96 @@
+"""Without ``role``, the bars of the figure name what each peer shows."""
+
+from itertools import pairwise
+from random import Random
+
+import pytest
+from matplotlib.figure import Figure
+from matplotlib.text import Text
+
+from groupkit import Cluster, Node, run
+from groupkit.plot.alternative import alternative
+from groupkit.plot.scene import roles_of
+from groupkit.plot.state_bars import ShownStates
+
+
+class Replica(Node):
+    shows = ("view", "status", "ticks")
+
+    def __init__(self):
+        self.view, self.status, self.ticks = 0, "normal", 0
+
+    def on_start(self):
+        self.ticks += 1
+        self.after(0.1, self.on_start)
+
+    def on_client_request(self, request, value):
+        self.view, self.status = value
+        self.answer(request)
+
+
+def bars_of(timeline, start=0.0, end=None):
+    states = ShownStates(timeline, start, end or timeline.end)
+    return [bar for span in roles_of(timeline) if span.role == "peer" for bar in states.bars(span)]
+
+
+def views(count, seconds, status="normal"):
+    async def main():
+        async with Cluster(2, node=Replica) as cluster:
+            for view in range(1, count + 1):
+                await cluster.clock.advance(seconds)
+                await cluster["a"].request((view, status))
+            return cluster.timeline
+
+    return run(main)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_a_bar_has_what_the_live_node_had_and_equal_states_have_equal_colours(seed):
+    random, seen = Random(seed), []
+
+    async def main():
+        async with Cluster(3, node=Replica) as cluster:
+            for _ in range(12):
+                peer = cluster[random.choice("abc")]
+                if not peer.alive:
+                    cluster.restart(peer)
+                elif random.random() < 0.3:
+                    cluster.kill(peer)
+                else:
+                    await peer.request((random.randrange(4), random.choice(("normal", "changing"))))
+                await cluster.clock.advance(0.5)
+                for peer in cluster:
+                    labels = [f"view={peer.node.view}, status={peer.node.status}"] if peer.alive else []
+                    seen.append((peer.id, cluster.clock.now - 0.25, labels))
+            return cluster.timeline
+
+    bars = bars_of(run(main))
+    for peer, time, labels in seen:
+        assert [bar.labels[0] for bar in bars if bar.subject == peer and bar.start <= time < bar.end] == labels
+    assert len({(bar.labels[0], bar.term) for bar in bars}) == len({bar.labels[0] for bar in bars})
+    for one, other in pairwise(bars):
+        assert one.term != other.term or (one.subject, one.end) != (other.subject, other.start)
+
+
+@pytest.mark.parametrize(
+    ("count", "window", "label"),
+    [
+        (3, (), "view=3, status=normal"),  # in the last moment of the run
+        (3, (1.8, 2.3), "view=1, status=normal"),  # there would be room for ticks
+        (3, (2.25, 2.55), "view=1, status=normal, ticks=26"),
+        (30, (), "view=30, status=normal"),
+        (50, (), "status=normal"),
+        (50, (9, 15), "view=7, status=normal"),
+    ],
+)
+def test_attributes_that_change_all_the_time_are_left_out(count, window, label):
+    assert [bar for bar in bars_of(views(count, 2), *window) if bar.subject == "a"][-1].labels[0] == label
+
+
+@pytest.mark.slow
+def test_the_figure_and_its_alternative_have_the_states():
+    figure = views(2, 2, "$x^$").plot(ax=Figure(figsize=(9, 3))).figure
+    figure.draw_without_rendering()
+    texts = {text.get_text() for text in figure.findobj(Text)}
+    assert {"view=0, status=normal", r"view=1, status=\$x^\$", "changes too often to be shown: ticks"} <= texts
+    assert "up" not in texts and "From 2 s, a has view=1, status=$x^$." in alternative(figure)
