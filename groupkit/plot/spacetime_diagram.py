@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from statistics import median
@@ -59,6 +60,14 @@ PALE = ("other", "beat", "pre-request", "pre-vote")
 ARRIVED = ("delivered", "duplicate")  # fates
 
 
+class _Limit(NamedTuple):
+    """At most ``most`` messages are drawn. ``before`` of them are sent before ``time``, if there are enough."""
+
+    most: int
+    time: float
+    before: int
+
+
 def spacetime(
     timeline: Timeline,
     *,
@@ -93,8 +102,8 @@ def spacetime(
     around : float, optional
         A moment, such as that of a crash, in place of ``start`` and ``end``.
     messages : int, default 150
-        How many messages to show unless both ``start`` and ``end`` are given. With ``around`` it shows at most so many,
-        a third of them before that moment.
+        How many messages to show at most, unless both ``start`` and ``end`` are given. With ``around``, a third of them
+        are sent before that moment. The title counts those that are on their way in the same time, and not drawn.
 
     Returns
     -------
@@ -104,13 +113,19 @@ def spacetime(
     if not is_whole(messages) or messages < 1:
         raise ValueError(f"messages is how many to show, 1 or more, not {messages!r}")
     if around is not None:
+        limit: _Limit | None = _Limit(messages, around, before=messages // 3)
+    elif start is None:
+        limit = _Limit(messages, math.inf, before=messages)
+    else:
+        limit = _Limit(messages, start, before=0) if end is None else None
+    if around is not None:
         earliest, latest = window(timeline, start, end, around)
         first_message, _ = _window_of_messages(timeline, None, around, max(1, messages // 3))
         start = max(earliest or 0.0, first_message or 0.0)
         _, last_message = _window_of_messages(timeline, start, None, messages)
-        end = min(latest or 0.0, last_message or 0.0)
+        end = min(latest or 0.0, max(around, last_message or 0.0))
     start, end = _window_of_messages(timeline, start, end, messages)
-    return _diagram(timeline, ax, start, end)
+    return _diagram(timeline, ax, start, end, limit=limit)
 
 
 def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | None, start: float, end: float) -> Axes:
@@ -120,12 +135,17 @@ def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | N
 
 
 def _diagram(
-    timeline: Timeline, ax: Axes | None, start: float | None, end: float | None, moment: tuple[float, str] | None = None
+    timeline: Timeline,
+    ax: Axes | None,
+    start: float | None,
+    end: float | None,
+    moment: tuple[float, str] | None = None,
+    limit: _Limit | None = None,
 ) -> Axes:
     scene = make_scene(timeline, ax, start, end, height=height_of(len(timeline.peers)) * 1.15 + 0.6)
     lane_of = add_lanes(scene, scene.peers)
     legend = draw_lifelines(scene, lane_of)
-    arrows, left_out = _thinned(_arrows(scene, lane_of))
+    arrows, left_out = _thinned(_arrows(scene, lane_of), limit)
     legend += _draw_arrows(scene, arrows)
     legend += draw_calls(scene, lane_of)
     legend += draw_cuts(scene)
@@ -282,9 +302,17 @@ def _reach(fate: str) -> float:
     return 0.96 if fate in ("down", "no bond") else 0.5  # it was refused at its destination, or lost on the link
 
 
-def _thinned(arrows: list[MessageArrow]) -> tuple[list[MessageArrow], str]:
-    """Leaves out heartbeats and answers while there are too many arrows. Returns the rest, and a note for the title."""
+def _thinned(arrows: list[MessageArrow], limit: _Limit | None) -> tuple[list[MessageArrow], str]:
+    """Leaves out the arrows beyond ``limit``, and then heartbeats and answers while there are too many.
+
+    Returns the rest, and a note for the title.
+    """
     left_out: list[str] = []
+    if limit is not None and len(arrows) > limit.most:  # on slow links, many others are on their way in the same time
+        earlier = sum(arrow.start < limit.time for arrow in arrows)
+        first = max(0, min(earlier - limit.before, len(arrows) - limit.most))
+        left_out.append(f"{len(arrows) - limit.most:,} sent earlier or later")
+        arrows = arrows[first : first + limit.most]
     for kinds in LEFT_OUT_FIRST:
         if len(arrows) <= MOST_ARROWS:
             break
