@@ -111,3 +111,44 @@ def test_the_note_on_timers_names_lost_messages():
 
     (note,) = explore(Impatient, 1, invariants=[lambda nodes: not nodes[0].alone], timers=1).notes
     assert "Lost messages can have the same effect" in note and "only if" not in note
+
+
+class Tickets(Node):
+    """Takes a number at once, and answers when another peer has replied. So overlapping calls get equal numbers."""
+
+    def __init__(self):
+        self.count, self.waiting = 0, []
+
+    def on_client_request(self, request, call):
+        self.count += call[1]
+        self.waiting.append((request, self.count))
+        self.send(self.others[0], "ping")
+
+    def on_ping(self, sender):
+        self.send(sender, "pong")
+
+    def on_pong(self, sender):
+        self.answer(*self.waiting.pop(0))
+
+
+@pytest.mark.parametrize("seed", range(16))
+def test_the_call_that_is_blamed_is_answered_in_the_step_that_breaks_the_history(seed):
+    random = Random(seed)
+    requests = [(peer, ("inc", random.choice((1, 1, 2)))) for peer in "abc"]
+    play = Stepping(Tickets, requests=requests, invariants=[check.Linearizable(check.CounterModel())])
+    while not play.violation:
+        play.take(random.choice([step for step in play.choices if "client" in step] or play.choices))
+    peer = play.steps[-1].partition(":")[0][-1]
+    called = next(number for number, step in enumerate(play.steps, 1) if f"asks {peer}" in step)
+    assert f"(called in step {called}, answered in step {len(play.steps)})" in play.violation
+
+
+def test_a_search_blames_the_later_of_two_equal_answers():
+    class Reserved(Tickets):
+        def on_ping(self, sender):  # only overlapping calls miss each other
+            self.count += 1
+            super().on_ping(sender)
+
+    requests = {"a": ("inc", 1), "b": ("inc", 1)}
+    result = explore(Reserved, 2, requests=requests, invariants=[check.Linearizable(check.CounterModel())])
+    assert len(result.steps) == 6 and "answered in step 6)" in result.why

@@ -663,9 +663,9 @@ async def test_a_node_that_failed_is_reported_to_the_next_cell():
 @pytest.mark.slow
 def test_pictures():
     result = explore(Hasty, invariants=[agreement], requests=PROPOSALS, progress=False)
-    assert "prepare" in {text.get_text() for text in result.plot().texts}
+    assert "prepare(ballot=1)" in {text.get_text() for text in result.plot().texts}
     html = result._repr_html_()
-    assert "<li>a -&gt; b: prepare(ballot=1)</li>" in html
+    assert "2. a -&gt; b: prepare(ballot=1)\n" in html
     assert 'src="data:image/svg+xml;base64,' in html
     assert "<img" not in explore(Paxos, requests={"a": "x"}, progress=False)._repr_html_()
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import count, product
 from typing import Final, NamedTuple
 
@@ -132,8 +133,9 @@ class Board:
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
         if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
-        violation = position.violation or self.model.with_steps(why, position.actions)
-        verdicts = [(self.model.with_steps(text, position.actions), memory) for text, memory in verdicts]
+        with_steps = partial(self.model.with_steps, way=position.actions, of_history=judge.invariants.of_history)
+        violation = position.violation or with_steps(why)
+        verdicts = [(with_steps(text), memory) for text, memory in verdicts]
         return position._replace(state=state, verdicts=verdicts, choices=self._named(actions), violation=violation)
 
     def _named(self, actions: Iterable[Action]) -> dict[str, Action]:

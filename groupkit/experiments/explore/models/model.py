@@ -258,8 +258,11 @@ class ProtocolModel(Protocol):
         """Returns words for what peers reply to the ``requests`` along ``way``, by the number of the step."""
         return {}
 
-    def with_steps(self, why: str, way: Sequence[Action]) -> str:
-        """Returns the text of a violation at the end of ``way``, with steps in place of the times of its calls."""
+    def with_steps(self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]]) -> str:
+        """Returns the text of a violation at the end of ``way``, with steps in place of the times of its calls.
+
+        ``of_history`` has the checks of linearizability, of which one may have written that text.
+        """
         return why
 
     def describe(self, action: Action) -> str:

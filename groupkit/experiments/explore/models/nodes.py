@@ -32,7 +32,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.check import Operation
 from groupkit.cluster.cluster import Cluster
-from groupkit.cluster.invariants import UnderWay
+from groupkit.cluster.invariants import UnderWay, why_violated
 from groupkit.cluster.network import nodes_of, run_of
 from groupkit.cluster.protocols.given_logs import GivenLogs
 from groupkit.cluster.protocols.nodes import classes_of
@@ -59,7 +59,7 @@ from groupkit.experiments.explore.randomness.samples import EventRun, Samples
 from groupkit.internal.bytecode import attributes_read
 from groupkit.invariants import default_invariants
 from groupkit.nodes.host import NodeHost, NodeMessage, Shared
-from groupkit.nodes.node import Names, Node, empty_copy
+from groupkit.nodes.node import Names, Node, Nodes, empty_copy
 from groupkit.nodes.requests import Attempt, Request, RequestOperation
 from groupkit.plain import attributes as attributes_of
 from groupkit.plain import plain_copy, set_state, short_repr
@@ -353,8 +353,12 @@ class NodeModel(ProtocolModel):
                         texts.setdefault(step, []).append(f"{action.peer} {verb}{asked}{short_repr(value)}")
         return {step: "; ".join(parts) for step, parts in texts.items()}
 
-    def with_steps(self, why: str, way: Sequence[Action]) -> str:
-        """Returns ``why`` with "(called in step 3, answered in step 5)" in place of "(called 2.0, returned 3.0)"."""
+    def with_steps(self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]]) -> str:
+        """Returns ``why`` with "(called in step 3, answered in step 5)" in place of "(called 2.0, returned 3.0)".
+
+        In the history of a search, answers without a request between them have one time. That changes no verdict, but
+        a check may blame the earlier answer. So it runs again, with a time of its own for each request and answer.
+        """
         if "(called " not in why:
             return why
         history: NumberedHistory = ()
@@ -364,9 +368,22 @@ class NodeModel(ProtocolModel):
                 history = with_call(history, turn, number)
                 client, key, kind, _ = self._calls.values[number]
                 steps.setdefault((client, key, kind), step)
-        for (client, key), operation in self._named_operations(history).items():
-            called = f"in step {step}" if (step := steps[client, key, "request"]) else "at the start"
-            end = "never answered" if operation.ret is None else f"answered in step {steps[client, key, 'answer']}"
+        times = {call: float(place) for place, call in enumerate(steps)}
+        operations = self._named_operations(history)
+        exact = {
+            name: replace(operation, call=times[*name, "request"], ret=times.get((*name, "answer")))
+            for name, operation in operations.items()
+        }
+        for check in of_history:
+            if why == why_violated(check, Nodes(()), {"history": list(operations.values())}):
+                if exact_why := why_violated(check, Nodes(()), {"history": list(exact.values())}):
+                    why, operations = exact_why, exact
+                break
+        # Another invariant may name one of two calls with equal texts. Then it means the one that was answered last.
+        for name in sorted(operations, key=lambda name: -steps.get((*name, "answer"), 0)):
+            operation = operations[name]
+            called = f"in step {step}" if (step := steps[*name, "request"]) else "at the start"
+            end = "never answered" if operation.ret is None else f"answered in step {steps[*name, 'answer']}"
             call, _, _ = str(operation).rpartition(" (called ")
             why = why.replace(str(operation), f"{call} (called {called}, {end})")
         return why
