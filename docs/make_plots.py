@@ -136,6 +136,7 @@ def figures() -> dict[str, Callable[[], object]]:
         "what-if": partial(below_its_cell, "docs/what-if.md", "what-if"),
         "spacetime": partial(below_its_cell, "docs/guide.md", "spacetime"),
         "repair": partial(below_its_cell, "docs/recording.md", "repair"),
+        "sequence": partial(below_its_cell, "docs/explore.md", "sequence"),
         "transfer": partial(plot.cdf, lost, "seconds", by="leader_lost_by", log=True),
         "unavailable": partial(plot.cdf, crashes, "seconds", by="timeout"),
         "etcd": beside_etcd,
