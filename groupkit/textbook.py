@@ -9,11 +9,6 @@ The paper is "In Search of an Understandable Consensus Algorithm (Extended Versi
 Ousterhout. One thing is missing: a new leader appends no empty entry of its own term (8). So entries of earlier terms
 wait for the next command, with which they are committed (5.4.2). groupkit's own Raft, in ``groupkit/raft/protocol.py``,
 has this entry, and also snapshots, pre-vote, leases and reads.
-
-With each write, the leader sends every entry that a follower lacks. While a follower is down, these messages share the
-entries that cannot change, such as numbers, text and frozen dataclasses. Commands that are lists or dicts are copied
-each time. ``messages()``, ``replay`` and ``save`` read each message in full, so their time grows with the square of
-that backlog: let it stay below about a thousand entries.
 """
 
 from __future__ import annotations
