@@ -81,7 +81,7 @@ def test_the_plot_of_a_protocol_without_leaders_has_a_row_for_each_peer(beats: A
     figure, file = Figure(), io.StringIO()
     beats.timeline.plot(ax=figure).set_title("Beats")
     figure.savefig(file, format="svg")
-    assert {"a", "b", "c", "up", "down 3.0 s"} <= {text.get_text() for text in figure.findobj(Text)}
+    assert {"a", "b", "c", "suspects=(), beats=0", "down 3.0 s"} <= {text.get_text() for text in figure.findobj(Text)}
     assert re.search(r"<title>Beats: The run from 0 to 5 s\. From \S+ to 5 s: b down 3\.0 s\.", file.getvalue())
 
 

@@ -99,7 +99,7 @@ class Exploration:
         if options:
             return plot_steps(self.timeline, len(self.steps), options)
         self._check_broken()
-        return as_figure(self._diagram(), with_replies(self.steps, self._replies))
+        return as_figure(self._diagram(), self._steps_with_replies())
 
     def _diagram(self) -> Diagram:
         return diagram_of(self._model, self._actions, self._subject.ignore, self.why)
@@ -111,15 +111,18 @@ class Exploration:
         assumed = [f"assumed: {line}" for line in self.assumptions if self and line not in self.notes]
         return text, [*assumed, *self.notes, *unused]
 
+    def _steps_with_replies(self) -> list[str]:
+        return with_replies(self.steps, self._replies)
+
     def __repr__(self) -> str:
         headline, more = self._lines()
-        steps = [f"  {number}. {step}" for number, step in enumerate(with_replies(self.steps, self._replies), 1)]
+        steps = [f"  {number}. {step}" for number, step in enumerate(self._steps_with_replies(), 1)]
         return "\n".join([headline, *steps, *more])
 
     def _repr_html_(self) -> str:
         headline, more = self._lines()
         rest = "".join(f"<div>{escape(line)}</div>" for line in more)
-        picture = as_html(self._diagram(), with_replies(self.steps, self._replies)) if self.verdict == "broken" else ""
+        picture = as_html(self._diagram(), self._steps_with_replies()) if self.verdict == "broken" else ""
         return f"<div><div><strong>{escape(headline)}</strong></div>{rest}{picture}</div>"
 
 

@@ -362,16 +362,16 @@ class NodeModel(ProtocolModel):
         if "(called " not in why:
             return why
         history: NumberedHistory = ()
-        steps: dict[tuple[Any, Any, str], int] = {}  # of the first request and the first answer, by client and key
+        steps: dict[tuple[Any, str], int] = {}  # of the first request and the first answer, by (client, key)
         for step, _, outcome in self.outcomes_along(way):
             for turn, number in outcome.calls:
                 history = with_call(history, turn, number)
                 client, key, kind, _ = self._calls.values[number]
-                steps.setdefault((client, key, kind), step)
+                steps.setdefault(((client, key), kind), step)
         times = {call: float(place) for place, call in enumerate(steps)}
         operations = self._named_operations(history)
         exact = {
-            name: replace(operation, call=times[*name, "request"], ret=times.get((*name, "answer")))
+            name: replace(operation, call=times[name, "request"], ret=times.get((name, "answer")))
             for name, operation in operations.items()
         }
         for check in of_history:
@@ -380,10 +380,10 @@ class NodeModel(ProtocolModel):
                     why, operations = exact_why, exact
                 break
         # Another invariant may name one of two calls with equal texts. Then it means the one that was answered last.
-        for name in sorted(operations, key=lambda name: -steps.get((*name, "answer"), 0)):
+        for name in sorted(operations, key=lambda name: -steps.get((name, "answer"), 0)):
             operation = operations[name]
-            called = f"in step {step}" if (step := steps[*name, "request"]) else "at the start"
-            end = "never answered" if operation.ret is None else f"answered in step {steps[*name, 'answer']}"
+            called = f"in step {step}" if (step := steps[name, "request"]) else "at the start"
+            end = "never answered" if operation.ret is None else f"answered in step {steps[name, 'answer']}"
             call, _, _ = str(operation).rpartition(" (called ")
             why = why.replace(str(operation), f"{call} (called {called}, {end})")
         return why

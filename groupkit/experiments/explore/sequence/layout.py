@@ -29,6 +29,8 @@ NAMES_AFTER: Final = 440  # the names return after this height, so that they are
 LONGEST_NAME: Final = 24  # characters
 LONGEST_VIOLATION: Final = 1000
 
+# A text that is too wide breaks before a remark, after words such as "to itself:", at commas, at spaces, or anywhere.
+BREAKS: Final = (r".+ (?=– )|.+", r"^[\w ]+: |.+", r".*?, |.+", r"\S+ *| +", ".")
 LOOKS: Final = {  # the colour and the size of the text, and whether it is bold
     "event": ("ink", FONT, False),
     "values": ("ink", FONT, False),
@@ -97,7 +99,7 @@ class Layout:
                 alike.setdefault(tuple(texts), []).append(peer)
             for same, peers in alike.items():
                 self._write_values_of(", ".join(peers), same)
-        self._write_values_of("all others" if down else "all peers", shared)
+        self._write_values_of(", ".join(values) if down else "all peers", shared)
         self._y += PAD
 
     def _write_values_of(self, who: str, texts: Sequence[str]) -> None:
@@ -179,8 +181,8 @@ class Layout:
     def _wrapped(self, texts: Sequence[str], look: str, room: float) -> list[str]:
         """Returns the texts with commas between them, as lines. A line ends after a whole text if it can."""
         pieces = [f"{_printable(text)}, " for text in texts[:-1]] + [_printable(text) for text in texts[-1:]]
-        for pattern in (r".*?, |.+", r"\S+ *| +", "."):  # what is too wide breaks at commas, spaces, and then anywhere
-            smaller = []
+        for pattern in BREAKS:
+            smaller: list[str] = []
             for piece in pieces:
                 smaller += [piece] if self._width(piece.rstrip(), look) <= room else re.findall(pattern, piece)
             pieces = smaller

@@ -182,8 +182,10 @@ class _Run:
         if action.draws:
             yield Words(peer, [f"draws {action.drawn}"], "event")
         if notes["own"]:
-            yield Words(peer, [f"to itself: {', '.join(_first(notes['own'], MOST_TO_ITSELF))}"], "aside")
-        yield Words(peer, changes(*self.values[peer][step - 1 : step + 1], action.kind == "restart"), "values")
+            message, *others = _first(notes["own"], MOST_TO_ITSELF)
+            yield Words(peer, [f"to itself: {message}", *others], "aside")
+        before, after = self.values[peer][step - 1 : step + 1]
+        yield Words(peer, changes(before, after, with_old=action.kind == "restart"), "values")
         for line in _first(notes["print"], MOST_PRINTED):
             yield Words(peer, [f"prints: {line}"], "aside")
         replies = list(self._replies(step, action))

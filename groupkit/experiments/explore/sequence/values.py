@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from os.path import commonprefix
 from typing import Final
 
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
@@ -100,7 +99,8 @@ def shortened(text: str, other: str = "") -> str:
     """Returns a value in about ``LONGEST`` characters. It keeps the place where it begins to differ from ``other``."""
     if len(text) <= LONGEST:
         return text
-    same = len(commonprefix([text, other])) - LONGEST // 4
+    differences = (place for place, (letter, others) in enumerate(zip(text, other)) if letter != others)
+    same = next(differences, min(len(text), len(other))) - LONGEST // 4  # the rest of what is equal stays, as context
     if same > LONGEST // 4:
         text = f"{text[0]}…{text[same:]}"
     return text if len(text) <= LONGEST else f"{text[: LONGEST // 2]}…{text[-LONGEST // 2 :]}"
