@@ -137,20 +137,18 @@ def test_each_message_of_the_live_run_has_an_arrow_that_tells_its_fate_and_age(s
     taken = {key[1:4] for key in expected}
     expected.update((step, *message, "on its way") for message, step in sent_in.items() if message not in taken)
 
-    drawn, acted, copied = Counter(), {}, {}
+    drawn, copied = Counter(), {}
     for row in play._diagram()[0].rows:
         for arrow in [part for part in row.parts if isinstance(part, Arrow)]:
             for receiver in arrow.receivers:
                 message = arrow.sender, receiver, re.match(r"news\(number='(\w+)'\)", arrow.text)[1]
                 drawn[row.number, *message, arrow.fate] += 1
             if arrow.fate != "on its way":
-                is_late = acted.get(arrow.sender, 0) > sent_in[message]
+                is_late = row.number > sent_in[message] + 1
                 age = f"sent in step {sent_in[message]}" if sent_in[message] else "sent at the start"
                 age = [f"a copy of step {copied[message]}"] if message in copied else [age] * is_late
                 assert re.findall(r"sent [^,]*|a copy[^,]*", arrow.text) == age
                 copied[message] = row.number
-        if row.number and (first := row.parts[0]) and "which is lost" not in play.steps[row.number - 1]:
-            acted[first.peer if isinstance(first, Words) else first.receivers[0]] = row.number
     assert drawn == expected
 
 
@@ -231,7 +229,7 @@ def test_replies_printed_lines_and_exceptions_stand_at_their_peer():
         ("a", "a client asks for 'now'"),
         ("a", "refuses the client: 'busy'"),
         ("a", "a client asks for 'later'"),
-        ("a", "the timer serve runs out"),
+        ("a", 'the timer "serve" runs out'),
         ("a", "prints: serving"),
         ("a", "answers the client of step 2: 7"),
         ("b", "raises KeyError: 'x'"),

@@ -129,6 +129,8 @@ class _Run:
                 return Words(peer, [f"a client asks for {described}"], "client")
             case "timer":
                 timer = described.removesuffix(f" of {peer} runs out").removesuffix(f" runs out at {peer}")
+                if timer.startswith("the timer "):  # its name is often a verb, as in "the timer suspect"
+                    timer = f'the timer "{timer.removeprefix("the timer ")}"'
                 return Words(peer, [f"{timer} runs out"], "event")
             case "start":
                 return Words(peer, ["starts"], "event")
@@ -138,8 +140,7 @@ class _Run:
         """Returns the arrow of a step in which a message arrives or is lost."""
         sent, remarks = self._sent_in[step], []
         between = self._actions[sent : step - 1]
-        # An arrow is level, so it seems to be sent now. That misleads if its sender has done something since.
-        if any(other.peer == action.sender and other.kind != "lose" for other in between):
+        if between:  # an arrow is level, so it seems to be sent in the step before
             remarks.append(f"sent in step {sent}" if sent else "sent at the start")
         for earlier, other in enumerate(between, sent + 1):
             if other.kind == "repeat" and other.handled == action.event._replace(kind="deliver"):
