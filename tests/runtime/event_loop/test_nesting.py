@@ -87,6 +87,23 @@ logging.getLogger("groupkit").addHandler(Repair())""")
     assert front.run(f"{nested};").startswith(hint)
 
 
+@pytest.mark.parametrize("nested", ["run_sync", "asyncio.get_running_loop().run_until_complete"])
+def test_a_dashboard_gets_its_frames_during_a_nested_wait(front, nested):
+    front.run(f"""
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard import live_widget
+live_widget.LONGEST_WAIT = live_widget.SHORT_WAIT = 600
+cluster.clock.pace = 1
+dashboard = Dashboard(cluster)
+for notice in ("open", "show"):
+    dashboard._receive({{"do": notice, "page": "p"}})
+async def frames():
+    while dashboard._sequence < live_widget.MOST_AHEAD + 4:
+        await cluster.clock.sleep(0.1)
+{nested}(asyncio.wait_for(frames(), 30))
+dashboard.close()""")
+
+
 def test_a_failed_assert_of_an_app_reaches_the_cell(front):
     cell = front.start("@cluster.on_leader\nasync def app(group): assert 1 == 2\nawait cluster.clock.sleep(20)")
     assert "AppFailed" in front.text(front.finish(cell))

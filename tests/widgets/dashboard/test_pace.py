@@ -59,6 +59,19 @@ def test_a_page_that_confirms_nothing_gets_eight_frames_and_then_few(monkeypatch
     run(main, seed=1)
 
 
+def test_a_nested_wait_sends_every_frame_without_confirmations(monkeypatch):
+    monkeypatch.setattr(live_widget, "MOST_UNREAD", 12)
+
+    async def main():
+        kernel = Kernel(monkeypatch, "unheard")
+        with monkeypatch.context() as nested:
+            nested.setattr(live_widget, "nested_wait", object)
+            assert all([await kernel.tick() for _ in range(20)])
+        assert [await kernel.tick() for _ in range(8)] == [True] * 7 + [False]
+
+    run(main, seed=1)
+
+
 @pytest.mark.parametrize("other, sent", [("show", 12), ("hide", 9)])
 def test_the_fastest_visible_page_sets_the_pace(monkeypatch, other, sent):
     async def main():
