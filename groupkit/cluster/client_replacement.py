@@ -42,7 +42,7 @@ class _Origin(NamedTuple):
 
     cell: Cell
     outputs: list[Any]
-    given: Callable[[], Client | None]  # a weak reference to what ``cluster.client()`` has returned
+    given: Callable[[], Client | None]  # a weak reference to the object that the program has got for it
 
 
 _origins: weakref.WeakKeyDictionary[Client, _Origin] = weakref.WeakKeyDictionary()
@@ -72,8 +72,14 @@ def replace_earlier(client: Client) -> Client:
 
 
 def as_given(client: Client) -> Client:
-    """Returns the object that the program has for a running client, so that ``is`` and ``in`` find it."""
-    return (client in _origins and _origins[client].given()) or client
+    """Returns the object that stands for a running client in the program. To keep that object keeps the client."""
+    if client not in _origins:
+        return client
+    given = _origins[client].given()  # if the program has one, ``is`` and ``in`` have to find it
+    if given is None:
+        given = _GivenClient(client)
+        _origins[client] = _origins[client]._replace(given=weakref.ref(given))
+    return given
 
 
 def _is_kept(client: Client) -> bool:

@@ -362,6 +362,8 @@ SLIDERS = {
     "if k not in by_key: by_key[k] = cluster.client(rate=k)": set,
     "if client is None: client = cluster.client(rate=k)": lambda moves: moves[:1],
     "while len(mine) < k: mine.append(cluster.client(rate=1))": lambda moves: [1] * max(moves),
+    "cluster.client(rate=k); mine.append(cluster.clients[-1])": list,
+    "cluster.client(rate=k); client = cluster.clients[-1]": lambda moves: moves[-1:],
     "while len(cluster.clients) < k: cluster.client(rate=1)": lambda moves: [1] * moves[-1],
     "mine.append(cluster.client(rate=k)); [c.stop() for c in cluster.clients if c is not mine[-1]]": (
         lambda moves: moves[-1:]
