@@ -4,10 +4,14 @@ import os
 from contextlib import contextmanager, suppress
 from queue import Empty
 
+import ipykernel
 import pytest
 from jupyter_client.manager import start_new_kernel
 
 from tests.repository.environments import uv
+
+# An older kernel, such as Colab's, shows the output of a task below the last request, not below the cell of the task.
+KEEPS_CELLS = ipykernel.version_info >= (6, 29)
 
 
 def other_ipykernel(version, folder):
@@ -94,7 +98,14 @@ class FrontEnd:
         raise AssertionError("the cell does not end")
 
     def wait_text(self, request, text):
-        self._listen(lambda: text in self.text(request))
+        self._listen(lambda: text in self.text_of_tasks(request))
+
+    def text_of_tasks(self, request):
+        """The text below a cell. Unless the kernel ``KEEPS_CELLS``, also the text below all later requests."""
+        requests = list(dict.fromkeys(one["parent_header"].get("msg_id") for one in self._heard))
+        if KEEPS_CELLS or request not in requests:
+            return self.text(request)
+        return "\n".join(filter(None, map(self.text, requests[requests.index(request) :])))
 
     def _listen(self, enough):
         while not enough():

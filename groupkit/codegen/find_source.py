@@ -23,6 +23,7 @@ from groupkit.internal.bytecode import globals_read, globals_set
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
 FUTURE_IMPORT: Final = "from __future__ import annotations"
 LAZY_ANNOTATIONS: Final = __future__.annotations.compiler_flag
+TOP_LEVEL: Final = ("<module>", "<cell line:")  # how the name of such code begins; the second in Colab's IPython 7.34
 
 
 class Statement(NamedTuple):
@@ -68,7 +69,7 @@ class MainModule:
     def _running_line(self, cell: str) -> int:
         """Returns the line at which ``cell`` is running now, or ``sys.maxsize`` if it is not running."""
         for frame, line in walk_stack(sys._getframe()):
-            at_top = frame.f_globals is self.variables and frame.f_code.co_name == "<module>"
+            at_top = frame.f_globals is self.variables and frame.f_code.co_name.startswith(TOP_LEVEL)
             if at_top and "".join(linecache.getlines(frame.f_code.co_filename)).strip() == cell.strip():
                 return line
         return sys.maxsize

@@ -11,12 +11,7 @@ from tests.repository.environments import Environment
 
 pytestmark = pytest.mark.registry
 
-# Some lines of https://github.com/googlecolab/backend-info/blob/main/pip-freeze.txt, October 2026.
-COLAB = [
-    "anywidget==0.9.21", "cloudpickle==3.1.2", "ipykernel==6.17.1", "ipython==7.34.0", "ipywidgets==7.7.1",
-    "jupyter_client==7.4.9", "matplotlib==3.10.0", "nest-asyncio==1.6.0", "notebook==6.5.7", "numpy==2.1.3",
-    "pandas==2.2.3", "pyzmq==27.0.2", "rich==13.9.4", "tornado==6.6", "tqdm==4.67.3", "traitlets==5.7.1",
-]  # fmt: skip
+_, *COLAB = (tree.ROOT / ".ci" / "colab.txt").read_text(encoding="utf-8").splitlines()  # after a comment
 FIRST_CELL = """
 import json
 from groupkit import Cluster, Counter

@@ -464,7 +464,8 @@ def test_a_notebook_shows_an_unread_exception_and_survives_sys_exit(tmp_path):
         cell = page.finish(page.start(CELL))
         page.run("await cluster.clock.advance(2)")
         page.wait_text(cell, "KeyError: 'lost'")
-        assert "app on a has not read this exception" in page.text(cell) and "tasks.py" not in page.text(cell)
+        shown = page.text_of_tasks(cell)
+        assert "app on a has not read this exception" in shown and "tasks.py" not in shown
         page.run("app.stop()\nasync def work(): sys.exit()")
         page.wait_text(page.finish(page.start(CELL)), "it raised SystemExit")
         page.run("async def client(key, group): pass")

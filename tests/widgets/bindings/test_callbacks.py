@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit.runtime.notebook import kernels
-from tests.front_end import front_end, other_ipykernel, with_packages
+from tests.front_end import KEEPS_CELLS, front_end, other_ipykernel, with_packages
 
 pytestmark = pytest.mark.slow
 
@@ -110,7 +110,8 @@ def test_a_failure_stands_below_the_cell_of_the_widget(front, action, text):
     cell = waiting(front)
     front.click(id)
     front.wait_text(home, text)
-    assert release(front, cell) == "waiting" and front.text(home).count("has failed") == 1
+    assert release(front, cell) == "waiting" or not KEEPS_CELLS
+    assert front.text_of_tasks(home).count("has failed") == 1
 
 
 def test_a_failure_that_the_user_handles_is_not_shown(front):
@@ -119,7 +120,7 @@ def test_a_failure_that_the_user_handles_is_not_shown(front):
     home, id = button(front, f"({handled}, group.feed(ONE))")
     front.click(id)
     front.wait_text(home, "feed()")
-    assert "execute()" not in front.text(home)
+    assert "execute()" not in front.text_of_tasks(home)
 
 
 def test_the_stop_button_ends_a_callback_and_the_cell(front):
