@@ -129,6 +129,26 @@ def parent_of(task: Any) -> Any:
     return next((getattr(one, "_parent_task", None) for one in owners if isinstance(one, asyncio.TaskGroup)), None)
 
 
+def waiting_for(future: Any) -> list[Any]:
+    """Returns the tasks that await ``future``, and the futures of ``gather``, ``wait`` and the like that it may end."""
+    waiting = [parent_of(future)]
+    for callback, _ in callbacks_of(future):
+        waiting.append(task_of(callback))
+        if combines_futures(callback):  # it has its own future as an argument, or in its closure
+            waiting += getattr(callback, "args", ())
+            if inspect.isfunction(callback):
+                waiting += inspect.getclosurevars(callback).nonlocals.values()
+    return [other for other in waiting if asyncio.isfuture(other) and other is not future]
+
+
+def all_waiting_for(future: Any) -> list[Any]:
+    """Returns the tasks and futures that wait for ``future``: directly, or through each other."""
+    found = waiting_for(future)
+    for waiting in found:  # the list grows meanwhile
+        found += [other for other in waiting_for(waiting) if other not in found]
+    return found
+
+
 def frames_of(coroutine: Any) -> Iterator[FrameType]:
     """Yields the frames in which ``coroutine`` is suspended, the outermost first."""
     while (frame := getattr(coroutine, "cr_frame", None)) is not None:

@@ -399,9 +399,10 @@ class ClusterWhen(Conditions, HelpfulHandle):
 
         Notes
         -----
-        A script gets an error if a healthy group has nothing left to do. While a ``cluster.client()`` writes, it first
-        waits for an hour of virtual time, or for ``timeout``. Otherwise, as with a cut link, it prints a line after
-        that hour and goes on waiting, since a condition may depend on anything, such as the time.
+        Give a ``timeout`` if the condition depends on anything but the nodes, such as the time. Without one, a script
+        can get an error although the condition would become true later: when all running peers follow a leader and
+        have nothing to do, or after an hour of virtual time in which only a ``cluster.client()`` has written.
+        In other cases, as with a cut link, it may wait for ever, and prints a line after that hour.
         """
         check_condition(condition, "holds takes a function of the nodes, such as lambda nodes: ...")
         what = f"holds({getattr(condition, '__name__', 'condition')})"

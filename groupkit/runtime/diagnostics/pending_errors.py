@@ -44,6 +44,12 @@ _collected: ContextVar[list[PendingError] | None] = ContextVar("groupkit_pending
 main_tasks: Final[weakref.WeakSet[Any]] = weakref.WeakSet()  # the tasks of ``run`` and ``run_sync``
 
 
+def mains_of(creator: asyncio.Task[Any] | None) -> set[asyncio.Task[Any]]:
+    """Returns the main tasks of the running loop that have not ended. ``creator`` is the task that made the network."""
+    tasks = asyncio.all_tasks() if asyncio_internals.running_loop() else set()
+    return {task for task in tasks if task is creator or task in main_tasks}
+
+
 class PendingError:
     """An error that is pending until it is raised in a main task."""
 
@@ -79,7 +85,7 @@ class PendingError:
         if self.error is None:
             return
         tasks = asyncio.all_tasks() if asyncio_internals.running_loop() else set()
-        mains = {task for task in tasks if task is creator or task in main_tasks}
+        mains = mains_of(creator)
         self._traceback = self.error.__traceback__
         self._main_frames.clear()
         for task in mains:

@@ -12,8 +12,8 @@ act (``_nothing_can_happen``), or if a script has waited for an hour of virtual 
 one hint, after about two seconds.
 
 Many waits have no known reason. For all of them, a script has one rule. After an hour of virtual time it says once what
-it waits for, and which faults are in force. It fails only if the run has been at a standstill for an hour: nothing was
-planned or running, and no group has made progress (``cluster/waits/standstill.py``).
+its main task waits for, and which faults are in force. It fails only if the run has been at a standstill for an hour:
+nothing was planned or running, no other thread lived, and no group has made progress (``cluster/waits/standstill.py``).
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.internal.borrowed import PrivateNameGuard
 from groupkit.internal.printing import silenced
 from groupkit.runtime import asyncio_internals
+from groupkit.runtime.diagnostics.pending_errors import mains_of
 from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.event_loop.planned_callbacks import may_have_work
 from groupkit.runtime.futures import Wait
@@ -126,6 +127,8 @@ class StuckWaits:
     def _fail_at_standstill(self, pump: Pump) -> None:
         """Lets all awaited futures fail if they have waited for an hour in which the run stood still."""
         state, now, awaited = self.standstill(), pump.world.now, pump.waiters.awaited
+        if threading.active_count() > 1:  # any thread may call ``post`` later
+            state = None
         if state is None or state != self._state:
             self._state, self._state_since = state, now
         elif now - max([self._state_since, *awaited.values()]) > OVERDUE:
@@ -134,17 +137,17 @@ class StuckWaits:
                 wait.fail(RuntimeError(f"{wait.what} {AN_HOUR}: {text}. To wait longer, give timeout="))
 
     def _name_overdue(self, pump: Pump) -> None:
-        """In a script: logs one line for the waits that have no timeout and have lasted for an hour."""
+        """In a script: logs one line for the main task's waits that have no timeout and have lasted for an hour."""
         now, awaited = pump.world.now, pump.waiters.awaited
         self._next_look = now + LOOK_EVERY
         overdue = [wait for wait, since in awaited.items() if now - since > OVERDUE and not wait.timed]
-        of_main_task = asyncio_internals.awaited_by(pump.errors.creator())
-        if isinstance(of_main_task, Wait):  # the others are of tasks in the background, which may watch for ever
-            overdue = [wait for wait in overdue if wait is of_main_task]
-        if in_script() and not silenced() and (new := [wait.what for wait in overdue if wait not in self._named]):
+        overdue = [wait for wait in overdue if wait not in self._named]
+        if overdue and (mains := mains_of(pump.errors.creator())):  # tasks in the background may watch for ever
+            overdue = [wait for wait in overdue if mains.intersection(asyncio_internals.all_waiting_for(wait))]
+        if overdue and in_script() and not silenced():
             self._named.update(overdue)
             text = "still waiting for %s after an hour of virtual time. %s. timeout= sets a limit"
-            _log.warning(text, first_few(new, text=str), _faults_in_force(pump.world))
+            _log.warning(text, first_few([wait.what for wait in overdue], text=str), _faults_in_force(pump.world))
 
     def check_waiting(self) -> None:
         """Checks the awaited futures while events and perhaps tasks run, at most once in ``CHECK_EVERY`` seconds."""

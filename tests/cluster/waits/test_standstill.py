@@ -1,11 +1,12 @@
 """Waits without a known reason: after an hour a script says what it waits for, and fails only at a standstill."""
 
 import asyncio
+import threading
 from random import Random
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, reluctant, run
+from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, reluctant, run, run_sync
 from groupkit.cluster.network import run_of
 from groupkit.cluster.waits import standstill
 from groupkit.runtime import pump
@@ -22,6 +23,8 @@ def short_hour(monkeypatch):
     monkeypatch.setattr(stuck_waits, "CHECKS_BEFORE_HINT", 0)  # that hint depends on the speed of the computer
     monkeypatch.setattr(standstill, "SLOWEST", HOUR / 4)
     monkeypatch.setattr(pump, "MOST_EVENTS", 50)
+    left_by_other_tests = set(threading.enumerate()) - {threading.current_thread()}
+    monkeypatch.setattr(threading, "active_count", lambda: len(set(threading.enumerate()) - left_by_other_tests))
 
 
 async def with_isolated_follower(**options):
@@ -151,6 +154,73 @@ def test_a_timeout_a_sleep_a_watcher_in_the_background_and_a_shorter_wait_say_no
 
     run(main)
     assert not caplog.messages
+
+
+def test_an_older_thread_may_end_a_wait_after_hours(caplog):
+    clusters, go = [], threading.Event()
+    thread = threading.Thread(target=lambda: go.wait() and clusters[0].post("heal"))
+    thread.start()
+
+    async def main():
+        cluster, leader = await led()
+        clusters.append(cluster)
+        follower = others(cluster, leader)[0]
+        cluster.cut(follower, leader, one_way=True)
+        look = run_of(cluster).pump.waiters.stuck.standstill
+
+        def wake_thread_late():  # no sleep, fault or condition may be planned: with these there is no standstill
+            if cluster.clock.now > 3 * HOUR:
+                go.set()
+            return look()
+
+        run_of(cluster).pump.waiters.stuck.standstill = wake_thread_late
+        await cluster[follower].group.execute(INC())
+
+    try:
+        run(main)
+    finally:
+        go.set()
+        thread.join()
+    assert len(caplog.messages) == 1 and "after an hour of virtual time" in caplog.text
+
+
+async def in_task(wait):
+    await wait
+
+
+async def in_task_group(*waits):
+    async with asyncio.TaskGroup() as group:
+        for wait in waits:
+            group.create_task(in_task(wait))
+
+
+TOGETHER = {
+    "gather": asyncio.gather,
+    "gather of tasks": lambda *waits: asyncio.gather(*map(in_task, waits)),
+    "wait": lambda *waits: asyncio.wait(waits),
+    "wait_for": lambda *waits: asyncio.wait_for(in_task(asyncio.gather(*waits)), 600),
+    "shield": lambda *waits: asyncio.shield(asyncio.gather(*waits)),
+    "TaskGroup": in_task_group,
+}
+
+
+@pytest.mark.parametrize(("only_sleeps", "runs"), [(True, run), (False, run), (True, lambda main: run_sync(main()))])
+@pytest.mark.parametrize("together", TOGETHER)
+def test_the_line_names_only_what_the_main_task_waits_for(together, only_sleeps, runs, caplog):
+    async def main():
+        cluster, _, follower = await with_isolated_follower()
+        await cluster.clock.advance(10)
+        watcher = asyncio.create_task(in_task(TOGETHER[together](cluster.when().leader_changed())))
+        cluster.at(1.5 * HOUR, "heal")
+        other = cluster.clock.sleep(HOUR) if only_sleeps else cluster[follower].group.when().online()
+        await TOGETHER[together](cluster.clock.sleep(2 * HOUR), other)
+        watcher.cancel()
+        await cluster.close()
+
+    runs(main)
+    lines = [text for text in caplog.messages if text.startswith("still waiting")]
+    assert len(lines) == (0 if only_sleeps else 1)
+    assert all("online()" in line and "leader_changed" not in line for line in lines)
 
 
 class Ticking(Node):
