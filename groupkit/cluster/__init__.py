@@ -20,7 +20,7 @@ Behind these objects:
 - ``invariants.py``: checks invariants and conditions after every event.
 - ``committed_entries.py``: compares the committed entries of each peer with those before the event.
 - ``earlier_clusters.py``: notices that a group in a notebook is left from an earlier cluster.
-- ``machine_errors.py``: reports the exception of a state machine that no code has received.
+- ``machine_errors.py``: reports the exception of a state machine that has not reached the main task.
 - ``client_replacement.py``: stops the clients of a cell or an ``interact`` that runs again.
 - ``cleared_outputs.py``: notices when an ``interact`` or another ``Output`` replaces what it shows.
 - ``client_history.py``: makes the operations of ``history()``.

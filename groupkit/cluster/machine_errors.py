@@ -1,8 +1,12 @@
-"""Reports the exception of a state machine unless code outside the apps has received it as ``ApplyFailed``.
+"""Reports the first exception of a state machine in a run, so that it cannot stay silent.
 
-The exception stops its peer. But that peer may have no open call, an app may catch the error with the usual ones, and
-the other peers go on. So the first such exception of a run is logged, and a test that ends without it gets a warning.
-With ``strict``, a run with apps fails, as a storm does. Other runs do not: a test may break a machine on purpose.
+The exception stops its peer. But that peer may have no open call, a task may catch ``ApplyFailed`` with the usual
+errors, and the other peers go on. So:
+
+- It is logged, unless it is raised in the cell or in the main task itself.
+- A test gets a warning, unless its main task has got hold of it in some way (``HandedError``).
+- With ``strict``, a run with apps fails in place of both, as a storm does. Other runs do not: a test may break a
+  machine on purpose.
 """
 
 from __future__ import annotations
@@ -10,76 +14,97 @@ from __future__ import annotations
 import logging
 import weakref
 from collections.abc import Iterator
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.apps import apps_of
 from groupkit.cluster.errors import ApplyFailed, apply_failed
 from groupkit.internal.printing import silenced
 from groupkit.raft.host import RaftHost
 from groupkit.raft.machine import ApplyError
-from groupkit.runtime.apps.context import current_app
+from groupkit.runtime.diagnostics.handed_errors import HandedError
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
+from groupkit.runtime.diagnostics.pending_errors import mains_of
 from groupkit.runtime.diagnostics.seed_run import in_storm
 from groupkit.runtime.event_loop.defaults import in_script
-from groupkit.runtime.futures import RevealingWait, Wait
-from groupkit.runtime.notebook.cells import waits_of_cell
+from groupkit.runtime.notebook.cells import main_of_cell
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
+    from groupkit.runtime.futures import Wait
 
+# Of the errors that futures get, so many of one moment are followed, and so many of the first and the newest are kept.
+# A peer may have thousands of open calls, and a writer in the background may try for ever.
+MOST_FOLLOWED: Final = 100
 _log = logging.getLogger("groupkit")
 
 
 class MachineErrors:
-    """Knows whether a machine of one run has raised an exception, and whether the program has received one."""
+    """Knows whether a machine of one run has raised an exception, and who has received one."""
 
-    __slots__ = ("_first", "_received", "_run")
+    __slots__ = ("_first", "_handed", "_in_moment", "_moment", "_raised", "_reported", "_run")
 
     def __init__(self, run: Run) -> None:
         self._run: Run = weakref.proxy(run)  # without a cycle, a closed cluster is freed at once
         self._first: ApplyFailed | None = None
-        self._received = False
+        self._handed: list[HandedError] = []  # the errors that futures have got
+        self._moment, self._in_moment = 0.0, 0  # the last virtual time at which they got some, and how many
+        self._raised = False  # whether one is certain to be raised in the cell or the main task
+        self._reported = False  # whether ``_first`` was logged, or needs no line
 
     def check(self, peer: str) -> None:
         """Plan the report if ``peer`` is about to stop because of its machine."""
         if self._first is not None or silenced() or in_storm.get():  # a storm has the exception in its result
             return
-        if self._run.notes is not None and not apps_of(self._run):  # the calls of a replay or a fork have no futures
-            return
-        world = self._run.world
+        world, notes = self._run.world, self._run.notes
         for host in world.processes[peer].hosts.values():
             if not (isinstance(host, RaftHost) and isinstance(host.failed, ApplyError)):
                 continue
+            if notes is not None and notes.repeats_stop(host.failed.why) and not apps_of(self._run):
+                continue  # the original run has reported it, and the repeated calls have no futures
             if host.failed.call != "restore()":  # of that, the host itself warns
                 self._first = apply_failed(host, host.failed)
-                world.alarm(world.now, partial(self._report, self._first))  # the tasks that are woken run before it
+                world.alarm(world.now, self._report)  # the tasks that are woken run before it
+                for task in mains_of(self._main()):  # if one of them ends then, no alarm may ring any more
+                    task.add_done_callback(self._log_unless_raised)
                 oversights.check_last(self._test_ends)
 
     def handing_out(self, error: BaseException, wait: Wait[Any] | None = None) -> None:
         """Call this before ``wait`` fails with ``error``. None stands for all futures that are awaited."""
-        if not isinstance(error, ApplyFailed) or self._received:
+        waiters = self._run.pump.waiters
+        if not isinstance(error, ApplyFailed) or self._raised or wait in waiters.awaited_by_apps:
             return
-        if wait is None:
-            self._received = True
-        elif not in_script():  # a cell does not show the exception of a task in the background
-            self._received = wait in waits_of_cell(self._run.pump)[0]
-        elif isinstance(wait, RevealingWait):
-            wait.on_read = self._note_read
-
-    def _note_read(self) -> None:
-        if current_app.get() is None:
-            self._received = True
-
-    def _report(self, error: ApplyFailed) -> None:
-        if self._received:
+        if self._moment != self._run.world.now:
+            self._moment, self._in_moment = self._run.world.now, 0
+        self._in_moment += 1
+        if self._in_moment > MOST_FOLLOWED:
             return
-        if self._run.strict and apps_of(self._run):
-            self._received = True
-            self._run.pump.errors.raise_in_waiters(error, fails_run=True)
-        else:
-            _log.error("%s", error)
+        main = self._main()
+        if wait is None and not waiters.awaited:  # the next future raises it, or the end of the run
+            self._raised = in_script()
+        elif wait is not None and wait is main:  # the cell runs the event loop for this very future
+            self._raised = True
+        elif in_script() or mains_of(main):  # between two cells, nobody counts as the main task
+            del self._handed[MOST_FOLLOWED:-MOST_FOLLOWED]
+            self._handed.append(HandedError(error, wait, main))
+
+    def _main(self) -> Any:
+        pump = self._run.pump
+        return pump.errors.creator() if in_script() else main_of_cell(pump.loop)
+
+    def _is_held(self) -> bool:
+        return self._raised or any(handed.held for handed in self._handed)
+
+    def _report(self) -> None:
+        if self._first is not None and self._run.strict and apps_of(self._run) and not self._is_held():
+            self._raised = True
+            self._run.pump.errors.raise_in_waiters(self._first, fails_run=True)
+        self._log_unless_raised()
+
+    def _log_unless_raised(self, *_: object) -> None:
+        if not (self._reported or self._raised or any(handed.raised for handed in self._handed)):
+            _log.error("%s", self._first)
+        self._reported = True
 
     def _test_ends(self) -> Iterator[str]:
-        if not self._received:
+        if not self._is_held():
             yield f"{self._first}. The test did not notice it"

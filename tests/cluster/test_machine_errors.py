@@ -1,4 +1,4 @@
-"""An exception of a state machine is reported, unless code outside the apps has received it."""
+"""An exception of a state machine is reported, unless the main task has received it."""
 
 import asyncio
 from contextlib import suppress
@@ -7,6 +7,7 @@ import pytest
 
 from groupkit import ApplyFailed, CommandError, Counter, fork, replay, run, storm
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
+from tests.front_end import front_end
 from tests.helpers import INC, led, others
 
 
@@ -89,27 +90,165 @@ async def awaited_when_done(call):
     return await awaited(call)
 
 
-WAYS = [awaited, returned_by_gather, asked_for, awaited_when_done, lambda call: awaited(asyncio.gather(call))]
+async def gathered_later(call):
+    await asyncio.wait([call])
+    return await returned_by_gather(call)
+
+
+async def caught_from_group(call):
+    with pytest.raises(ExceptionGroup) as caught:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(passed_on(call))
+    return caught.value.exceptions[0]
+
+
+async def passed_on(call):
+    await call
+
+
+def through_task(way):
+    return lambda call: way(asyncio.create_task(passed_on(call)))
+
+
+# The ways in which a task takes the error of a call, and whether it is raised in that task.
+WAYS = {
+    "await": (awaited, True),
+    "await when done": (awaited_when_done, True),
+    "await a gather": (lambda call: awaited(asyncio.gather(call)), True),
+    "await a task": (through_task(awaited), True),
+    "wait_for": (lambda call: awaited(asyncio.wait_for(passed_on(call), 600)), True),
+    "shield": (lambda call: awaited(asyncio.shield(call)), True),
+    "TaskGroup": (caught_from_group, True),
+    "gather": (returned_by_gather, False),
+    "gather when done": (gathered_later, False),
+    "gather of a task": (through_task(returned_by_gather), False),
+    "exception()": (asked_for, False),
+    "exception() of a task": (through_task(asked_for), False),
+}
+
+
+async def swallowed(taking):
+    assert isinstance(await taking, ApplyFailed)
+
+
+async def with_idle_app(with_app):
+    cluster, leader = await led(machine=Fragile, strict=True)
+    if with_app:
+
+        @cluster.on_each_peer
+        async def idle(group):
+            await cluster.clock.sleep(100)
+
+    return cluster, cluster[leader].group.execute(INC(13))
 
 
 @pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
 @pytest.mark.parametrize("way", WAYS)
-def test_an_exception_that_the_program_has_received_is_not_reported_again(way, with_app, in_task, caplog):
+def test_an_exception_that_the_main_task_gets_is_no_oversight_and_is_logged_unless_raised_there(
+    way, with_app, in_task, caplog
+):
+    take, raises = WAYS[way]
+
     async def main():
-        cluster, leader = await led(machine=Fragile, strict=True)
-        if with_app:
-
-            @cluster.on_each_peer
-            async def idle(group):
-                await cluster.clock.sleep(100)
-
-        receiving = way(cluster[leader].group.execute(INC(13)))
-        assert isinstance(await (asyncio.create_task(receiving) if in_task else receiving), ApplyFailed)
+        cluster, call = await with_idle_app(with_app)
+        assert isinstance(await (asyncio.create_task(take(call)) if in_task else take(call)), ApplyFailed)
         await cluster.clock.advance(8)
         assert sum(not peer.alive for peer in cluster) >= 2
 
     run(main)
-    assert not caplog.messages and not overlooked()
+    assert len(caplog.messages) == (0 if raises and not in_task else 1) and not overlooked()
+
+
+@pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
+@pytest.mark.parametrize("way", WAYS)
+def test_an_exception_that_only_another_task_takes_is_logged_and_is_an_oversight(way, main_awaits, caplog):
+    take, _ = WAYS[way]
+
+    async def main():
+        cluster, call = await with_idle_app(False)
+        task = asyncio.create_task(swallowed(take(call)))
+        if main_awaits == "the clock":
+            await cluster.clock.sleep(8)
+        elif main_awaits == "a gather":
+            await asyncio.gather(task, return_exceptions=True)
+        elif main_awaits == "a wait":
+            await asyncio.wait([task])
+        await task
+
+    run(main)
+    (logged,), (warned,) = caplog.messages, overlooked()
+    assert "unlucky" in logged and "unlucky" in warned
+
+
+@pytest.mark.parametrize("way", [awaited, returned_by_gather, asked_for])
+@pytest.mark.parametrize("holder", [asyncio.gather, lambda call: asyncio.create_task(passed_on(call))])
+def test_a_test_may_look_at_a_task_or_a_gather_later(holder, way):
+    async def main():
+        cluster, call = await with_idle_app(False)
+        holding = holder(call)
+        await cluster.clock.advance(8)
+        assert isinstance(await way(holding), ApplyFailed)
+
+    run(main)
+    assert not overlooked()
+
+
+def test_the_exception_at_the_write_of_a_client_is_reported_if_only_another_task_waits(caplog):
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+        cluster.client(peer=leader, command=INC(13))
+        await asyncio.create_task(swallowed(awaited(cluster.clock.sleep(8))))
+
+    run(main)
+    assert len(caplog.messages) == len(overlooked()) == 1
+
+
+@pytest.mark.parametrize("failed_before", [False, True])
+def test_a_fork_reports_the_exception_at_a_new_call(failed_before, caplog):
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+        await cluster.clock.advance(5)
+        if failed_before:
+            await awaited(cluster[leader].group.execute(INC(13)))
+        forked = fork(cluster.timeline, cluster.clock.now - 2)
+        forked[leader].group.feed(INC(13))
+        await forked.clock.advance(1)
+
+    run(main)
+    assert sum("unlucky" in text for text in caplog.messages) == len(overlooked()) == 1
+
+
+NOTEBOOK = """
+import asyncio, math
+from groupkit import *
+class Fragile(Counter):
+    def apply(self, command, ctx):
+        raise KeyError("unlucky")
+async def writer():
+    try:
+        await group.execute(Counter.Increment(1))
+    except CommandError:
+        pass
+cluster = Cluster(3, machine=Fragile, pace=math.inf)
+group = cluster[await cluster.when().leader_elected()].group
+"""
+
+
+@pytest.mark.slow
+def test_a_cell_shows_the_exception_once(tmp_path):
+    cells = [
+        "await group.execute(Counter.Increment(1))",
+        "run_sync(group.execute(Counter.Increment(1)))",
+        "await asyncio.gather(writer(), writer());",
+        "await asyncio.create_task(writer())",
+        "task = asyncio.create_task(writer())",
+    ]
+    with front_end(tmp_path) as front:
+        for cell in cells:
+            front.run(NOTEBOOK)
+            request = front.finish(front.start(cell))
+            later = front.run("await cluster.clock.sleep(5)")
+            assert (front.text(request) + later).count("has stopped: its Fragile raised") == 1, cell
 
 
 def test_a_test_may_look_at_the_future_later():

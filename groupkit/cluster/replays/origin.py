@@ -19,10 +19,11 @@ from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.state import leads
 from groupkit.timeline.recording import OLD_TIMES
-from groupkit.timeline.schema import TIME
+from groupkit.timeline.schema import TIME, rows_of_kind
 from groupkit.timeline.verbs import DISABLING
 
 if TYPE_CHECKING:
+    from groupkit.plain import Reason
     from groupkit.runtime.reactions import Reactions
     from groupkit.sim.recorder import Recorder
 
@@ -83,10 +84,21 @@ class ForkNotes:
         self._reactions = reactions
         self._reacted = dict(reactions.found)  # of the recorded calls alone
         self._named: set[str] = set()
+        self._has_new_calls = False
 
     def user_call(self) -> None:
         """Note that the user changes the run by a call now."""
+        self._has_new_calls = True
         self.differs_from(self._reactions.moment())
+
+    def repeats_stop(self, why: Reason) -> bool:
+        """Whether a peer has stopped for this reason in the recording, too, and the user has made no call since."""
+        if not self._has_new_calls:
+            for row in rows_of_kind(self._recording.rows, "fault"):
+                match row:
+                    case (_, "fault", _, "kill", (recorded,)) if recorded == why:
+                        return True
+        return False
 
     def differs_from(self, time: float) -> None:
         """Note that the run may differ from its recording from ``time`` on. Say so if later calls had reacted."""
