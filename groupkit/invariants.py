@@ -6,7 +6,8 @@
 They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1, and each entry begins
 with its term and its command. In a cluster with named groups, each group that has these attributes is checked alone.
 Other nodes, such as clients and watchers, are left out. None stands for an entry, a term or a command that a peer has
-not kept, and equals any other.
+not kept, and equals any other. The ``log`` of groupkit's own Raft begins behind its snapshot; the entries in the
+snapshot count as None.
 
 Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what
 a running peer has committed never changes. A restart begins with no past, and ``committed`` itself may go back.
@@ -44,7 +45,7 @@ def committed_entries_equal(nodes: Sequence[Any]) -> None:
     for group in _groups(nodes, OF_RAFT, ("log", "committed")):
         for node, other in combinations(group, 2):
             both = min(node.committed, other.committed)
-            if _differ(node.log[:both], other.log[:both]):
+            if _differ(_log_up_to(node, both), _log_up_to(other, both)):
                 raise AssertionError(f"{node.id} and {other.id} have committed different entries")
 
 
@@ -52,7 +53,8 @@ def leader_has_committed_entries(nodes: Sequence[Any]) -> None:
     """A leader has all entries that were committed up to its term (Leader Completeness, Raft 5.4)."""
     for group in _groups(nodes, OF_RAFT):
         for leader, node in product([node for node in group if node.role == "leader"], group):
-            if node.term <= leader.term and _differ(leader.log[: node.committed], node.log[: node.committed]):
+            committed = node.committed
+            if node.term <= leader.term and _differ(_log_up_to(leader, committed), _log_up_to(node, committed)):
                 raise AssertionError(
                     f"{leader.id} leads in term {leader.term} without all entries that {node.id} has committed"
                 )
@@ -87,10 +89,9 @@ def checks_each_step(invariants: Iterable[Callable[..., Any]]) -> bool:
 def committed_entries(node: Any) -> list[Any]:
     """Returns the entries that ``node`` has committed; none if it does not run Raft."""
     try:
-        _, _, log, committed = node.role, node.term, node.log, node.committed
+        _, _, entries = node.role, node.term, _log_up_to(node, node.committed)
     except AttributeError:
         return []
-    entries = log[:committed]
     return entries if type(entries) is list else list(entries)
 
 
@@ -99,7 +100,7 @@ def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
 
     This is the part of ``committed_entries_equal`` that no single state shows. The step must not be a restart.
     """
-    if not before or (log := node.log[: len(before)]) == before:
+    if not before or (log := _log_up_to(node, len(before))) == before:
         return None
     for index, entry in enumerate(before, 1):
         now = list(log[index - 1 : index])
@@ -108,6 +109,14 @@ def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
             text = f"{node.id} had committed {short_repr(entry)} at index {index}, and now has {has} there"
             return ChangedEntry(node.id, index, f"{committed_entries_equal.__name__} does not hold: {text}")
     return None
+
+
+def _log_up_to(node: Any, index: int) -> Any:
+    """Returns the entries of ``node`` from index 1 to ``index``, with None for each one in its snapshot."""
+    in_snapshot = getattr(node, "_entries_in_snapshot", 0)  # only the views of groupkit's Raft have it
+    if not in_snapshot:
+        return node.log[:index]
+    return ([None] * in_snapshot + node.log)[:index]
 
 
 def _groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Sequence[Any]]:

@@ -65,6 +65,11 @@ class RaftNode:
     def __init__(self, host: RaftHost) -> None:
         self._host = host
 
+    @property
+    def _entries_in_snapshot(self) -> int:
+        """How many entries come before ``log``, for ``groupkit/invariants.py``."""
+        return self._host.node.log.base
+
     def __getattr__(self, name: str) -> Any:
         if name not in RAFT_ATTRIBUTES:
             raise AttributeError(f"a peer of groupkit's own Raft has no {name!r}, but {', '.join(RAFT_ATTRIBUTES)}")

@@ -148,6 +148,7 @@ class RaftProtocol:
         """Returns the name, the attributes and the class for the copy that ``cluster[peer].node`` shows."""
         host = self.host(peer)
         attributes = {name: copy_to_read(read(host)) for name, read in RAFT_ATTRIBUTES.items()}
+        attributes["_entries_in_snapshot"] = host.node.log.base  # as of a ``RaftNode``
         return f"the node of {peer}", attributes, object
 
     def request(self, peer: str, value: Any, timeout: float | None, key: Any) -> NoReturn:
