@@ -28,6 +28,7 @@ from groupkit.machines import Counter, KeyValue, Register
 from groupkit.nodes.host import kept_copy
 from groupkit.plain import opened
 from groupkit.sim.recorder import RowFollower
+from groupkit.timeline.analysis.committed_log import CommittedLog, committed_parts
 from groupkit.timeline.schema import client_name
 
 if TYPE_CHECKING:
@@ -80,6 +81,7 @@ def failed_calls(recorder: Recorder, *, weak: bool, requests: Requests | None = 
     callers: dict[int, str] = {}  # by the number of a call that has not begun yet
     writes: dict[int, tuple[str, float, Any]] = {}  # by number: the client, when it submitted, and the commands
     queries: dict[int, tuple[str, float, Any]] = {}  # the same for those without an answer
+    committed = committed_parts(recorder.rows)
     for row in recorder.rows:
         match row:
             case (_, "caller", _, number, client):
@@ -88,7 +90,7 @@ def failed_calls(recorder: Recorder, *, weak: bool, requests: Requests | None = 
                 writes[number] = callers.pop(number, "client" if of_nodes else peer), time, commands
             case (time, "command" | "call", _, number, "offline" | "lost" | "refused" as end, _) if number in writes:
                 client, submitted, commands = writes.pop(number)
-                yield from failed(client, submitted, time, commands, end)
+                yield from failed(client, submitted, time, commands[committed.get(number, 0) :], end)
             case (time, "query", peer, number, consistency, query) if weak or consistency != "weak":
                 queries[number] = callers.pop(number, peer), time, query
             case (_, "answer", _, number, _):
@@ -120,7 +122,7 @@ class HistoryReader:
         self._calls: dict[int, _ClientCall] = {}  # by number
         self._callers: dict[int, str] = {}  # by the number of a call that has not begun yet
         self._now = 0.0  # the last time that was given to a row
-        self._log = _CommittedLog()
+        self._log = CommittedLog()
 
     def read(self, rows: Iterable[Row]) -> list[_ClientCall]:
         """Read the next rows. Returns the calls that they begin or change."""
@@ -154,8 +156,10 @@ class HistoryReader:
                 self._calls[number] = _ClientCall(client, now, commands, may_have_happened=True, weak=False)
             case (_, "command", _, _, "committed", (_, first_index, _)) if call is not None:
                 call.finish(now, self._results.get(number, ()), first_index)
+            case (_, "command", _, _, "indexed", place) if call is not None:
+                call.indexed = place
             case (_, "command", _, _, "lost" | "offline", _) if call is not None:
-                call.may_have_happened = False
+                self._lose(call, now)
             case (_, "query", _, _, consistency, query):
                 self._calls[number] = _ClientCall(
                     client, now, (query,), may_have_happened=False, weak=consistency == "weak"
@@ -166,11 +170,20 @@ class HistoryReader:
                 call.finish(now, (result,), self._log.committed[peer] + 0.5)
         return int(number)
 
+    def _lose(self, call: _ClientCall, now: float) -> None:
+        """End a call whose commands are lost. The first ones of a long batch may be committed, and stay."""
+        if call.indexed is not None and (committed := self._log.committed_part(*call.indexed)):
+            _, first_index, _ = call.indexed
+            call.values = call.values[:committed]
+            call.finish(now, (), first_index)
+        else:
+            call.may_have_happened = False
+
     def history(self, *, weak: bool = True) -> OrderedHistory:
         """Returns the operations of all rows that were read so far."""
         all_placed = [placed for call in self._calls.values() if weak or not call.weak for placed in call.placed]
         history = OrderedHistory(placed.operation for placed in all_placed)
-        history.likely_order = self._log.order(all_placed)
+        history.likely_order = _in_order_of_log(all_placed, self._log)
         return history
 
 
@@ -224,40 +237,20 @@ class _Placed(NamedTuple):
     place: float | None  # the index of an acknowledged command; a query lies between two; None without an answer
 
 
-class _CommittedLog:
-    """The committed commands of a group, as far as the rows show them."""
+def _in_order_of_log(all_placed: Sequence[_Placed], log: CommittedLog) -> list[Operation]:
+    """Returns the operations that took effect, in the order of the log.
 
-    def __init__(self) -> None:
-        self.committed: dict[str, int] = defaultdict(int)  # the committed index of each peer
-        self._entries: dict[str, dict[int, Any]] = defaultdict(dict)  # by peer and index, until the peer commits them
-        self._commands: dict[int, Any] = {}  # by index
-
-    def append(self, peer: str, first_index: int, entries: Iterable[Any]) -> None:
-        """Note new entries in the log of a peer."""
-        self._entries[peer].update(enumerate(entries, first_index))
-
-    def commit(self, peer: str, last_index: int) -> None:
-        """Note that a peer has committed its log up to ``last_index``."""
-        entries = self._entries[peer]
-        for index in range(self.committed[peer] + 1, last_index + 1):
-            if index in entries:
-                _, command, _ = entries.pop(index)
-                self._commands.setdefault(index, command)
-        self.committed[peer] = last_index
-
-    def order(self, all_placed: Sequence[_Placed]) -> list[Operation]:
-        """Returns the operations that took effect, in the order of the log.
-
-        A command without an answer took effect if the log has it at an index that no answered command has."""
-        ordered = [(place, operation) for operation, _, place in all_placed if place is not None]
-        unanswered = defaultdict(list)  # by the identity of their command, the oldest last
-        for operation, command, place in reversed(all_placed):
-            if place is None:
-                unanswered[id(command)].append(operation)
-        for index in sorted(self._commands.keys() - {place for place, _ in ordered}):
-            if candidates := unanswered.get(id(self._commands[index])):
-                ordered.append((index, candidates.pop()))
-        return [operation for _, operation in sorted(ordered, key=itemgetter(0))]
+    A command without an answer took effect if the log has it at an index that no answered command has."""
+    ordered = [(place, operation) for operation, _, place in all_placed if place is not None]
+    unanswered = defaultdict(list)  # by the identity of their command, the oldest last
+    for operation, command, place in reversed(all_placed):
+        if place is None:
+            unanswered[id(command)].append(operation)
+    for index in sorted(log.entries.keys() - {place for place, _ in ordered}):
+        _, command, _ = log.entries[index]
+        if candidates := unanswered.get(id(command)):
+            ordered.append((index, candidates.pop()))
+    return [operation for _, operation in sorted(ordered, key=itemgetter(0))]
 
 
 @dataclass(slots=True, eq=False)
@@ -266,9 +259,10 @@ class _ClientCall:
 
     client: str
     call: float  # when it began
-    values: Iterable[Any]  # its commands, or its query
+    values: Sequence[Any]  # its commands, or its query
     may_have_happened: bool  # False for a lost command, and for a query without an answer
     weak: bool
+    indexed: tuple[int, int, int] | None = None  # the term, the first index and the count that a leader gave them
     ret: float | None = None  # when it was answered
     outputs: Sequence[Any] = ()
     place: float | None = None  # that of its first value, see ``_Placed``

@@ -9,6 +9,7 @@ Start with ``state.py``.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
 - ``entries.py``: what became of each log entry, and which peer discarded it when.
 - ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
+- ``committed_log.py``: the committed entries, and which commands of a lost call are among them.
 - ``steps.py``: a step line, the form of an index over time.
 - ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.
 - ``majority.py``: when the group lost and regained its majority.
