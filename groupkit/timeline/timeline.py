@@ -452,6 +452,7 @@ class Timeline(Recording):
         """Returns a frame with a row for each call that writes, whatever its outcome.
 
         These are ``execute``, ``feed``, the writes of ``client()``, and each ``request`` to a node of your own.
+        A call of which only the first commands are committed has two rows: one for these, and one for the lost ones.
 
         Its columns are:
 

@@ -7,9 +7,10 @@ not ended by then has ``open`` set, and ``end`` as its end.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from groupkit.timeline.analysis.committed_log import committed_parts
 from groupkit.timeline.analysis.periods import Band
 from groupkit.timeline.schema import CALL_KINDS, COMMAND_FAILURES, KIND, REPLIES, rows_of_kind
 from groupkit.timeline.sentences import first_few
@@ -172,8 +173,12 @@ class CommandProgress:
             self.why = "" if event in ("committed", "answered") or info is None else info
 
 
-def submissions(rows: Iterable[Row]) -> list[CommandProgress]:
-    """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
+def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
+    """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row.
+
+    A submission of which only the first commands are committed comes twice: with these, and with the lost ones."""
+    committed = committed_parts(rows)
+    commands_of: dict[int, Sequence[Any]] = {}  # by number, for the submissions in ``committed``
     by_number: dict[int, CommandProgress] = {}
     callers: dict[int, int] = {}  # by the number of a call that has not begun yet
     found = []
@@ -182,6 +187,8 @@ def submissions(rows: Iterable[Row]) -> list[CommandProgress]:
         by_number[number] = CommandProgress(number, peer, submitted, len(commands) or 1, first_few(commands))
         by_number[number].client = callers.pop(number, None)
         found.append(by_number[number])
+        if committed.get(number):
+            commands_of[number] = commands
         return by_number[number]
 
     kinds = CALL_KINDS | {"caller"}
@@ -201,4 +208,10 @@ def submissions(rows: Iterable[Row]) -> list[CommandProgress]:
                 progress.take(indexed, "indexed", place)
         else:
             (by_number.get(number) or begin(number, peer, None, ())).take(time, event, info)
+    for number, commands in commands_of.items():
+        lost, count = by_number[number], committed[number]
+        first = replace(lost, count=count, command=first_few(commands[:count]))
+        first.outcome, first.why, first.committed = "committed", "", lost.ended
+        lost.count, lost.index, lost.command = lost.count - count, lost.index + count, first_few(commands[count:])
+        found.insert(found.index(lost), first)
     return found
