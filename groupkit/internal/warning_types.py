@@ -45,7 +45,7 @@ class MachineWarning(RuntimeWarning, GroupkitWarning):
 
 
 class NodeWarning(RuntimeWarning, GroupkitWarning):
-    """A method of a ``Node`` class seems to have a mistake, such as a missing ``self``."""
+    """A ``Node`` class seems to have a mistake, such as a missing ``self``, or lacks what ``outages()`` needs."""
 
 
 class NotAwaitedWarning(RuntimeWarning, GroupkitWarning):

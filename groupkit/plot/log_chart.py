@@ -16,6 +16,7 @@ from groupkit.plot.checks import check_run
 from groupkit.plot.scene import Look, Scene, add_lanes, add_legend, add_title, height_of, make_scene
 from groupkit.timeline.analysis.state import committed_steps, entries_at
 from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import rows_of_kind
 from groupkit.timeline.short_texts import command_text
 
@@ -63,7 +64,8 @@ def logs(
     -------
     Axes
     """
-    check_run(timeline, ax, "log", at=at, start=start, end=end)
+    check_run(timeline, ax, at=at, start=start, end=end)
+    _check_log(timeline)
     moment = _moment(timeline, at, start, end)
     scene = make_scene(timeline, ax, None, None, height=height_of(len(timeline.peers)) * 0.9)
     log_of = entries_at(scene.rows, scene.peers, moment)
@@ -101,6 +103,25 @@ class LogCell(NamedTuple):
     entry: tuple[Any, ...] | None  # (term, command, identity); None if it is missing or no longer recorded
     in_log: bool  # whether the log of the peer reaches this index
     committed: bool  # whether the peer knows that it is committed
+
+
+def _check_log(timeline: Timeline) -> None:
+    """Raises ``ValueError``, and names what the nodes lack, unless they have a log that can be drawn."""
+    has = attributes_of(timeline.recorder)
+    if "log" in has:
+        return
+    shown: set[str] = set()
+    for _, _, _, values in rows_of_kind(timeline.recorder.rows, "values"):
+        shown.update(name for name, _ in values)
+    missing = []
+    if "term" not in has:
+        missing.append("they have no `term` that is an int")
+    if "log" in shown:
+        missing.append("their `log` is a plain value, since it has another form or is listed in `shows`")
+    raise ValueError(
+        "this plot needs nodes with a `term` and a `log`, which is a list of (term, command), but "
+        f"{', and '.join(missing) or 'they have no `log`'}; plot.spacetime(timeline) draws every run"
+    )
 
 
 def _moment(timeline: Timeline, at: float | None, start: float | None, end: float | None) -> float:

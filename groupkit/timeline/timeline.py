@@ -11,9 +11,11 @@ from groupkit.internal import progress
 from groupkit.internal.arguments import require, seconds
 from groupkit.internal.bases import GroupkitWarning
 from groupkit.internal.interruptible import interruptible
+from groupkit.internal.warning_types import NodeWarning
 from groupkit.internal.whole_files import replacing
 from groupkit.timeline import files, wrong_calls
 from groupkit.timeline.analysis import excerpts
+from groupkit.timeline.analysis.outages import needs_leader
 from groupkit.timeline.compare import Difference, difference, digest
 from groupkit.timeline.pictures import still
 from groupkit.timeline.recording import Recording, note_on_rows, rules_off
@@ -298,8 +300,8 @@ class Timeline(Recording):
         from the last message on. Other stops show only with ``clients=True``: a short one, a transfer that fails, and
         the time in which all voters wait for their disks, since no timer runs out then.
 
-        A protocol without leaders has no rows. In one of your own, the election timeout is taken to be 1 s, and the
-        outage of a silent leader begins only when its voters give up.
+        A protocol without leaders has no rows, and gives a ``NodeWarning``: use ``clients=True``. In one of your own,
+        the election timeout is taken to be 1 s, and the outage of a silent leader begins only when its voters give up.
 
         Parameters
         ----------
@@ -333,7 +335,14 @@ class Timeline(Recording):
         >>> cluster.timeline.outages()["why"].tolist()
         ['the leader a was killed']
         """
-        return self._frame("outages", clients)
+        frame = self._frame("outages", clients)
+        if not clients and not needs_leader(self):
+            text = (
+                "outages() finds no outage of these nodes, even if all are down: they show no leader in `role` or "
+                "`leader`. outages(clients=True) has the stretches in which a client did not succeed"
+            )
+            warnings.warn(text, NodeWarning, stacklevel=2)
+        return frame
 
     def leadership(self) -> pd.DataFrame:
         """Returns a frame with a row for each time that a peer led a term.

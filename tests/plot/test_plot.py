@@ -164,12 +164,16 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
     s.at(2.0).state("c", "down", None)
     timeline = s.at(3.0).timeline
     needs = {
-        "committed": "the attribute `committed`", "leadership": "the attribute `leader`", "logs": "the attribute `log`",
+        "committed": "the attribute `committed`", "leadership": "the attribute `leader`",
         "roles": "the attribute `role`",
     }  # fmt: skip
     for name, what in needs.items():
         with pytest.raises(ValueError, match=rf"needs {what} of the nodes, and this run has none; plot.spacetime\("):
             getattr(plot, name)(timeline)
+    with pytest.raises(
+        ValueError, match=r"a `term` and a `log`, .* they have no `term` that is an int; plot.spacetime\("
+    ):
+        plot.logs(timeline)
     assert plt.get_fignums() == []
     assert "vote" in texts(spacetime(timeline, start=0.0, end=3.0))
 

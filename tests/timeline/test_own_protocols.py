@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import re
 from collections.abc import Callable
+from copy import deepcopy
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +13,7 @@ import pytest
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 
-from groupkit import Timeline
+from groupkit import Cluster, Node, NodeWarning, Timeline, plot, run
 from groupkit.timeline.analysis.state import RunState, summarise
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import still
@@ -116,3 +117,43 @@ def test_fields_with_the_names_of_raft_may_hold_anything() -> None:
     found = [Letter("append", entries=[1, 2]), Letter("append", entries=[]), Letter("append", entries=5)]
     assert [kind_of(one) for one in found] == ["append", "heartbeat", "append"]
     assert [carried(one) for one in [*found, Letter("forward")]] == [2, 0, 0, 0]
+
+
+def lacking(shows: tuple[str, ...] = (), **attributes: Any) -> Timeline:
+    """The run of nodes that have only these attributes, and are all killed."""
+
+    def begin(node: Node) -> None:
+        vars(node).update(deepcopy(attributes))
+
+    async def main() -> Timeline:
+        cluster = Cluster(3, node=type("Plain", (Node,), {"__init__": begin, "shows": shows}))
+        await cluster.clock.advance(1)
+        cluster.kill(*"abc")
+        await cluster.clock.advance(5)
+        return cluster.timeline
+
+    return run(main)
+
+
+@pytest.mark.parametrize("attributes", [{}, {"term": 1}, {"role": "backup"}])
+def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -> None:
+    timeline = lacking(**attributes)
+    with pytest.warns(NodeWarning, match=r"no leader in `role` or `leader`\. outages\(clients=True\)") as caught:
+        assert timeline.outages().empty
+    assert [warning.filename for warning in caught] == [__file__]
+    assert timeline.outages(clients=True).empty and timeline._repr_html_()  # without a warning
+    assert len(lacking(**attributes, leader="a").outages()) == 1
+
+
+@pytest.mark.parametrize(
+    ("attributes", "missing"),
+    [
+        ({"log": [(1, "x")]}, "they have no `term` that is an int"),
+        ({"log": ["x"]}, "they have no `term` that is an int, and their `log` is a plain value, since .* `shows`"),
+        ({"log": [(1, "x")], "term": 1, "shows": ("log",)}, "their `log` is a plain value, since .* `shows`"),
+        ({"term": 1}, "they have no `log`"),
+    ],
+)
+def test_the_plot_of_the_logs_names_what_the_nodes_lack(attributes: dict[str, Any], missing: str) -> None:
+    with pytest.raises(ValueError, match=f", but {missing}; plot.spacetime"):
+        plot.logs(lacking(**attributes))

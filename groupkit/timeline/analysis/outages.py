@@ -63,15 +63,15 @@ def outages_of(run: Recording, most: int | None = None, *, clients: bool = False
     """
     if clients:
         return _OUTAGES.of(run.recorder).of_clients(run.end, most)
-    return _OUTAGES.of(run.recorder).of_group(run.end, most) if _needs_leader(run) else []
+    return _OUTAGES.of(run.recorder).of_group(run.end, most) if needs_leader(run) else []
 
 
 def longest_outage(run: Recording) -> Outage | None:
     """Returns the longest outage of the group, if it had one. The cost does not grow with the run."""
-    return _OUTAGES.of(run.recorder).longest(run.end) if _needs_leader(run) else None
+    return _OUTAGES.of(run.recorder).longest(run.end) if needs_leader(run) else None
 
 
-def _needs_leader(run: Recording) -> bool:
+def needs_leader(run: Recording) -> bool:
     """Whether the protocol of a run has leaders, even if it has never elected one."""
     return "leader" in attributes_of(run.recorder) or "candidate" in seen_in(run.recorder).roles
 
