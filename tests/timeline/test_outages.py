@@ -2,6 +2,7 @@
 
 import math
 import sys
+from contextlib import nullcontext
 from functools import cache
 from itertools import pairwise
 
@@ -15,6 +16,7 @@ from groupkit import (
     GroupKey,
     Network,
     Node,
+    NodeWarning,
     RowsLetGo,
     Rules,
     Timeline,
@@ -481,7 +483,8 @@ class Undecided(Store):
 def test_protocols_of_ones_own(node, spans):
     steps = 5, lambda c: c.kill("b", "c"), 8, lambda c: c.freeze("a"), 10, lambda c: c.recover()
     timeline = story(*steps, node=node, machine=None, clients=[{"peer": "a", "command": 1}])
-    assert timeline.outages()[SPAN].to_numpy().tolist() == spans
+    with nullcontext() if spans else pytest.warns(NodeWarning, match="clients=True"):
+        assert timeline.outages()[SPAN].to_numpy().tolist() == spans
     assert timeline.outages(clients=True)["why"].str.contains("a was frozen").tolist() == [True]
 
 
