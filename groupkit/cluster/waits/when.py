@@ -402,7 +402,7 @@ class ClusterWhen(Conditions, HelpfulHandle):
         Give a ``timeout`` if the condition depends on anything but the nodes, such as the time. Without one, a script
         can get an error although the condition would become true later: when all running peers follow a leader and
         have nothing to do, or after an hour of virtual time in which only a ``cluster.client()`` has written.
-        In other cases, as with a cut link, it may wait for ever, and prints a line after that hour.
+        In other cases, as with an isolated peer, it may wait for ever, and prints a line after that hour.
         """
         check_condition(condition, "holds takes a function of the nodes, such as lambda nodes: ...")
         what = f"holds({getattr(condition, '__name__', 'condition')})"
