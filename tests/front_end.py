@@ -97,8 +97,8 @@ class FrontEnd:
                 return
         raise AssertionError("the cell does not end")
 
-    def wait_text(self, request, text):
-        self._listen(lambda: text in self.text_of_tasks(request))
+    def wait_text(self, request, text, count=1):
+        self._listen(lambda: self.text_of_tasks(request).count(text) >= count)
 
     def text_of_tasks(self, request):
         """The text below a cell. Unless the kernel ``KEEPS_CELLS``, also the text below all later requests."""

@@ -69,7 +69,7 @@ class Notebook:
     def pause(self):
         self._pauses += 1
         self.front.click(self._pause)
-        self.front.wait_text(self._home, "\n".join(["thought"] * self._pauses))
+        self.front.wait_text(self._home, "thought", self._pauses)
 
     def click_kill(self):
         self.front.finish(self.front.click(self._kill))
