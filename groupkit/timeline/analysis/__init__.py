@@ -11,6 +11,7 @@ Start with ``state.py``.
 - ``writes.py``, ``losses.py``: the entries of each write; the acknowledged writes that are lost, and why.
 - ``derived_rows.py``: puts discards and losses among the rows, for all other readers.
 - ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
+- ``committed_log.py``: the committed entries, and which commands of a lost call are among them.
 - ``steps.py``: a step line, the form of an index over time.
 - ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.
 - ``majority.py``: when the group lost and regained its majority.

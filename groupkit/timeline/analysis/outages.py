@@ -83,15 +83,15 @@ def outages_of(run: Recording, most: int | None = None, *, clients: bool = False
     """
     if clients:
         return _OUTAGES.of(run.recorder).of_clients(run.end, most)
-    return _OUTAGES.of(run.recorder).of_group(run.end, most) if _needs_leader(run) else []
+    return _OUTAGES.of(run.recorder).of_group(run.end, most) if needs_leader(run) else []
 
 
 def totals_of(run: Recording) -> Totals:
     """Returns the totals of the outages of the group. The cost does not grow with the run."""
-    return _OUTAGES.of(run.recorder).totals(run.end) if _needs_leader(run) else Totals()
+    return _OUTAGES.of(run.recorder).totals(run.end) if needs_leader(run) else Totals()
 
 
-def _needs_leader(run: Recording) -> bool:
+def needs_leader(run: Recording) -> bool:
     """Whether the protocol of a run has leaders, even if it has never elected one."""
     return "leader" in attributes_of(run.recorder) or "candidate" in seen_in(run.recorder).roles
 
