@@ -172,7 +172,10 @@ def _labels(values: Values, new: Sequence[str]) -> list[str]:
     if len(whole) > 1:
         labels.append(f"{', '.join(whole[:half])}\n{', '.join(whole[half:])}")
     new = [name for name in texts if name in new]
-    labels += [", ".join(named[name] for name in new), ", ".join(texts[name] for name in new)]
-    labels += [named[name] for name in new]
-    labels += [cut(labels[0], most) for most in (80, 40, 20)]  # of a long value
+    parts = [", ".join(named[name] for name in new), ", ".join(texts[name] for name in new)]
+    parts += [named[name] for name in new]
+    if new and len(new) < len(whole):
+        labels.append(f"{parts[0]}, …")
+    labels += parts
+    labels += [cut(labels[0], most) for most in (80, 40, 20, 12)]  # of a long value
     return [label for label in dict.fromkeys(labels) if label]

@@ -265,7 +265,6 @@ def commands(run: Recording, details: bool) -> pd.DataFrame:
     )
     if details:
         frame["applied"] = pd.array(applied_of(run.recorder, ident), dtype="Int64")
-        frame.loc[frame["ident"].duplicated(), "applied"] = 0  # the lost rest of a call that has two rows
     return frame
 
 

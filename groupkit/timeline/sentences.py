@@ -109,6 +109,7 @@ REASONS: Final[dict[str, str]] = {
     "overwritten_before": "a leader of term {} committed other entries before its place",
     "snapshot_installed": "a snapshot has taken the place of its index",
     "acknowledged_then_lost": "index {} was acknowledged, then lost to another history",
+    "partly_committed": "only its first {} commands are committed; the others are lost",
     "closed": "the network was closed",
     # a safety property is violated; the first value is the peer
     "two_leaders": "{} leads term {}, and so does {}",

@@ -465,7 +465,7 @@ class Timeline(Recording):
         """Returns a frame with a row for each call that writes, whatever its outcome.
 
         These are ``execute``, ``feed``, the writes of ``client()``, and each ``request`` to a node of your own.
-        A call of which only the first commands are committed has two rows: one for these, and one for the lost ones.
+        A call of which only the first commands are committed is ``unknown``, with the ``reason`` partly_committed.
 
         Its columns are:
 
@@ -484,12 +484,15 @@ class Timeline(Recording):
         A write is ``reverted`` if it was acknowledged and is lost now: see ``entries()``. It keeps its time of
         ``committed``, and ``cluster.history()`` has it as its client saw it.
 
+        For a node of your own, every ``answer`` is an acknowledgement, so report a failure with ``refuse``. Its lost
+        writes are found if it has a ``leader``, ``committed``, and a ``log`` that begins at index 1.
+
         Parameters
         ----------
         details : bool, default False
             Whether to add the column ``applied``: how many of the call's commands are in the group's committed log
-            now, whatever the caller was answered. It is missing where the rows do not show that, as for nodes without
-            ``log`` and ``committed``.
+            now, whatever the caller was answered. It is missing where the rows do not show that, as for a request
+            that no entry matches. Then they cannot show its loss, either.
         """
         return self._frame("commands", details)
 

@@ -154,9 +154,9 @@ async def test_the_committed_part_of_a_lost_batch_counts(most, sizes, new_leader
 
     cluster.timeline.save(tmp_path / "run")
     for timeline in (cluster.timeline, Timeline.load(tmp_path / "run"), cluster.timeline.last(cluster.clock.now - 1)):
-        fates = []
-        for first, count, outcome in timeline.commands()[["index", "count", "outcome"]].itertuples(index=False):
-            fates += [(index, outcome) for index in range(first, first + count)]
-        assert fates == [(index, "committed" if key in stored else "lost") for index, key in enumerate(all_keys, 1)]
-        calls = timeline.commands(details=True)
-        assert calls["applied"].tolist() == calls["count"].where(calls["outcome"] == "committed", 0).tolist()
+        found = timeline.commands(details=True)
+        applied = [len(stored.keys() & batch) for batch in keys]
+        assert found["applied"].tolist() == applied
+        for batch, count, row in zip(keys, applied, found.itertuples(), strict=True):
+            assert row.outcome == {0: "lost", len(batch): "committed"}.get(count, "unknown")
+            assert (row.outcome == "unknown") == row.why.startswith(f"only its first {count} commands are committed")

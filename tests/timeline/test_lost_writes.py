@@ -1,5 +1,6 @@
 """Lost writes in frames, sentences and pictures equal those that callers and the last leader's machine show."""
 
+import asyncio
 import re
 from functools import cache
 
@@ -186,6 +187,56 @@ def test_writes_that_a_restarted_leader_brings_back_are_not_lost():
     assert before == ["reverted", "answered"]
     assert timeline.commands().outcome.tolist() == ["answered", "reverted", "answered"]
     assert first_line(timeline).startswith("1 acknowledged write was lost at ") and "without it" in first_line(timeline)
+
+
+class CommitsInGroups(textbook.Raft):
+    """One entry has all requests of a moment. A request that is sent again is answered from the log."""
+
+    def on_client_request(self, request, command):
+        if any(command in commands for _, commands in self.log[: self.committed]):
+            self.answer(request, None)
+        else:
+            self.group = [*getattr(self, "group", []), (request, command)]
+            self.after(0.01, self.append_group)
+
+    def append_group(self):
+        group, self.group = self.group, []
+        self.log.append((self.term, tuple(command for _, command in group)))
+        self.match[self.id] = len(self.log)
+        self.answers = {**getattr(self, "answers", {}), len(self.log): [request for request, _ in group]}
+
+    def apply(self, index, command):
+        for request in getattr(self, "answers", {}).get(index, ()):
+            self.answer(request, None)
+
+
+class AnswersRetries(textbook.Raft):
+    def on_client_request(self, request, command):
+        if any(command == old for _, old in self.log[: self.committed]):
+            self.answer(request, None)
+        else:
+            super().on_client_request(request, command)
+
+
+@pytest.mark.parametrize("node", [CommitsInGroups, AnswersRetries])
+def test_requests_that_share_an_entry_are_lost_with_it(node):
+    async def main():
+        async with Cluster(3, node=node, seed=1, strict=False) as cluster:
+            leader = cluster[await cluster.when().leader_elected()]
+            timeout = 0.001 if node is AnswersRetries else None
+            await asyncio.gather(leader.request("x", timeout=timeout), leader.request("y"), return_exceptions=True)
+            if node is AnswersRetries:
+                await leader.request("x")
+            before = cluster.timeline.commands(details=True).applied.tolist()
+            cluster.kill(*cluster)
+            for peer in cluster:
+                cluster.restart(peer, wipe=True)
+            return before, cluster.timeline
+
+    before, timeline = run(main)
+    assert set(before) == {1} and set(timeline.commands(details=True).applied) == {0}
+    assert timeline.commands().outcome.tolist() == [*["unknown"] * (node is AnswersRetries), "reverted", "reverted"]
+    assert first_line(timeline).endswith(": a, b and c restarted with empty disks")
 
 
 # Right protocols

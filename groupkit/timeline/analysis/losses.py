@@ -91,8 +91,7 @@ class Losses:
             elif entry not in self._reverted:
                 self._reverted.add(entry)
                 reverted.append(entry)
-            if (self._lost or entry.is_gone) and entry in self.writes.command_of:
-                write, position = self.writes.command_of[entry]
+            for write, position in self.writes.commands_of.get(entry, ()) if self._lost or entry.is_gone else ():
                 is_lost = self.writes.is_lost(write, position)
                 if is_lost and position not in self._lost.get(write, ()):  # it may be acknowledged after it has gone
                     reverted.append(entry)
@@ -106,8 +105,8 @@ class Losses:
             for entry in entries.changed[self._read :]:
                 holders = {peer.name for peer in entries.peers.values() if peer.holds(entry) and not peer.is_down}
                 if entry.was_promised and row[PEER] in entry.discarded_by and row[PEER] not in holders:
-                    write, _ = self.writes.command_of.get(entry, (None, 0))
-                    if not holders or (write is not None and write.is_acknowledged and write.origin == row[PEER]):
+                    writes = [write for write, _ in self.writes.commands_of.get(entry, ()) if write.is_acknowledged]
+                    if not holders or any(write.origin == row[PEER] for write in writes):
                         entries.set_replaced(entry, True, time)
         elif row[KIND] in CALL_KINDS:
             _, _, origin, number, event, _ = row
@@ -173,15 +172,14 @@ class Losses:
         peer = entries.peers[name]
         if peer.holds(first):  # this peer is on the side that has lost
             successor = entries.history.get(min(last.index, entries.highest_committed()))
-            winner = successor.leader if successor else None
         else:
-            successor, winner = peer.log.get(first.index), peer.leader
+            successor = peer.log.get(first.index)
         if successor is not None and _is_rival(successor.leadership, last):
             both = listed(sorted([str(last.leader), str(successor.leader)]))
             return f"{both} led at the same time, and the log of {successor.leader} won"
-        elected = entries.peers[winner].leadership if winner and winner in entries.peers else None
-        if elected is not None and elected.start >= first.appended:
-            return f"{winner} was elected without them"
+        for leader in sorted(entries.peers.values(), key=lambda other: other.name != peer.leader):
+            if leader.leadership and leader.leadership.start >= first.appended and not leader.holds(first):
+                return f"{leader.name} was elected without them"
         return "another log won" if peer.holds(first) else f"{name} dropped them from its log"
 
 

@@ -7,7 +7,7 @@ not ended by then has ``open`` set, and ``end`` as its end.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.analysis.committed_log import committed_parts
@@ -201,11 +201,7 @@ def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) 
 
 
 def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
-    """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row.
-
-    A submission of which only the first commands are committed comes twice: with these, and with the lost ones."""
-    committed = committed_parts(rows)
-    commands_of: dict[int, Sequence[Any]] = {}  # by number, for the submissions in ``committed``
+    """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
     by_number: dict[int, CommandProgress] = {}
     callers: dict[int, int] = {}  # by the number of a call that has not begun yet
     found = []
@@ -214,8 +210,6 @@ def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
         by_number[number] = CommandProgress(number, peer, submitted, len(commands) or 1, first_few(commands))
         by_number[number].client = callers.pop(number, None)
         found.append(by_number[number])
-        if committed.get(number):
-            commands_of[number] = commands
         return by_number[number]
 
     kinds = CALL_KINDS | {"caller"}
@@ -235,10 +229,7 @@ def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
                 progress.take(indexed, "indexed", place)
         else:
             (by_number.get(number) or begin(number, peer, None, ())).take(time, event, info)
-    for number, commands in commands_of.items():
-        lost, count = by_number[number], committed[number]
-        first = replace(lost, count=count, command=first_few(commands[:count]))
-        first.outcome, first.why, first.committed = "committed", "", lost.ended
-        lost.count, lost.index, lost.command = lost.count - count, lost.index + count, first_few(commands[count:])
-        found.insert(found.index(lost), first)
+    for number, count in committed_parts(rows).items():
+        if count:  # "lost" would promise that none of its commands is applied
+            by_number[number].outcome, by_number[number].why = "unknown", ("partly_committed", count)
     return found

@@ -5,7 +5,8 @@ number, which counts the commands of that life. A leader appends those of its ow
 place first.
 
 A user's node records neither. An entry belongs to the request with an equal command. If the node wraps its commands, it
-belongs to the request at the moment of which the node has appended it.
+belongs to the request at the moment of which the node has appended it. A request that is answered without an entry of
+its own may share one: as the retry of an earlier request, or as a part of an entry that is committed at that moment.
 
 A command can have several entries: it may be sent to several leaders, and some protocols give an entry a new term.
 """
@@ -14,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.plain import short_repr
 from groupkit.timeline.analysis.entries import Entries, Entry
@@ -22,6 +23,8 @@ from groupkit.timeline.schema import CALL_KINDS, KIND, PEER
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
+
+WHOLE: Final = 100_000  # characters of an entry with several commands
 
 
 @dataclass(slots=True, eq=False)
@@ -46,11 +49,11 @@ Command = tuple[Write, int]  # with its position
 
 
 class Writes:
-    """A reader for the writes ``by_number``, and the ``command_of`` each entry. ``entries`` takes each row first."""
+    """A reader for the writes ``by_number``, and the ``commands_of`` each entry. ``entries`` takes each row first."""
 
     def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool) -> None:
         self.by_number: dict[int, Write] = {}
-        self.command_of: dict[Entry, Command] = {}
+        self.commands_of: dict[Entry, list[Command]] = {}
         self._entries, self._is_raft = entries, bool(meta.get("quorum"))
         self._read = 0  # so many of the entries were looked at
         self._all_found = is_whole  # each entry that a client has caused is linked to its write
@@ -62,13 +65,14 @@ class Writes:
         # Of users' nodes:
         self._waiting: dict[str, list[Write]] = {}  # by the text of their command: those that may still be appended
         self._newest: dict[str | None, Write] = {}  # by origin
+        self._unanswered: dict[str, Write] = {}  # by the text of its command: the last one whose outcome is unknown
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         kind = row[KIND]
         if kind == "log":
             for entry in self._entries.entries[self._read :]:
-                command = self._find_in_raft(entry) if self._is_raft else self._find_in_nodes(entry)
+                command = self._find_in_raft(entry, row[PEER]) if self._is_raft else self._find_in_nodes(entry)
                 if command is not None:
                     self._link(entry, *command)
             self._read = len(self._entries.entries)
@@ -120,16 +124,16 @@ class Writes:
             lives[-1] += [(write, position) for position in range(len(write.commands))]
 
     def _link(self, entry: Entry, write: Write, position: int) -> None:
-        if entry not in self.command_of:
-            self.command_of[entry] = write, position
+        if entry not in write.entries.get(position, ()):
+            self.commands_of.setdefault(entry, []).append((write, position))
             write.entries.setdefault(position, []).append(entry)
 
     # -- groupkit's Raft
 
-    def _find_in_raft(self, entry: Entry) -> Command | None:
+    def _find_in_raft(self, entry: Entry, peer: str) -> Command | None:
         placed = self._places.pop((entry.leader, int(entry.term), entry.index), None)
         if entry.identity is None:
-            return placed
+            return placed or self._find_moved(entry, peer)
         name, serial = entry.identity
         if name in self._life_named:
             lives = [self._life_named[name]]
@@ -145,13 +149,25 @@ class Writes:
                     return write, position
         return None
 
+    def _find_moved(self, entry: Entry, name: str) -> Command | None:
+        """Without the rule ``log_matching``, a follower may put an entry of its leader at an earlier index."""
+        peer = self._entries.peers[name]
+        if entry.leader is not None or peer.leader is None:
+            return None
+        leader = self._entries.peers[peer.leader]
+        for original in leader.between(entry.index + 1, leader.last):
+            for write, position in self.commands_of.get(original, ()):
+                if original.matches(entry.term, entry.command) and not any(map(peer.holds, write.entries[position])):
+                    return write, position
+        return None
+
     def _acknowledge_place(self, write: Write, place: Sequence[int], time: float) -> None:
         """Marks the entries of a write at the place that its caller was answered."""
         term, first, count = place
         log = self._entries.peers[write.origin].log
         for position in range(count):
             entry = log.get(first + position)
-            if entry is not None and int(entry.term) == int(term):
+            if entry is not None and entry not in self.commands_of and int(entry.term) == int(term):
                 self._link(entry, write, position)
             for entry in write.entries.get(position, ()):
                 if (entry.index, entry.term) == (first + position, term):
@@ -167,8 +183,8 @@ class Writes:
         if newest is not None and newest in equal:
             return newest, 0
         for other in self._entries.at(entry.index):
-            if other in self.command_of and other.matches(other.term, entry.command):
-                return self.command_of[other]
+            if other in self.commands_of and other.matches(other.term, entry.command):
+                return self.commands_of[other][0]
         free = [write for write in equal if all(one.is_gone for one in write.entries.get(0, ()))]
         if free:
             return next((write for write in free if write.outcome == "pending"), free[-1]), 0
@@ -180,8 +196,12 @@ class Writes:
         return newest, 0
 
     def _end_request(self, write: Write, time: float) -> None:
-        entries = write.entries.get(0, [])
-        waiting = self._waiting.get(short_repr(write.commands[0]), [])
+        text = short_repr(write.commands[0])
+        if write.outcome == "unknown":
+            self._unanswered[text] = write
+        elif write.is_acknowledged and not write.entries and (shared := self._shared_entry(write, text, time)):
+            self._link(shared, write, 0)
+        entries, waiting = write.entries.get(0, []), self._waiting.get(text, [])
         if write in waiting and (entries or write.outcome != "unknown"):
             waiting.remove(write)
         if write.is_acknowledged:
@@ -191,12 +211,27 @@ class Writes:
             for entry in (committed or kept)[-1:]:
                 self._entries.acknowledge(entry, time)
 
+    def _shared_entry(self, write: Write, text: str, time: float) -> Entry | None:
+        """Returns the committed entry for which a request without one of its own is answered, if there is one."""
+        origin = self._entries.peers[write.origin]
+        if first_try := self._unanswered.pop(text, None):
+            for entry in first_try.entries.get(0, ()):
+                if entry.outcome == "committed":
+                    return entry
+        for index in range(origin.marked, 0, -1):
+            entry = origin.log.get(index)
+            if entry is None or entry.committed != time:
+                break
+            if text in short_repr(entry.command, WHOLE):
+                return entry
+        return None
+
     # -- results
 
     def is_lost(self, write: Write, position: int) -> bool:
         """Whether a command was acknowledged, and all of its entries are gone."""
         entries = write.entries.get(position, ())
-        if not any(entry.is_acknowledged for entry in entries):
+        if not write.is_acknowledged or not any(entry.is_acknowledged for entry in entries):
             return False
         # An entry with a new term is a copy. In groupkit's Raft a second entry stands in another leader's log.
         return all(entry.is_gone or (self._is_raft and entry.committed is None) for entry in entries)
