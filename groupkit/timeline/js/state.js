@@ -8,7 +8,7 @@ const ENTRIES_KEPT = 200; // of each log: as many as a screen can show
 // A peer has `name`, `place` (or null), `faults` and `lost` (the peers it has no bond with), and what its protocol defines:
 // role, term, leader, committed, timer, ballot, progress, machine (see APPLY_ROW), `values` (the attributes that a user's
 // node shows, as [name, text]), `voters` and `before` (see `votersOf`), and its log: entries as [term, text] from index `base` + 1 on, and `last`, the index of the
-// newest one.
+// newest one. `terms` has where each term begins in the whole log: see `terms_as_json` in json_data.py.
 export class ClusterState {
   constructor(names, { has, places } = { has: [], places: [] }) {
     this.namesLeaders = has.includes("leader"); // whether each peer says whom it follows
@@ -73,8 +73,15 @@ const APPLY_ROW = {
     if (hasValue(peer.committed)) peer.committed = 0;
   },
   // The log was cut before `start`; `skipped` new entries are left out, then come `entries`; the last one has index `last`.
-  log(cluster, peer, [, , , start, skipped, entries, last]) {
+  // `older`: the terms of those that are left out.
+  log(cluster, peer, [, , , start, skipped, entries, last, older = []]) {
     const first = start + skipped;
+    const terms = peer.terms.filter(([index]) => index < start);
+    if (start > peer.last + 1) terms.push([peer.last + 1, null]);
+    terms.push(...older);
+    for (const [place, [term, , leader]] of entries.entries()) {
+      if (terms.at(-1)?.[1] !== term || terms.at(-1)[2] !== leader) terms.push([first + place, term, leader]);
+    }
     let kept = start > peer.base && !skipped ? peer.entries.slice(0, start - 1 - peer.base) : [];
     let base = kept.length ? peer.base : first - 1;
     kept = kept.concat(entries);
@@ -82,11 +89,11 @@ const APPLY_ROW = {
       base += kept.length - ENTRIES_KEPT;
       kept = kept.slice(-ENTRIES_KEPT);
     }
-    Object.assign(peer, { base, entries: kept, last });
+    Object.assign(peer, { base, entries: kept, last, terms: terms.slice(-ENTRIES_KEPT) });
   },
   // A snapshot has replaced all entries.
   applied(cluster, peer) {
-    Object.assign(peer, { base: peer.last, entries: [] });
+    Object.assign(peer, { base: peer.last, entries: [], terms: [] });
   },
   bond(cluster, peer, [, , , other, up]) {
     if (up) peer.lost.delete(other);

@@ -25,18 +25,20 @@ get frames with what is new. A frame is a dict, and not a pandas frame. Times ar
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from typing import Any
 
 from groupkit.internal import progress
+from groupkit.plain import Stamp
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.sim.verbs import Description
 from groupkit.timeline.analysis.ballots import with_ballots
 from groupkit.timeline.analysis.entries import Discard, discards_of, with_discards
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerState, RunState, shown_role
+from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerLog, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
 from groupkit.timeline.figure.content import fork_facts
 from groupkit.timeline.pictures import still
@@ -195,6 +197,7 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
     if "log" in has:
         entries = peer.log.newest(ENTRIES_SHOWN)
         data |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries, {}), "last": peer.log.last}
+        data["terms"] = terms_as_json(peer.log, 1, peer.log.last)
     return data
 
 
@@ -305,7 +308,12 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
         case (time, "log", peer, first_index, entries, _, last_index):
             skipped = max(0, len(entries) - ENTRIES_SHOWN)
             newest = entries_as_json(entries[skipped:], texts)
-            return [round(time, 6), "log", peer, first_index, skipped, newest, last_index]
+            written = [round(time, 6), "log", peer, first_index, skipped, newest, last_index]
+            if skipped:
+                log = PeerLog()
+                log.put(first_index, entries, 0, last_index)
+                written.append(terms_as_json(log, first_index, first_index + skipped - 1))
+            return written
         case (time, "discard", peer, discard):
             return [round(time, 6), "discard", peer, _discard_as_json(discard)]
         case (time, "state", peer, role, term, leader):
@@ -322,7 +330,7 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
 
 
 def entries_as_json(entries: Iterable[Any], texts: dict[int, str]) -> list[Any]:
-    """Returns recorded log entries, each as ``[term, text]``.
+    """Returns recorded log entries, each as ``[term, text]``. Under bonded quorum the term's leader follows.
 
     ``texts`` keeps the text of each command by its id, since the rows of all peers have the same commands.
     """
@@ -330,8 +338,33 @@ def entries_as_json(entries: Iterable[Any], texts: dict[int, str]) -> list[Any]:
     for term, command, *_ in entries:
         if id(command) not in texts:
             texts[id(command)] = command_text(command)
-        converted.append([int(term), texts[id(command)]])
+        converted.append([int(term), texts[id(command)], *_leader_of(term)])
     return converted
+
+
+def terms_as_json(log: PeerLog, first: int, last: int) -> list[list[Any]]:
+    """Returns ``[index, term]`` for the beginning of each term between two indexes of a log, oldest first.
+
+    Under bonded quorum the term's leader follows. The term is None for entries in a snapshot, and for all but the
+    newest terms. A log may have millions of entries, so each beginning is found by bisection.
+    """
+
+    def term_at(index: int) -> Any:
+        entry = log.entry(index)
+        return None if entry is None else entry[0]
+
+    terms: list[list[Any]] = []
+    while last >= first and len(terms) < ENTRIES_SHOWN and (term := term_at(last)) is not None:
+        start = first + bisect_left(range(first, last), True, key=lambda index: term_at(index) == term)
+        terms.append([start, int(term), *_leader_of(term)])
+        last = start - 1
+    if last >= first:
+        terms.append([first, None])
+    return terms[::-1]
+
+
+def _leader_of(term: int) -> list[str]:
+    return [term.leader] if isinstance(term, Stamp) else []
 
 
 # Messages
