@@ -26,7 +26,7 @@ from groupkit.timeline.pictures.outline import OUTAGES
 from groupkit.timeline.pictures.still_ring import HEIGHT, RING, ring_elements
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import recorded
-from groupkit.timeline.recording import Recording, rules_note, rules_off
+from groupkit.timeline.recording import Recording, rules_note
 from groupkit.timeline.schema import SENT_AT
 from groupkit.timeline.sentences import counted
 
@@ -114,10 +114,11 @@ def _health_line(health: Health, timeline: Recording, width: int) -> Iterator[Sh
     yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")
     x, y, size = (8, 30, SIZE) if width == RING else (18 + 1.1 * svg.text_width(health.head, 14), 14, 13)
     room = width - x - (8 if width == RING else 88 + svg.text_width(off, SIZE))
-    yield Label(fitting(health.rests, room, svg.text_width, size), x, y, colour, "left", size)
+    rest_colour = "ink" if health.level == STOPPED else colour  # after a red head, it may be good news
+    yield Label(fitting(health.rests, room, svg.text_width, size), x, y, rest_colour, "left", size)
     if off:
         x, y = (width - 8, HEIGHT - 8) if width == RING else (width - 88, 14)
-        yield Label(off, x, y, "quiet" if rules_off(timeline.meta) == ("pre_vote",) else "red", "right")
+        yield Label(off, x, y, "quiet", "right")
 
 
 def _style() -> str:
