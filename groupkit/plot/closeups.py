@@ -1,7 +1,8 @@
 """Chooses what gets a close-up below the whole run, and numbers it above the run.
 
 All close-ups of a figure have one scale, so their widths can be compared. An outage that would be too narrow on that
-scale, or would make one that is preferred too narrow, gets none.
+scale, or would make one that is preferred too narrow, gets none. Nor does one whose close-up would only show a flat
+committed index.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from groupkit.timeline.figure.bars import OUTAGE, REVERTED, STUCK, VIOLATION, Bar
+from groupkit.timeline.figure.content import Commits
 from groupkit.timeline.figure.harm import rank_of
 from groupkit.timeline.figure.shapes import SMALL, Label, Ring, Scale, Shape
 
@@ -35,21 +37,36 @@ class CloseUp(NamedTuple):
     outage: Bar
 
 
-def choose(bars: Sequence[Bar], whole: Scale, election: float, most: int, now: float = math.inf) -> list[CloseUp]:
+def choose(
+    bars: Sequence[Bar], whole: Scale, election: float, most: int, now: float = math.inf, commits: Commits | None = None
+) -> list[CloseUp]:
     """Returns at most ``most`` close-ups, the worst first. A client gets one only if it is still stuck ``now``.
 
     ``whole`` is the scale of the whole run. It needs none while an election, or each outage, has room for a duration.
+    With ``commits``, those that would be flat are left out.
     """
     outages = [bar for bar in bars if bar.look in (OUTAGE, VIOLATION) or (bar.look == STUCK and bar.end >= now)]
     outages += [bar._replace(start=bar.end) for bar in bars if bar.look == REVERTED]  # when the writes were lost
     if all(max(election, one.end - one.start) / whole.unit >= LABELLED for one in outages):
         return []
     narrow = [one for one in outages if whole.apart(one.start, one.end) < READABLE]
+    if commits is not None:
+        narrow = [one for one in narrow if not _is_flat(one, commits, whole, election)]
     chosen: list[CloseUp] = []
     for outage in sorted(narrow, key=lambda one: rank_of(one.look, one.start, one.end, now)):
         if len(chosen) < most and not any(near.start <= outage.start and outage.end <= near.end for near in chosen):
             chosen = _on_one_scale([*(near.outage for near in chosen), outage], whole, election) or chosen
     return chosen
+
+
+def _is_flat(outage: Bar, commits: Commits, whole: Scale, election: float) -> bool:
+    """Whether a close-up would add only a flat line: the outage can be read as it is, or no index changes around it."""
+    if outage.look not in (OUTAGE, STUCK):
+        return False
+    if outage.look == OUTAGE and whole.apart(outage.start, outage.end) >= LABELLED:
+        return True
+    [(start, end, _)] = _on_one_scale([outage], whole, election)
+    return all(len(line.between(start, end).values) == 1 for line in (commits.group, *commits.peers.values()))
 
 
 def _on_one_scale(outages: Sequence[Bar], whole: Scale, election: float) -> list[CloseUp]:

@@ -87,7 +87,9 @@ def draw(timeline: Timeline, make_pane: PaneMaker, request: Request) -> Axes:
     heights = [_height(whole, middle_height, width - BESIDE)]
     bars = whole.content.bars() if asked != 0 else []
     most = min(MOST, max(1, int(width / NARROWEST))) if asked is None or asked is True else asked
-    chosen = choose(bars, Scale(start, end, 0, width - BESIDE), election_time(timeline.meta), most, timeline.end)
+    commits = whole.content.commits if asked is None and whole.middle.line is not None else None
+    time = Scale(start, end, 0, width - BESIDE)
+    chosen = choose(bars, time, election_time(timeline.meta), most, timeline.end, commits)
     made = [_close_up(make_pane, near, number) for number, near in enumerate(chosen, 1)]
     if made:
         heights[0] += MARKS

@@ -154,8 +154,9 @@ class Timeline(Recording):
         - Writes that were reverted, changes of the members, violations, and the original of a fork.
 
         All axes are linear. What is too narrow to read gets a numbered close-up below the whole run, the worst first:
-        a violation or reverted writes, then what lasts, then the longest outages. Labels that do not fit are shortened
-        or left out. In a notebook and as SVG, the figure has a text alternative.
+        a violation or reverted writes, then what lasts, then the longest outages. One that would show only a flat line
+        is left out, unless you give ``closeups``. Labels that do not fit are shortened or left out. In a notebook and
+        as SVG, the figure has a text alternative.
 
         Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer.
 

@@ -19,11 +19,13 @@ SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(4, 12)]
 TIMEOUT = {"config": {"election_timeout": 2.0, "election_timeout_jitter": 0.5}}
 
 
-def with_gaps(gaps, end=1000.0):
-    """A run in which "a" leads, except for these seconds from these times on."""
+def with_gaps(gaps, end=1000.0, idle=()):
+    """A run in which "a" leads, except for these seconds from these times on. It commits then, unless ``idle``."""
     story = Story("abc", **TIMEOUT).at(2.0).everybody(1, "a")
     for term, (start, seconds) in enumerate(sorted(gaps.items()), 2):
         story.at(start).state("a", "follower", term - 1).at(start + seconds).everybody(term, "a")
+        if start not in idle:
+            story.committed(term)
     return story.at(end)
 
 
@@ -42,7 +44,7 @@ def texts(ax):
 @pytest.mark.parametrize("seed", SEEDS)
 def test_each_close_up_has_its_outage_with_the_true_duration(seed):
     timeline, _ = long_run(seed)
-    ax = timeline.plot()
+    ax = timeline.plot(closeups=True)  # also of the runs without a client
     ax.figure.draw_without_rendering()
     _, *below = ax.figure.axes
     assert plt.gca() is ax and ax.get_xlim() == (0, timeline.end) and 1 <= len(below) <= 3
@@ -75,6 +77,23 @@ def test_an_outage_that_would_be_too_narrow_on_the_common_scale_or_is_wide_gets_
     timeline = with_gaps(gaps).timeline
     assert shown(timeline.plot(), gaps) == [200, 400]
     assert windows(timeline.plot(start=50)) == windows(timeline.plot(figsize=(8, 2.5))) == []
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("seed", range(4))
+def test_a_close_up_of_a_flat_line_is_left_out_unless_close_ups_are_asked_for(seed):
+    luck = random.Random(seed)
+    gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 5)}
+    longest = sorted(gaps, key=gaps.get, reverse=True)
+    idle = luck.sample(longest, seed + 2)
+    timeline = with_gaps(gaps, idle=idle).timeline
+    assert shown(timeline.plot(), gaps) == [start for start in longest if start not in idle]
+    assert shown(timeline.plot(closeups=True), gaps) == shown(plot.leadership(timeline), gaps) == longest[:3]
+
+
+def test_an_outage_that_can_be_read_in_the_whole_run_leaves_the_close_up_to_a_narrow_one():
+    gaps = {350: 55, 800: 2}
+    assert shown(with_gaps(gaps).timeline.plot(), gaps) == [800]
 
 
 @pytest.mark.slow
