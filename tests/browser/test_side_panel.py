@@ -146,7 +146,9 @@ def test_two_notebooks_have_two_panels(notebook):
 
 
 def test_the_panel_names_its_cluster_when_there_are_several(notebook):
-    nb = beside(notebook, "shop = Cluster(3, seed=1)\nDashboard(shop)")
+    nb = beside(notebook, "shop = Cluster(3, seed=1)\nDashboard(shop)", "shop.add_peer();")
     assert not nb.page.locator(".gk-cluster-name").is_visible()
     nb.run_cell(1)
     nb.page.locator(".gk-side .gk-cluster-name", has_text="shop: 3 peers, seed 1").wait_for()
+    nb.run_cell(2)
+    nb.page.locator(".gk-side .gk-cluster-name", has_text="shop: 4 peers, seed 1").wait_for()
