@@ -1,5 +1,6 @@
-// The words beside the peers of the ring. What all peers share stands once, what stays different is bold, and what is
-// broken has the colour of harm. Each block of words takes the free place around its peer that is nearest to its usual one.
+// The words beside the peers of the ring. What all running peers share stands once, in a corner. What stays different is
+// bold, and what is broken has the colour of harm. Each block of words takes the free place around its peer that is nearest
+// to its usual one.
 
 import { TAU, clamp, firstAfter, hasValue, label, plural, shorten } from "./drawing.js";
 import { crownOf } from "./ring_drawing.js";
@@ -14,6 +15,7 @@ import { votersOf } from "./state.js";
 const LINE = 14; // pixels
 export const MOST_WITH_FACTS = 12; // peers; with more, only the hint at a peer has its attributes
 const MOST_NAMES = 26; // beside the ring
+const LONGEST_NAMES = 16; // letters, of a list of peers
 const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
 const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind is shown too
 const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
@@ -44,15 +46,16 @@ export function voterTexts(peer, meta) {
 }
 
 /**
- * "3 of 4 votes": how many a candidate has, and how many it needs. During a joint change, in the set that lacks more.
+ * "2 votes, needs 3": how many a candidate has, and how many it needs. During a joint change, in the set that lacks more.
  * @type {(peer: any, meta: any) => string}
  */
 function ballotText(peer, meta) {
-  const [, granted] = peer.ballot;
+  const [isPreVote, granted] = peer.ballot;
   const countsOf = (/** @type {string[]} */ names) => [names.filter((name) => granted.includes(name)).length, (names.length >> 1) + 1];
   const counts = votersOf(peer, meta).filter((/** @type {string[]} */ names) => names.length).map(countsOf);
   const [worst] = counts.sort((/** @type {number[]} */ a, /** @type {number[]} */ b) => a[0] - a[1] - (b[0] - b[1]));
-  return worst ? `${worst[0]} of ${plural(worst[1], "vote")}` : plural(granted.length, "vote"); // a bonded quorum names no voters
+  const has = plural(worst?.[0] ?? granted.length, isPreVote ? "pre-vote" : "vote");
+  return worst ? `${has}, needs ${worst[1]}` : has; // a bonded quorum names no voters
 }
 
 /**
@@ -73,8 +76,8 @@ function isBehind(store, peer) {
 const usualOf = (values) => values.find((one) => 2 * values.filter((other) => other === one).length > values.length);
 
 /**
- * The lines beside each peer, by its name. `changing`: the voters are being changed.
- * @type {(store: any, cluster: any, namesInside: boolean, changing: boolean) => Map<string, Line[]>}
+ * The lines `beside` each peer, by its name, and those that are `shared`. `changing`: the voters are being changed.
+ * @type {(store: any, cluster: any, namesInside: boolean, changing: boolean) => {beside: Map<string, Line[]>, shared: string[]}}
  */
 export function wordsOf(store, cluster, namesInside, changing) {
   /** @type {any[]} */
@@ -99,14 +102,17 @@ export function wordsOf(store, cluster, namesInside, changing) {
     return store.rate < SLOW_MOTION || leaders.length !== 1 || usual === undefined ? "late" : "same";
   }
 
+  /** @type {(fact: Fact) => boolean} */
+  const isShared = ([name, text]) => up.every((peer) => (first.machine?.length > 0 ? compare(peer, name) === "same" : textOf(peer, name) === text));
+  const shared = up.length > 1 ? factsOf(first).filter(isShared) : [];
+
   /** @type {(peer: any) => Line[]} */
   function factLines(peer) {
     return factsOf(peer).flatMap(([name, text]) => {
       const [verdict, ofMachine] = [compare(peer, name), peer.machine?.length > 0];
-      const isShared = up.length > 1 && up.every((other) => (ofMachine ? compare(other, name) === "same" : textOf(other, name) === text));
       const follows = ofMachine && verdict === "same" && leaders.length > 0 && !leaders.includes(peer.name);
-      if (isShared ? peer !== first : follows) return [];
-      return [{ text: `${isShared ? "all: " : ""}${name} ${text}`, look: verdict === "other" ? "bold" : "quiet" }];
+      if (follows || shared.some(([other]) => other === name)) return [];
+      return [{ text: `${name} ${text}`, look: verdict === "other" ? "bold" : "quiet" }];
     });
   }
 
@@ -123,7 +129,7 @@ export function wordsOf(store, cluster, namesInside, changing) {
       if (peer.ballot && !crowd) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
       lines.push(...factLines(peer));
       if (peer.term > 0 && peer.term !== term) lines.push({ text: `term ${peer.term}`, look: "quiet" });
-      if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "votes"} ${text}`, look: "quiet" }));
+      if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "voters"} ${text}`, look: "quiet" }));
       if (!signs[peer.name] && leaders.length < 2 && isBehind(store, peer)) lines.push({ text: "behind", look: "plain" });
     }
     if (signs[peer.name] && (!crowd || Object.keys(signs).length <= FEW_SIGNS)) lines.push({ text: signs[peer.name], look: "harm" });
@@ -132,7 +138,18 @@ export function wordsOf(store, cluster, namesInside, changing) {
     return lines;
   }
 
-  return new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
+  const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
+  return { beside, shared: shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map((fact) => fact.join(" "))] : [] };
+}
+
+/**
+ * "all 5 peers", "a, c, d", or "19 of 25 peers".
+ * @type {(some: {name: string}[], all: number) => string}
+ */
+function whoText(some, all) {
+  if (some.length === all) return all === 2 ? "both peers" : `all ${all} peers`;
+  const names = some.map(({ name }) => name).join(", ");
+  return names.length <= LONGEST_NAMES ? names : `${some.length} of ${all} peers`;
 }
 
 // -- Where they stand ----------------------------------------------------------------------------------------------
@@ -193,6 +210,19 @@ export class FreeRoom {
 }
 
 /**
+ * The lines that the peers share stand in the upper left corner.
+ * @type {(context: CanvasRenderingContext2D, room: FreeRoom, theme: any, texts: string[]) => void}
+ */
+export function drawShared(context, room, theme, texts) {
+  texts.forEach((text, row) => {
+    context.font = `${room.ring.big ? 12 : 11}px ${theme.font}`;
+    const shown = shorten(context, text, room.ring.width * 0.35);
+    room.taken.push([0, LINE * row, context.measureText(shown.replace(/\d/g, "0")).width + 6, LINE * (row + 1) + 4]);
+    label(context, shown, 0, LINE * (row + 0.5) + 1, context.font, row ? theme.ink : theme.faint, "left", theme.paper);
+  });
+}
+
+/**
  * The lines stand level with their peer where they can, since a panel has more width than height. `aside`: more pixels
  * between them and the peer. In a crowd, a name alone is left out if it has no room: the hint has it.
  * @type {(context: CanvasRenderingContext2D, room: FreeRoom, theme: any, name: string, lines: Line[], aside: number) => void}
@@ -202,14 +232,17 @@ export function drawWords(context, room, theme, name, lines, aside) {
   const { ring } = room;
   const { x, angle } = /** @type {Spot} */ (ring.spots.get(name));
   const colours = { quiet: theme.faint, plain: theme.ink, bold: theme.ink, harm: theme.harmInk };
-  const set = lines.map(({ text, look }) => {
+  const set = lines.flatMap(({ text, look }) => {
     const font = (context.font = `${look === "bold" ? "600 " : ""}${ring.big ? 12 : 11}px ${theme.font}`);
-    const shown = shorten(context, text, ring.width * 0.3);
-    return { shown, font, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width }; // or it would tremble
+    const wraps = look === "plain" && context.measureText(text).width > ring.width * 0.3; // the votes, in a narrow panel
+    return (wraps ? text.split(/(?<=,) /) : [text]).map((part) => {
+      const shown = shorten(context, part, ring.width * 0.3);
+      return { shown, font, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width }; // or it would tremble
+    });
   });
   const wanted = ring.spots.size > 8 ? angle : Math.cos(angle) < -0.1 ? Math.PI : 0;
   const most = !ring.big && isOnlyName(name, lines) ? TOUCH : Infinity;
-  const box = room.take(name, Math.max(...set.map(({ width }) => width)), lines.length * LINE, (ring.big ? 10 : 6) + aside, wanted, { most });
+  const box = room.take(name, Math.max(...set.map(({ width }) => width)), set.length * LINE, (ring.big ? 10 : 6) + aside, wanted, { most });
   if (!box) return;
   const inwards = Math.max(0, -box[0]) - Math.max(0, box[2] - ring.width); // the edge would cut a digit off
   const [left, top, right] = [box[0] + inwards, box[1], box[2] + inwards];

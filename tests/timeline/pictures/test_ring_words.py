@@ -10,13 +10,12 @@ from tests.timeline.conftest import Story
 
 
 def words_of(frame):
-    """The lines of each peer that has any. Bold ones are in capitals."""
-    words = Page(frame).words.items()
-    return {
-        name: [one["text"].upper() if one["look"] == "bold" else one["text"] for one in lines]
-        for name, lines in words
-        if lines
-    }
+    """The lines of each peer that has any, and those in the corner. Bold ones are in capitals."""
+    page = Page(frame)
+    found = {"corner": page.shared}
+    for name, lines in page.words.items():
+        found[name] = [one["text"].upper() if one["look"] == "bold" else one["text"] for one in lines]
+    return {name: lines for name, lines in found.items() if lines}
 
 
 def words(cluster):
@@ -26,8 +25,8 @@ def words(cluster):
 @pytest.mark.parametrize(
     "since, pace, expected",
     [
-        (None, 0.01, {"a": ["all: value 2"]}),
-        (9.9, 1, {"a": ["all: value 2"]}),
+        (None, 0.01, {"corner": ["all 3 peers:", "value 2"]}),
+        (9.9, 1, {"corner": ["all 3 peers:", "value 2"]}),
         (9.9, 0.01, {"a": ["value 2"], "c": ["value 1"]}),
         (5, 1, {"a": ["value 2"], "c": ["VALUE 1", "behind"]}),
     ],
@@ -39,6 +38,25 @@ def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(si
     assert words_of({**frame, "pace": pace}) == expected
 
 
+@pytest.mark.parametrize("size, dead, who", [(2, "", "both peers:"), (5, "ad", "b, c, e:"), (9, "a", "8 of 9 peers:")])
+def test_a_shared_value_is_not_said_of_peers_that_are_down(size, dead, who):
+    async def main():
+        cluster = Cluster(size, machine=Counter)
+        for name in dead:
+            cluster.kill(name)
+        await cluster["b"].group.execute(Counter.Increment(3))
+        await cluster.clock.advance(1)
+        assert words(cluster) == {"corner": [who, "value 3"], **{name: ["down"] for name in dead}}
+
+    run(main, seed=1)
+
+
+def test_a_vote_is_no_pre_vote_and_voters_are_no_votes():
+    frame = whole_run(Story("abc").state("a", "candidate", 1).at(1).timeline)
+    frame["rows"] += [[1, "ballot", "a", [False, ["a"], []]], [1, "voters", "a", ["a", "b"], ["a", "b", "c"]]]
+    assert words_of({**frame, "changing": True})["a"] == ["1 vote, needs 2", "term 1", "voters abc", "and ab"]
+
+
 @pytest.mark.parametrize("size, sides", [(6, ["abc", "def"]), (5, ["ab", "cd", "e"])])
 def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides):
     async def main():
@@ -47,7 +65,8 @@ def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size,
         await cluster.clock.advance(8)
         found = words(cluster)
         for side in sides:
-            assert {found[name][0] for name in side} == {f"{len(side)} of {size // 2 + 1} votes"}
+            has = "1 pre-vote" if len(side) == 1 else f"{len(side)} pre-votes"
+            assert {found[name][0] for name in side} == {f"{has}, needs {size // 2 + 1}"}
         assert sum("value" in line for lines in found.values() for line in lines) == 1
 
     run(main, seed=1)
