@@ -19,6 +19,7 @@ import { commitDetails } from "$JS/commit_details.js";
 import { faultItems } from "$JS/faults.js";
 import { mergeWrites } from "$JS/feed_lines.js";
 import { healthOf } from "$JS/health_line.js";
+import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
 import { wordsOf } from "$JS/ring_labels.js";
 import { Scale } from "$JS/shapes.js";
 import { sidesOf } from "$JS/state.js";
@@ -40,11 +41,19 @@ const shapesOf = (store, [start, end, width, height, detailed]) => {
   const chart = new Chart(content, bands, new Scale(start, end, 0, width), height, measure);
   return [...chart.shapes(), ...(detailed ? commitDetails(chart, content.commits) : chart.commitLine(content.commits))];
 };
+const logsOf = ({ peers }, [struck, widths, focus]) => {
+  const logs = [...peers.values()];
+  const difference = firstDifference(logs);
+  const columns = columnsOf(logs, difference, struck, widths, focus);
+  const pieces = Object.fromEntries(logs.map((log) => [log.name, columns.flatMap((one) => piecesOf(log, one))]));
+  return { difference, columns, pieces };
+};
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
   const store = (stores[number] ??= new Store({ on() {}, send() {} }));
   if (frame) store.receive(frame);
   const { latest, history, time } = store;
+  const words = wordsOf(store, latest, true, frame?.changing);
   console.log(JSON.stringify({
     time, peers: Object.fromEntries(latest.peers), links: [...latest.links.values()],
     menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
@@ -52,11 +61,12 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
     signs: frame?.signs?.map((moment) => at(store, moment, signsOf)),
     health: healthOf(store), healths: frame?.healths?.map((moment) => at(store, moment, healthOf)),
-    words: Object.fromEntries(wordsOf(store, latest, true, false)), bands: history.bands, sentence: history.sentence,
+    words: Object.fromEntries(words.beside), shared: words.shared, bands: history.bands, sentence: history.sentence,
     feed: mergeWrites(store.sentences, 5),
     sides: sidesOf(latest), titled: history.titled, first: history.first,
     indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
     original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
+    logs: frame?.logs?.map((question) => logsOf(latest, question)),
     shapes: frame?.chart && shapesOf(store, frame.chart),
   }));
 });
@@ -99,9 +109,11 @@ def node():
 class Page:
     """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
     ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
-    ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer; ``bands`` and ``sentence``;
-    ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width, height, with
-    details), for ``shapes``. These take times, and give what is so then: ``signs`` of the clients, ``healths``,
+    ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``
+    and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
+    height, with details), for ``shapes``; ``logs``, a list of (struck ranges, widths, focus), for their columns;
+    ``changing``, for the words while the voters change.
+    These take times, and give what is so then: ``signs`` of the clients, ``healths``,
     committed ``indexes``, and those of a fork's ``original``."""
 
     opened = 0

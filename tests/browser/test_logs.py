@@ -1,6 +1,9 @@
 """The panel of the logs, in a saved page."""
 
+import re
+
 import pytest
+from playwright.sync_api import expect
 
 from groupkit import Cluster, Counter, run
 from tests.timeline.test_discards import repair
@@ -26,3 +29,44 @@ def test_the_logs_show_a_discard_while_it_is_in_view_or_recent(page, tmp_path):
     logs.hover(position={"x": 50, "y": 46})  # the row below that of a
     page.wait_for_selector(".gk-logs .gk-tip[data-open=yes]")
     assert logs.locator(".gk-tip").inner_text() == "a, index 1, term 1: +1 (discarded at 14.1 s)"
+
+
+@pytest.mark.browser
+@pytest.mark.in_ci
+def test_beside_a_busy_client_the_logs_show_where_they_differ_and_what_was_discarded(page, tmp_path):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            for until, step in {
+                4: lambda: cluster["d"].group.feed_many([Counter.Increment(1)] * 107),
+                5: lambda: cluster.partition({"a", "d"}),
+                5.001: lambda: cluster["d"].group.feed_many([Counter.Increment(2)] * 6),
+                11: lambda: cluster["e"].group.feed_many([Counter.Increment(3)] * 500),
+                14: cluster.heal,
+                16: lambda: None,
+            }.items():
+                await cluster.clock.advance(until - cluster.clock.now)
+                step()
+            return cluster.timeline
+
+    def open_at(time):
+        timeline.to_html(tmp_path / f"{time}.html", at=time)
+        page.goto((tmp_path / f"{time}.html").as_uri())
+        return page.wait_for_selector(".gk-logs[data-columns]").get_attribute("data-columns").split()
+
+    def expect_tip(x, row, text):
+        logs.hover(position={"x": x, "y": 26 + row})
+        expect(logs.locator(".gk-tip[data-open=yes]")).to_contain_text(text)
+
+    timeline, logs = run(main), page.locator(".gk-logs")
+    columns = open_at(13)
+    assert columns[:2] == ["1–107", "108–113"] and columns[-2:] == ["606", "607"]
+    assert page.locator(".gk-difference").inner_text() == "The logs differ at index 108"
+    assert "The logs differ at index 108; a: 113 entries, 107 committed; b: 607" in logs.get_attribute("aria-label")
+    expect_tip(130, 0, "a, indexes 108–113, term 1 (not committed, as far as a knows)")
+    logs.press("PageUp")
+    expect(logs).to_have_attribute("data-columns", re.compile(r"^1–107 108–113 .* 596 597 598–607$"))
+
+    assert open_at(16)[:2] == ["1–107", "108–113"] and page.locator(".gk-difference").inner_text() == ""
+    expect_tip(130, 20, "a, indexes 108–113 (discarded at 14.")
+    logs.hover(position={"x": 300, "y": 46})
+    expect(logs.locator(".gk-tip")).to_have_attribute("data-open", "no")  # nothing is struck under later indexes

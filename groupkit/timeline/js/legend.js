@@ -3,6 +3,7 @@
 
 import { drawComputer } from "./clients.js";
 import { drawArrow, h, label, setAttribute, shorten, strokeLines, termColour, zoomOf } from "./drawing.js";
+import { drawEntries, drawStrike } from "./logs.js";
 import { drawCut, drawMessage, drawPeer, drawPlaces } from "./ring_drawing.js";
 
 const SAMPLE_WIDTH = 56;
@@ -68,30 +69,26 @@ const sampleMessages = (...messages) => (context, theme) =>
     drawMessage(context, theme, message, x, SAMPLE_HEIGHT / 2, message.lost ? theme.red : termColour(theme, 2), 0);
   });
 
-const sampleEntry = (dashes, alpha = 1, text = "+3") => (context, theme) => {
-  context.fillStyle = termColour(theme, 2);
-  context.globalAlpha = alpha;
-  context.fillRect(12, 10, 32, 20);
-  context.globalAlpha = 1;
-  context.strokeStyle = alpha ? theme.ink : theme.faint;
-  context.lineWidth = dashes.length ? 1 : 1.8;
-  context.setLineDash(dashes);
-  context.strokeRect(12, 10, 32, 20);
-  context.setLineDash([]);
-  if (alpha) label(context, text, 28, 20.5, `12px ${theme.font}`, theme.onTerm);
+const ENTRY = [12, 10, 32, 20];
+
+const sampleEntry = (look, text = "+3") => (context, theme) => {
+  drawEntries(context, theme, look, 2, ENTRY);
+  label(context, text, 28, 20.5, `12px ${theme.font}`, look === "committed" ? theme.onTerm : theme.ink);
 };
 
+function sampleFolded(context, theme) {
+  label(context, "4–9", 28, 7, `10px ${theme.font}`, theme.faint);
+  drawEntries(context, theme, "committed", 2, [1, 14, 54, 18]);
+  label(context, "6 entries", 28, 23.5, `11px ${theme.font}`, theme.onTerm);
+}
+
 function sampleDiscarded(context, theme) {
-  context.fillStyle = termColour(theme, 2);
-  context.globalAlpha = 0.35;
-  context.fillRect(12, 10, 32, 20);
-  context.globalAlpha = 1;
-  label(context, "+3", 28, 20.5, `12px ${theme.font}`, theme.ink);
-  strokeLines(context, theme.ink, 1, [[12, 30], [44, 10]]);
+  sampleEntry("down")(context, theme);
+  drawStrike(context, theme.ink, ENTRY);
 }
 
 function sampleProgress(context, theme) {
-  sampleEntry([3, 2.5])(context, theme);
+  sampleEntry("uncommitted")(context, theme);
   context.fillStyle = theme.accent;
   context.fillRect(41, 31, 3, 3);
   drawArrow(context, [50, 32], -Math.PI / 2, 3.5, theme.accent);
@@ -153,10 +150,10 @@ const sends = (kind) => (store) => store.meta.messages.includes(kind);
 // [the panels that have it, how its sample is drawn, text, what the protocol must have]
 const SIGNS = [
   ["topology", samplePeer({ timer: TIMER }), "A follower. The arc is its election timer. It shows while the clock is slow, or a heartbeat is overdue.", records("election")],
-  ["topology", sampleValue, "The state of the machine, such as the value of a counter. A follower has its own only if it differs, in bold if it stays behind.", valueOf],
+  ["topology", sampleValue, "The state of the machine. In the corner: what the named peers share. In bold: that of a peer that stays behind.", valueOf],
   ["topology", samplePeer({ role: "leader", leads: true }), "The leader. Each term has a colour.", hasLeaders],
   ["topology", samplePeer({ role: "leader" }), "A former leader: it has no majority.", hasLeaders],
-  ["topology", samplePeer({ role: "candidate" }), "A candidate. Beside it: how many votes it has, and how many it needs.", records("vote")],
+  ["topology", samplePeer({ role: "candidate" }), "A candidate. Beside it: how many votes it has, and how many it needs. A pre-vote only asks whether it could win.", records("vote")],
   ["topology", samplePeer({ role: "down" }), "A peer that is down. Click on a peer to stop it or to restart it."],
   ["topology", samplePeer({ faults: { freeze: "frozen" } }), "A frozen peer. It does nothing until it is thawed."],
   ["topology", samplePeer({ role: "observer" }), "An observer. It gets the log, but has no vote.", records("vote")],
@@ -169,11 +166,14 @@ const SIGNS = [
   ["topology", sampleDashes([4, 18], [52, 18], 1, [6, 4]), "A link that is slow, or loses messages. With an arrow: only in that direction."],
   ["topology", sampleDashes([34, 2], [22, 34], 2, [5, 6]), "A partition. To make one, draw a loop around some peers."],
   ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", (store) => store.meta.places.length],
-  ["logs", sampleEntry([]), "A log entry that is committed, as far as this peer knows. Its colour is its term."],
-  ["logs", sampleEntry([3, 2.5]), "An entry that is not committed yet."],
-  ["logs", sampleEntry([1.5, 3], 0), "An entry that only other peers have."],
+  ["logs", sampleEntry("committed"), "A log entry that is committed, as far as this peer knows. Its colour is its term."],
+  ["logs", sampleEntry("uncommitted"), "An entry that is not committed yet."],
+  ["logs", sampleEntry("missing", ""), "An entry that only other peers have."],
+  ["logs", sampleEntry("down"), "An entry of a peer that is down (×)."],
+  ["logs", sampleEntry("unknown", ""), "An entry that this peer has in a snapshot, or that is too old to show."],
+  ["logs", sampleFolded, "Several entries in one cell. Arrow keys scroll through them."],
   ["logs", sampleDiscarded, "An entry that the peer above has discarded. A red line: it was committed."],
-  ["logs", sampleEntry([], 1, "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
+  ["logs", sampleEntry("committed", "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["timeline leadership", sampleBand("red"), "An outage: no leader has a majority. Click on it to zoom.", hasLeaders],
   ["timeline leadership", sampleBand("amber"), "A client is stuck, or its calls fail, while the group works."],

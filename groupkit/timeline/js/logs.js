@@ -1,25 +1,30 @@
 // @ts-nocheck
-// The logs of all peers, one row each, with equal indexes below each other.
+// The logs of all peers, one row each, with equal indexes below each other. log_columns.js folds those that are too long.
 // The entries that a peer has discarded last stand struck through in a row below its own.
 
 import { CanvasPanel, clamp, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "./drawing.js";
+import { columnsOf, firstDifference, piecesOf } from "./log_columns.js";
 import { entryAt } from "./state.js";
 
 const FLASH = 700; // milliseconds that a newly committed entry is bright
-const RECENT = 30; // seconds for which discarded entries stay after their indexes have scrolled out
+const RECENT = 30; // seconds for which discarded entries stay when their indexes are no longer among the newest
 const HEADER = 18; // pixels above the first row
+const READABLE = 13; // pixels: a lower row has no text
+const PALE = 0.35;
 
 export class LogsPanel extends CanvasPanel {
   constructor(store, requestDraw) {
     super(store, requestDraw, { class: "gk-logs", role: "img", tabindex: "0", "aria-label": "Logs" });
     this.showTerms = false; // instead of commands
     this.cell = 27; // the width of one
-    this.scrolledBack = 0; // indexes
+    this.last = 0; // the highest index
+    this.focus = null; // the index to which the reader has scrolled back
     this.committed = new Map(); // peer -> its committed index when it was drawn last
     this.flashes = new Map(); // peer -> {from, to, time}
-    this.toggle = h("button", { type: "button", class: "gk-small", "aria-pressed": "false", title: "Show the term of each entry instead of its command", onclick: () => this.toggleTerms() }, "terms");
+    this.toggle = h("button", { type: "button", class: "gk-small", "aria-pressed": "false", title: "Show the term of each entry instead of its command", onclick: () => this.toggleTerms() }, "Show terms");
+    this.difference = h("span", { class: "gk-difference" });
     this.addTip();
-    this.element = h("div", { class: "gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.toggle), this.box);
+    this.element = h("div", { class: "gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.difference, this.toggle), this.box);
     this.box.addEventListener("keydown", (event) => this.key(event));
   }
 
@@ -33,21 +38,28 @@ export class LogsPanel extends CanvasPanel {
     this.requestDraw();
   }
 
-  // Wide enough for the longest of the newest commands. It grows, and does not shrink again: cells stay where they are.
-  cellWidth(context, theme, peers, row) {
-    if (row < 13) return 10;
-    if (this.showTerms) return 27;
-    context.font = `12px ${theme.font}`;
-    for (const { entries } of peers) {
-      for (const [, text] of entries.slice(-20)) this.cell = clamp(context.measureText(textOf(text)).width + 12, this.cell, 92);
+  // See `Widths` in log_columns.js. A cell has room for its index, and for the longest of the newest commands. It grows for
+  // these, and does not shrink again: cells stay where they are.
+  widthsOf(theme, peers, row, room) {
+    const context = this.canvas.getContext("2d");
+    const widthOf = (text, size) => {
+      context.font = `${size}px ${theme.font}`;
+      return Math.ceil(context.measureText(text).width);
+    };
+    const hasCommands = row >= READABLE && !this.showTerms;
+    for (const { entries } of hasCommands ? peers : []) {
+      for (const [, text] of entries.slice(-20)) this.cell = clamp(widthOf(textOf(text), 12) + 12, this.cell, 92);
     }
-    return this.cell;
+    const digits = String(this.last).replace(/./g, "0");
+    const cell = Math.max(hasCommands ? this.cell : 27, widthOf(digits, 10) + 6);
+    return { room, cell, folded: Math.max(widthOf(`ends at ${digits}`, 11), widthOf(`${digits}–${digits}`, 10)) + 8 };
   }
 
   key(event) {
     const step = { ArrowLeft: 1, ArrowRight: -1, PageUp: 10, PageDown: -10 }[event.key];
     if (!step) return;
-    this.scrolledBack = Math.max(0, this.scrolledBack + step);
+    const focus = Math.max(1, Math.min(this.focus ?? this.last, this.last) - step);
+    this.focus = focus < this.last ? focus : null;
     this.requestDraw();
     event.preventDefault();
   }
@@ -55,143 +67,105 @@ export class LogsPanel extends CanvasPanel {
   draw(theme) {
     const cluster = this.store.cluster();
     const peers = [...cluster.peers.values()].filter((peer) => peer.entries);
-    const fullRow = peers.length <= 9 ? 24 : peers.length <= 26 ? 13 : peers.length <= 50 ? 7 : 4;
+    const fullRow = peers.length <= 9 ? 24 : peers.length <= 26 ? READABLE : peers.length <= 50 ? 7 : 4;
     const width = this.box.clientWidth;
     const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, width * 0.3));
-    const cell = this.cellWidth(this.canvas.getContext("2d"), theme, peers, fullRow);
-    const room = Math.max(1, Math.floor((width - left - 4) / cell));
-    const last = Math.max(0, ...peers.map((peer) => peer.last));
-    const end = Math.max(room, last + 1 - this.scrolledBack);
-    const columns = { first: end - room + 1, end };
-    const rows = peers.flatMap((peer) => (this.showsDiscard(peer, columns) ? [{ peer }, { peer, discarded: placeDiscarded(peer.discard, columns) }] : [{ peer }]));
-    // The side panel of a small screen has room for one more row. Further ones make all rows lower.
-    const row = clamp(Math.floor((fullRow * (peers.length + 1)) / rows.length), Math.min(fullRow, 18), fullRow);
-    const grid = { left, cell, row, ...columns, last };
-    setAttribute(this.box, "style", `height:${rows.length * row + 20}px`);
+    const last = (this.last = Math.max(0, ...peers.map((peer) => peer.last)));
+    const widths = this.widthsOf(theme, peers, fullRow, width - left - 4);
+    const discards = peers.filter((peer) => this.showsDiscard(peer, Math.floor(widths.room / widths.cell)));
+    const difference = firstDifference(peers);
+    const columns = columnsOf(peers, difference, discards.map(struckRange), widths, this.focus).map((column) => ({ ...column, left: left + column.left }));
+    const rows = peers.flatMap((peer) => (discards.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
+    const row = this.rowHeight(fullRow, peers.length, rows.length);
+    const grid = { left, row, tall: row - (row >= 20 ? 5 : 1), columns };
+    setAttribute(this.box, "style", `min-height:${rows.length * row + HEADER + 2}px`);
     const context = this.begin();
-    this.drawIndexes(context, theme, grid);
+    for (const column of columns) {
+      const differs = column.first === difference;
+      label(context, rangeText(column), column.left + column.width / 2, 8, `10px ${theme.font}`, differs ? theme.ink : theme.faint);
+      if (differs) strokeLines(context, theme.ink, 1, [[column.left, 2], [column.left, this.height - 2]]);
+    }
     const progress = cluster.leader()?.progress;
-    rows.forEach(({ peer, discarded }, place) => {
-      if (discarded) return this.drawDiscarded(context, theme, peer, discarded, HEADER + place * row, grid);
+    rows.forEach(({ peer, struck }, place) => {
+      const y = HEADER + place * row;
+      if (struck) return this.drawDiscarded(context, theme, peer, y, grid);
       this.noteCommitted(peer);
-      this.drawRow(context, theme, peer, HEADER + place * row, grid);
-      if (progress?.[peer.name]?.[1] < last && row >= 20) this.drawProgress(context, theme, progress[peer.name], HEADER + place * row, grid);
+      drawName(context, theme, peer, cluster.health.leaders.includes(peer.name), y, grid);
+      for (const column of columns) if (column.first <= last) this.drawCell(context, theme, peer, column, y, grid);
+      if (progress?.[peer.name]?.[1] < last && row >= 20) drawProgress(context, theme, progress[peer.name], y, grid);
     });
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
     this.showTip(rows, grid);
-    const texts = peers.slice(0, 12).map(({ name, last: count, committed }) =>
-      `${name}: ${count} ${count === 1 ? "entry" : "entries"}${hasValue(committed) ? `, ${committed} committed` : ""}`);
-    const discards = rows.filter(({ discarded }) => discarded).map(({ peer }) => peer);
-    texts.push(...discards.slice(0, 12).map((peer) => `${peer.name} ${discardText(peer.discard)}`));
-    setAttribute(this.box, "data-discarded", discards.map(({ name, discard }) => `${name}:${discard.first}–${discard.entries.at(-1)[0]}`).join(" "));
+    setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}`);
+    const texts = [...peers.slice(0, 12).map(logText), ...discards.slice(0, 12).map(discardText)];
+    if (peers.length > 12) texts.push(`${peers.length - 12} more`);
+    if (difference !== null) texts.unshift(this.difference.textContent);
     setAttribute(this.box, "aria-label", `Logs. ${texts.join("; ")}. Arrow keys scroll`);
+    setAttribute(this.box, "data-discarded", discards.map((peer) => `${peer.name}:${peer.discard.first}–${struckRange(peer).last}`).join(" "));
     setAttribute(this.box, "data-last", peers.map((peer) => `${peer.name}:${peer.last}`).join(" "));
+    setAttribute(this.box, "data-columns", columns.map(rangeText).join(" "));
   }
 
-  // Discarded entries stay as long as their indexes are in view. A busy log moves them out before a reader looks up.
-  showsDiscard({ discard }, { first }) {
-    if (!discard) return false;
+  // The rows share the `max-height` of the box, or else the height of one row more than there are peers. Where they would
+  // get too low, the box grows.
+  rowHeight(fullRow, peers, rows) {
+    const limit = parseFloat(getComputedStyle(this.box).maxHeight);
+    const [room, least] = limit ? [limit - HEADER - 2, READABLE] : [fullRow * (peers + 1), 18];
+    return clamp(Math.floor(room / rows), Math.min(fullRow, least), fullRow);
+  }
+
+  // Discarded entries stay while they are among the `count` newest indexes. A busy log passes them before a reader looks up.
+  showsDiscard(peer, count) {
+    if (!peer.discard) return false;
     const { pace } = this.store;
     const seconds = RECENT * (Number.isFinite(pace) ? Math.max(1, pace) : 1);
-    return discard.entries.at(-1)[0] >= first || this.store.clock() - discard.time <= seconds;
+    return struckRange(peer).last > (this.focus ?? this.last) - count || this.store.clock() - peer.discard.time <= seconds;
   }
 
-  // `places`: see `placeDiscarded`.
-  drawDiscarded(context, theme, { discard }, places, y, { left, cell, row }) {
-    const tall = row - (row >= 20 ? 5 : 1);
-    for (const [column, [, term, text, wasCommitted]] of places) {
-      const x = left + column * cell;
-      context.globalAlpha = 0.35;
-      context.fillStyle = termColour(theme, term);
-      context.fillRect(x + 1.5, y + 0.5, cell - 3, tall - 1);
-      context.globalAlpha = 1;
-      this.writeEntry(context, theme, [term, text], x, y, cell, tall, theme.ink);
-      strokeLines(context, wasCommitted ? theme.red : theme.ink, 1, [[x + 1.5, y + tall - 0.5], [x + cell - 1.5, y + 0.5]]);
+  drawDiscarded(context, theme, peer, y, { left, row, tall, columns }) {
+    const cells = columns.filter((column) => isStruck(peer, column));
+    for (const column of cells) {
+      const [, term, text, wasCommitted] = struckEntry(peer, column);
+      const box = [column.left + 1.5, y + 0.5, column.width - 3, tall - 1];
+      drawEntries(context, theme, "down", term, box);
+      writeInto(context, theme, this.cellText(column, [term], text), column, y, tall, theme.ink);
+      drawStrike(context, wasCommitted ? theme.red : theme.ink, box);
     }
-    if (row < 13) return;
+    if (row < READABLE) return;
     context.font = `11px ${theme.font}`;
-    const columns = [...places.keys()];
-    const [before, after] = columns.length ? [left + columns[0] * cell - 4, left + (columns.at(-1) + 1) * cell + 4] : [0, left];
+    const [before, after] = cells.length ? [cells[0].left - 4, cells.at(-1).left + cells.at(-1).width + 4] : [0, left];
     const fits = (text, room) => context.measureText(text).width <= room;
-    for (const text of [discardText(discard), "discarded"]) {
+    for (const text of [discardText(peer), `${peer.name} discarded`, shorten(context, peer.name, left - 4)]) {
       if (fits(text, this.width - after)) return label(context, text, after, y + tall / 2, context.font, theme.faint, "left");
       if (fits(text, before)) return label(context, text, before, y + tall / 2, context.font, theme.faint, "right");
     }
   }
 
-  drawIndexes(context, theme, { left, cell, first, end }) {
-    const every = cell >= 27 && end < 1000 ? 1 : 5; // longer numbers would touch each other
-    for (let index = first; index <= end; index++) {
-      if (index % every === 0) label(context, String(index), left + (index - first + 0.5) * cell, 8, `10px ${theme.font}`, theme.faint);
+  // Each piece of a cell is as wide as its share of the indexes.
+  drawCell(context, theme, peer, column, y, { tall }) {
+    const pieces = piecesOf(peer, column);
+    const inset = tall > 12 ? 1.5 : 0.5;
+    const xOf = (index) => column.left + 1.5 + ((column.width - 3) * (index - column.first)) / countOf(column);
+    for (const { first, last, term, look } of pieces) {
+      drawEntries(context, theme, look, term, [xOf(first), y + inset, xOf(last + 1) - xOf(first), tall - 2 * inset]);
     }
-  }
-
-  drawRow(context, theme, peer, y, { left, cell, row, first, end, last }) {
-    if (row >= 8) {
-      context.font = `600 ${Math.min(13, row - 2)}px ${theme.font}`;
-      const crown = peer.role === "leader" ? "♛ " : "";
-      const name = shorten(context, peer.name, left - 12 - context.measureText(crown).width);
-      const colour = peer.role === "down" ? theme.faint : theme.ink;
-      label(context, `${crown}${name}`, left - 8, y + row / 2, context.font, colour, "right");
-    }
-    const tall = row - (row >= 20 ? 5 : 1);
-    for (let index = first; index <= end; index++) {
-      const x = left + (index - first) * cell;
-      const entry = entryAt(peer, index);
-      if (entry) this.drawEntry(context, theme, peer, index, entry, x, y, cell, tall);
-      else if (index <= last) this.drawMissing(context, theme, x, y, cell, tall, index <= peer.last);
-    }
-  }
-
-  // A solid border: committed; a dashed one: not committed.
-  drawEntry(context, theme, peer, index, [term, text], x, y, cell, tall) {
-    const committed = index <= peer.committed;
-    const down = peer.role === "down";
-    const inset = tall > 6 ? 1.5 : 0.5;
-    context.globalAlpha = down ? 0.4 : 1;
-    context.fillStyle = termColour(theme, term);
-    context.fillRect(x + 1.5, y + inset, cell - 3, tall - 2 * inset);
-    const brightness = this.brightness(peer, index);
+    const brightness = countOf(column) === 1 ? this.brightness(peer, column.first) : 0;
     if (brightness > 0) {
-      context.globalAlpha = brightness * 0.8;
-      context.fillStyle = "#fff";
-      context.fillRect(x + 1.5, y + 1.5, cell - 3, tall - 3);
-      context.globalAlpha = 1;
+      context.fillStyle = `rgb(255 255 255 / ${brightness * 0.8})`;
+      context.fillRect(column.left + 1.5, y + inset, column.width - 3, tall - 2 * inset);
     }
-    context.strokeStyle = theme.ink;
-    context.lineWidth = committed ? 1.3 : 1;
-    context.setLineDash(committed ? [] : [3, 2.5]);
-    if (cell > 12) context.strokeRect(x + 1.5, y + 1.5, cell - 3, tall - 3);
-    else if (!committed) context.clearRect(x + 3.5, y, cell - 7, tall); // too small for a border: hollow means not committed
-    context.setLineDash([]);
-    context.globalAlpha = down ? 0.75 : 1;
-    this.writeEntry(context, theme, [term, text], x, y, cell, tall, down ? theme.ink : theme.onTerm);
-    context.globalAlpha = 1;
+    if (peer.last < column.first) return;
+    const terms = pieces.map(({ term }) => term).filter(hasValue);
+    const text = peer.last < column.last ? `ends at ${peer.last}` : this.cellText(column, terms, entryAt(peer, column.first)?.[1]);
+    const strong = pieces.filter(({ look }) => look === "committed").length;
+    const colour = strong === pieces.length ? theme.onTerm : peer.role === "down" && peer.last >= column.last ? theme.faint : theme.ink;
+    writeInto(context, theme, text, column, y, tall, colour, strong && strong < pieces.length ? theme.paper : null);
   }
 
-  writeEntry(context, theme, [term, text], x, y, cell, tall, colour) {
-    if (tall < 12 || cell <= 12) return;
-    context.font = `${Math.min(12, tall - 3)}px ${theme.font}`;
-    const shown = shorten(context, this.showTerms ? String(term) : textOf(text), cell - 6);
-    label(context, shown, x + cell / 2, y + tall / 2 + 0.5, context.font, colour);
-  }
-
-  // Dotted: the peer does not have this entry. Solid (`held`): it has, but it is too old for this page to know it.
-  drawMissing(context, theme, x, y, cell, tall, held) {
-    context.strokeStyle = theme.faint;
-    context.globalAlpha = 0.5;
-    context.lineWidth = 1;
-    context.setLineDash(held ? [] : [1.5, 3]);
-    if (cell > 12 || (held && tall > 6)) context.strokeRect(x + 2, y + 2, cell - 4, tall - 4);
-    context.setLineDash([]);
-    context.globalAlpha = 1;
-  }
-
-  // What the leader knows of a follower that is behind: a square at the last matching index, an arrow at the next one it will send.
-  drawProgress(context, theme, [next, match], y, { left, cell, row, first, end }) {
-    context.fillStyle = theme.accent;
-    if (match >= first && match <= end) context.fillRect(left + (match - first + 1) * cell - 3, y + row - 4, 3, 3);
-    if (next >= first && next <= end) drawArrow(context, [left + (next - first) * cell + 4, y + row - 3], -Math.PI / 2, 3.5, theme.accent);
+  // `command` is missing if the entry is too old for this page.
+  cellText(column, terms, command = "") {
+    if (this.showTerms && terms.length) return terms[0] === terms.at(-1) ? String(terms[0]) : `${terms[0]} … ${terms.at(-1)}`;
+    return countOf(column) > 1 ? `${countOf(column)} entries` : textOf(command);
   }
 
   // Newly committed entries flash.
@@ -211,32 +185,114 @@ export class LogsPanel extends CanvasPanel {
     return Math.max(0, left);
   }
 
-  showTip(rows, { left, cell, row, first }) {
+  showTip(rows, { row, columns }) {
     const [x, y] = this.pointer ?? [-1, -1];
-    const { peer, discarded } = rows[Math.floor((y - HEADER) / row)] ?? {};
-    const column = Math.floor((x - left) / cell);
-    const [index, ...gone] = discarded?.get(column) ?? [first + column];
-    const entry = discarded ? gone : peer && x >= left && index > 0 ? entryAt(peer, index) : null;
-    setAttribute(this.tip, "data-open", entry?.length ? "yes" : "no");
-    if (!entry?.length) return;
-    let state = hasValue(peer.committed) ? ` (${index <= peer.committed ? "committed" : `${peer.name} does not know it as committed`})` : "";
-    if (discarded) state = ` (${gone[2] ? "committed, then " : ""}discarded at ${formatTime(peer.discard.time)})`;
-    setText(this.tip, `${peer.name}, index ${index}, term ${entry[0]}: ${entry[1]}${state}`);
+    const { peer, struck } = rows[Math.floor((y - HEADER) / row)] ?? {};
+    const column = columns.find(({ left, width }) => left <= x && x < left + width);
+    const text = peer && column ? (struck ? struckTip : entriesTip)(peer, column) : "";
+    setAttribute(this.tip, "data-open", text ? "yes" : "no");
+    if (!text) return;
+    setText(this.tip, text);
     const side = x > this.width / 2 ? `right:${this.width - x + 8}px` : `left:${x + 8}px`;
     setAttribute(this.tip, "style", `${side};top:${y + 14}px`);
   }
 }
 
-// The discarded entries to draw, by their column. They stand below their indexes. If these have scrolled out, the last few
-// stand at the left edge, and the text beside them has their indexes.
-function placeDiscarded({ entries }, { first, end }) {
-  if (entries.at(-1)[0] >= first) return new Map(entries.filter(([index]) => index >= first && index <= end).map((entry) => [entry[0] - first, entry]));
-  return new Map(entries.slice(-Math.ceil((end - first + 1) / 3)).entries());
+// -- Signs ---------------------------------------------------------------------------------------------------------
+
+// `look`: see `Piece` in log_columns.js. `box`: [x, y, width, height].
+export function drawEntries(context, theme, look, term, box) {
+  const isEmpty = look === "missing" || look === "unknown";
+  context.globalAlpha = look === "committed" ? 1 : PALE;
+  context.fillStyle = termColour(theme, term);
+  if (!isEmpty) context.fillRect(...box);
+  context.globalAlpha = isEmpty ? 0.5 : 1;
+  context.strokeStyle = theme.faint;
+  context.lineWidth = 1;
+  context.setLineDash({ uncommitted: [3, 2.5], missing: [1.5, 3] }[look] ?? []);
+  const hasRoom = box[3] > 6;
+  if (look === "unknown" || (hasRoom && (isEmpty || look === "uncommitted"))) context.strokeRect(...box);
+  context.setLineDash([]);
+  context.globalAlpha = 1;
 }
 
-function discardText({ time, first, entries }) {
-  const last = entries.at(-1)[0];
-  return `discarded ${first === last ? `index ${last}` : `${first}–${last}`} at ${formatTime(time)}`;
+export const drawStrike = (context, colour, [x, y, width, height]) => strokeLines(context, colour, 1, [[x, y + height], [x + width, y]]);
+
+function writeInto(context, theme, text, { first, last, left, width }, y, tall, colour, paper = null) {
+  if (tall < READABLE - 1) return;
+  context.font = `${Math.min(first === last ? 12 : 11, tall - 3)}px ${theme.font}`;
+  label(context, shorten(context, text, width - 6), left + width / 2, y + tall / 2 + 0.5, context.font, colour, "center", paper);
+}
+
+// With the signs of the ring: a crown, a hollow one for a former leader, a cross for a peer that is down.
+function drawName(context, theme, { name, role }, leads, y, { left, row, tall }) {
+  if (row < 8) return;
+  const sign = leads ? "♛ " : ({ leader: "♕ ", down: "× " }[role] ?? "");
+  const font = (context.font = `600 ${Math.min(13, row - 2)}px ${theme.font}`);
+  const shown = shorten(context, name, left - 10 - context.measureText(sign).width);
+  const before = left - 6 - context.measureText(shown).width;
+  label(context, shown, left - 6, y + tall / 2 + 0.5, font, role === "down" ? theme.faint : theme.ink, "right");
+  label(context, sign, before, y + tall / 2 + 0.5, font, leads ? theme.gold : theme.faint, "right");
+}
+
+// What the leader knows of a follower that is behind: a square at the last matching index, an arrow at the next one it will send.
+function drawProgress(context, theme, [next, match], y, { row, columns }) {
+  context.fillStyle = theme.accent;
+  for (const { first, last, left, width } of columns) {
+    if (last === match) context.fillRect(left + width - 3, y + row - 4, 3, 3);
+    if (first === next) drawArrow(context, [left + 4, y + row - 3], -Math.PI / 2, 3.5, theme.accent);
+  }
+}
+
+// -- Discarded entries ---------------------------------------------------------------------------------------------
+
+const struckRange = ({ discard }) => ({ first: discard.first, last: discard.entries.at(-1)[0] });
+
+// Only a column whose indexes were all discarded has a struck cell.
+const isStruck = (peer, { first, last }) => struckRange(peer).first <= first && last <= struckRange(peer).last;
+
+// The first entry of a struck cell, as [index, term, text, was committed]. Of a long discard the page has only the last
+// entries. For an earlier one it takes the first that it has, without its command.
+function struckEntry({ discard: { entries } }, { first }) {
+  const [index, term, text, wasCommitted] = entries.find(([other]) => other >= first);
+  return [first, term, index === first ? text : "", wasCommitted];
+}
+
+// -- Words ---------------------------------------------------------------------------------------------------------
+
+const countOf = ({ first, last }) => last - first + 1;
+const rangeText = ({ first, last }) => (first === last ? String(first) : `${first}–${last}`);
+const indexText = (range) => `${countOf(range) === 1 ? "index" : "indexes"} ${rangeText(range)}`;
+
+function logText({ name, role, last, committed }) {
+  const state = role === "down" ? ", down" : hasValue(committed) ? `, ${committed} committed` : "";
+  return `${name}: ${last} ${last === 1 ? "entry" : "entries"}${state}`;
+}
+
+function discardText(peer) {
+  const range = struckRange(peer);
+  return `${peer.name} discarded ${countOf(range) === 1 ? indexText(range) : rangeText(range)} at ${formatTime(peer.discard.time)}`;
+}
+
+function entriesTip(peer, column) {
+  const texts = [];
+  for (const piece of piecesOf(peer, column).filter(({ look }) => look !== "missing")) {
+    const command = countOf(piece) === 1 ? entryAt(peer, piece.first)?.[1] : null;
+    const notes = { committed: "committed", uncommitted: `not committed, as far as ${peer.name} knows`, down: `${peer.name} is down` };
+    const state = hasValue(peer.committed) ? ` (${notes[piece.look]})` : "";
+    const facts = piece.look === "unknown" ? "in a snapshot, or too old to show" : `term ${piece.term}${command ? `: ${command}` : ""}${state}`;
+    texts.push(`${indexText(piece)}, ${facts}`);
+  }
+  if (texts.length > 3) texts.splice(1, texts.length - 2, "…");
+  return texts.length ? `${peer.name}, ${texts.join("; ")}` : "";
+}
+
+function struckTip(peer, column) {
+  if (!isStruck(peer, column)) return "";
+  const [, term, text, wasCommitted] = struckEntry(peer, column);
+  const isKnown = countOf(column) === 1 && text;
+  const state = `${isKnown && wasCommitted ? "committed, then " : ""}discarded at ${formatTime(peer.discard.time)}`;
+  return `${peer.name}, ${indexText(column)}${isKnown ? `, term ${term}: ${text}` : ""} (${state})`;
 }
 
 // The empty entry with which a leader begins its term is a dash.

@@ -1,0 +1,154 @@
+"""The columns of the panel of the logs, for generated logs. The answers come from plain lists of their entries."""
+
+from itertools import combinations, pairwise
+from random import Random
+
+import pytest
+
+from groupkit.plain import Stamp
+from groupkit.timeline.pictures import json_data
+from tests.page import Page
+from tests.timeline.analysis.test_entries import played
+from tests.timeline.conftest import Story
+
+CELL, FOLDED = 27, 70  # pixels
+
+
+class Logs:
+    """Leaders append and send parts of their logs. ``terms`` has the term of each entry of each peer."""
+
+    def __init__(self, seed):
+        luck = Random(seed)
+        names = [f"p{number:02}" for number in range(luck.choice([2, 3, 5, 5, 25]))]
+        self.story = story = Story(names).everybody(1, names[0])
+        self.terms = {name: [] for name in names}
+        self.snapshots = dict.fromkeys(names, 0)  # how many entries each has in one
+        longest = luck.choice([3, 30, 300, 1500])
+        for round_ in range(luck.randint(1, 6)):
+            leader = names[round_ % len(names)]
+            term = Stamp(1 + round_ // 2, f"{leader} {round_}") if seed % 3 == 0 else 1 + round_
+            log = self.terms[leader] + [term] * luck.randint(1, longest)
+            for name in sorted({leader, *luck.sample(names, luck.randint(0, len(names)))}):
+                length = len(log) if name == leader or luck.random() < 0.6 else luck.randint(1, len(log))
+                self._send(name, log[:length], as_snapshot=name != leader and luck.random() < 0.1)
+        self.committed = {name: luck.choice([len(log), luck.randint(0, len(log))]) for name, log in self.terms.items()}
+        self.down = luck.sample(names, luck.randint(0, 1))
+        for name in names:
+            story.committed(self.committed[name], [name])
+        for name in self.down:
+            story.state(name, "down", 1)
+        story.at(1).state(names[0], "down" if names[0] in self.down else "follower", 1)
+
+    def _send(self, name, log, as_snapshot):
+        same = next((place for place, (a, b) in enumerate(zip(self.terms[name], log)) if a != b), None)
+        same = min(len(log), len(self.terms[name])) if same is None else same
+        if as_snapshot or same < self.snapshots[name]:
+            self.story.row("log", name, len(log) + 1, (), int(log[-1]), len(log)).row("applied", name, len(log))
+            self.snapshots[name] = len(log)
+        else:
+            self.story.put(name, same + 1, *[(term, "write") for term in log[same:]])
+        self.terms[name] = log
+
+    def first_difference(self):
+        indexes = []
+        for a, b in combinations(self.terms, 2):
+            for index, (one, other) in enumerate(zip(self.terms[a], self.terms[b]), 1):
+                if one != other and index > max(self.snapshots[a], self.snapshots[b]):
+                    indexes.append(index)
+                    break
+        return min(indexes, default=None)
+
+    def looks(self, name, end):
+        """The look and the term of each index up to ``end``."""
+        looks = [("unknown", None)] * self.snapshots[name]
+        for term in self.terms[name][len(looks) :]:
+            look = "committed" if len(looks) < self.committed[name] else "uncommitted"
+            looks.append(("down" if name in self.down else look, int(term)))
+        return looks + [("missing", None)] * (end - len(looks))
+
+
+def page_of(story, *questions):
+    """What the page shows for each question: (struck ranges, room in pixels, focus)."""
+    asked = [[struck, {"room": room, "cell": CELL, "folded": FOLDED}, focus] for struck, room, focus in questions]
+    return Page({**json_data.whole_run(story.timeline), "logs": asked}).logs
+
+
+def ranges(shown):
+    return [(column["first"], column["last"]) for column in shown["columns"]]
+
+
+@pytest.mark.sampled(12)
+@pytest.mark.parametrize("seed", range(60))
+def test_whole_logs_fit_and_show_where_they_differ_and_end(seed, monkeypatch):
+    logs, luck = Logs(seed), Random(seed)
+    if seed % 2:  # a page that is opened late gets the logs, and not the rows that have made them
+        monkeypatch.setattr(json_data, "ROWS", 1)
+    ends = {len(log) for log in logs.terms.values()}
+    last, difference = max(ends), logs.first_difference()
+    first_struck = luck.randint(1, last)
+    struck = {"first": first_struck, "last": luck.randint(first_struck, last + 5)}
+    questions = [([], 260, None), ([], 480, None), ([struck], 1100, None), ([], 480, luck.randint(1, last))]
+    for (shown_struck, room, focus), shown in zip(questions, page_of(logs.story, *questions)):
+        columns = shown["columns"]
+        firsts, lasts = zip(*ranges(shown))
+        assert firsts[0] == columns[0]["left"] + 1 == 1 and columns[-1]["left"] + columns[-1]["width"] <= room
+        for one, other in pairwise(columns):
+            assert (other["first"], other["left"]) == (one["last"] + 1, one["left"] + one["width"])
+        for name, pieces in shown["pieces"].items():
+            drawn = [(one["look"], one["term"]) for one in pieces for _ in range(one["first"], one["last"] + 1)]
+            assert drawn == logs.looks(name, lasts[-1])
+        assert shown["difference"] == difference and difference in (None, *firsts)
+        end = max(last, *[one["last"] for one in shown_struck], 0)
+        if end <= room // CELL:
+            assert firsts == lasts == tuple(range(1, room // CELL + 1)), "a short run has a column for each index"
+            continue
+        assert lasts[-1] == end
+        if focus is not None:
+            assert (focus, focus) in ranges(shown)
+        elif (len(ends) + 1 + 2 * len(shown_struck)) * FOLDED <= room:
+            assert ends - {0} <= set(lasts)
+            assert all(one["first"] in firsts and one["last"] in lasts for one in shown_struck)
+        assert room - columns[-1]["left"] - columns[-1]["width"] < FOLDED, "the room is used"
+
+
+def split(entries):
+    """The cut-off a has six entries after the 107 of all, and the others have ``entries`` of their own."""
+    story = Story("abc").everybody(1, "a").put("a", 1, *[(1, "write")] * 113).committed(107, "a")
+    for name in "bc":
+        story.put(name, 1, *[(1, "write")] * 107, *[(2, "write")] * entries).committed(107 + entries, name)
+    return story.at(1)
+
+
+def test_the_columns_of_a_split_stand_still_beside_a_busy_client():
+    for entries in range(54, 60):
+        last = 107 + entries
+        story = split(entries).put("b", last + 1, *[(2, "write")] * (entries % 3))  # c has not got these yet
+        last += entries % 3
+        [shown] = page_of(story, ([], 400, None))
+        newest = [(index, index) for index in range(last - 6, last + 1)]
+        assert ranges(shown) == [(1, 107), (108, 113), (114, last - 7), *newest]
+
+
+def test_what_is_committed_and_a_later_term_get_columns_of_their_own():
+    story = split(100).put("b", 208, *[(3, "write")] * 100).put("c", 208, *[(3, "write")] * 100).committed(250, "bc")
+    [shown] = page_of(story, ([], 440, None))
+    assert ranges(shown)[:5] == [(1, 107), (108, 113), (114, 207), (208, 250), (251, 304)]
+
+
+def test_two_leaders_of_one_term_differ_in_their_commands():
+    story = Story("ab").put("a", 1, (1, "x"), (1, "y")).put("b", 1, (1, "x"), (1, "z")).at(1)
+    assert page_of(story, ([], 400, None))[0]["difference"] == 2
+
+
+@pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
+def test_a_page_has_the_terms_of_the_live_logs(kind, seed, monkeypatch):
+    timeline, live = played(kind, seed)
+    monkeypatch.setattr(json_data, "ROWS", 200)
+    for name, peer in Page(json_data.whole_run(timeline)).peers.items():
+        for index, term, leader in live.logs[name]:
+            begun = [(known, *more) for first, known, *more in peer["terms"] if first <= index]
+            known, *more = begun[-1] if begun else (None,)
+            if known is None:
+                assert index <= peer["base"], "only a snapshot hides terms"
+            else:
+                assert (known, "".join(filter(None, more))) == (term, leader)
