@@ -3,10 +3,12 @@
 import pytest
 from playwright.sync_api import expect
 
+from groupkit import Cluster, Counter, run
 from groupkit_widgets import Stepper
 from tests.browser.dashboards import BUILD, from_menu, value, wait_attribute
 from tests.browser.test_replay import a_run, show  # noqa: F401
 from tests.browser.test_stand_ins import RENDER
+from tests.timeline.test_discards import repair
 from tests.widgets.stepper.test_stepper import page_of
 
 pytestmark = pytest.mark.browser
@@ -98,6 +100,22 @@ def test_a_saved_page_fits_the_full_screen(show):  # noqa: F811
         expect(page.locator(part)).to_be_in_viewport(ratio=0.99)
     page.keyboard.press("Escape")
     expect(page.locator(".gk")).to_have_css("zoom", "1")
+
+
+def test_five_logs_with_struck_rows_leave_the_chart_its_height(show):  # noqa: F811
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            await repair(cluster)
+            return cluster.timeline
+
+    page = show(run(main), viewport=HALL).page
+    page.get_by_label("Full screen").click()
+    expect(page.locator(".gk")).to_have_css("zoom", "2.5")
+    page.keyboard.press("End")
+    expect(page.locator(".gk-logs")).to_have_attribute("data-discarded", "a:1–2 d:1–2")
+    for part in (".gk-health", ".gk-player", ".gk-ring", ".gk-timeline", ".gk-logs", ".gk-enlarge"):
+        expect(page.locator(part)).to_be_in_viewport(ratio=0.99)
+    assert page.locator(".gk-timeline").evaluate("chart => chart.clientHeight") >= 135
 
 
 def test_the_stepper_stands_in_two_columns_on_the_full_screen(page):
