@@ -92,7 +92,7 @@ def _bonds_cell(host: RaftHost) -> str:
 def rules_off(rules: Rules) -> str:
     """Returns the part of a caption that names the safety rules that are switched off; "" if all are on."""
     off = rules.off()
-    return f' · <b style="{ALARM}">rules off: {escape(", ".join(off))}</b>' if off else ""
+    return f" · rules off: {escape(', '.join(off))}" if off else ""
 
 
 def table(caption: str, rows: list[str], columns: Iterable[str]) -> str:

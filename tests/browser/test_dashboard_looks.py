@@ -1,5 +1,7 @@
 """What a dashboard looks like does not get in the way: nothing moves under the pointer, nothing is left out."""
 
+import re
+
 import pytest
 
 from tests.browser.dashboards import BUILD, PLOTS, led_dashboard, let_go, wait_attribute
@@ -66,6 +68,22 @@ def test_what_comes_and_goes_moves_nothing(notebook):
     finally:
         nb.command("application:toggle-left-area")
         nb.page.set_viewport_size(size)
+
+
+def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
+    build = BUILD.replace("Counter\n", "Counter, Rules\n").replace(
+        "seed=7", "seed=7, rules=Rules().without('pre_vote')"
+    )
+    nb = led_dashboard(notebook, "cluster.clock.pause()\nfor peer in cluster: cluster.restart(peer);", build=build)
+    nb.wait_text(".gk-off", "^rules off: pre_vote$")
+    nb.run_cell(1)
+    nb.wait_text(".gk-health[data-level=stopped]", "No leader all 5 up")
+
+    def is_grey(css):
+        colours = nb.locator(css).evaluate("e => [getComputedStyle(e).color, getComputedStyle(e).backgroundColor]")
+        return all(len(set(re.findall(r"\d+", colour)[:3])) == 1 for colour in colours)
+
+    assert [is_grey(css) for css in (".gk-leader", ".gk-trouble", ".gk-off")] == [False, True, True]
 
 
 def test_long_names_and_rules_that_are_off_have_their_place(notebook):

@@ -37,8 +37,8 @@ export class Replay extends Picture {
     const { off } = data.meta;
     this.root.append(
       h("div", { class: "gk-facts" },
-        off.length ? h("strong", { class: "gk-off", "data-off": off.join(" ") }, `rules off: ${off.join(", ")}`) : null,
-        h("span", {}, data.line),
+        off.length ? h("span", { class: "gk-off" }, `rules off: ${off.join(", ")}`) : null,
+        h("span", {}, data.line.split(", rules off: ")[0]),
         legend.button, fullScreenButton(),
         data.origin ? h("em", {}, data.origin) : null,
         data.note ? h("em", {}, data.note) : null),
