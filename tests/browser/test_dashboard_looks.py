@@ -74,7 +74,8 @@ def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
     build = BUILD.replace("Counter\n", "Counter, Rules\n").replace(
         "seed=7", "seed=7, rules=Rules().without('pre_vote')"
     )
-    nb = led_dashboard(notebook, "cluster.clock.pause()\nfor peer in cluster: cluster.restart(peer);", build=build)
+    restart = "cluster.clock.pause()\ncluster.kill('d')\ncluster.restart('d');"  # the leader
+    nb = led_dashboard(notebook, restart, build=build)
     nb.wait_text(".gk-off", "^rules off: pre_vote$")
     nb.run_cell(1)
     nb.wait_text(".gk-health[data-level=stopped]", "No leader all 5 up")

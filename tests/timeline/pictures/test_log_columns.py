@@ -135,6 +135,14 @@ def test_what_is_committed_and_a_later_term_get_columns_of_their_own():
     assert ranges(shown)[:5] == [(1, 107), (108, 113), (114, 207), (208, 250), (251, 304)]
 
 
+@pytest.mark.parametrize("count", [3, 500])
+def test_under_bonded_quorum_equal_commands_of_one_term_differ_in_their_leader(count):
+    story = Story("ab")
+    for name in "ab":
+        story.put(name, 1, *[(Stamp(1, "a"), "x")] * 4, *[(Stamp(2, name), "x")] * count)
+    assert page_of(story.at(1), ([], 400, None))[0]["difference"] == 5
+
+
 def test_two_leaders_of_one_term_differ_in_their_commands():
     story = Story("ab").put("a", 1, (1, "x"), (1, "y")).put("b", 1, (1, "x"), (1, "z")).at(1)
     assert page_of(story, ([], 400, None))[0]["difference"] == 2
