@@ -231,8 +231,9 @@ function drawName(context, theme, { name, role }, leads, y, { left, row, tall })
   const font = (context.font = `600 ${Math.min(13, row - 2)}px ${theme.font}`);
   const shown = shorten(context, name, left - 10 - context.measureText(sign).width);
   const before = left - 6 - context.measureText(shown).width;
-  label(context, shown, left - 6, y + tall / 2 + 0.5, font, role === "down" ? theme.faint : theme.ink, "right");
-  label(context, sign, before, y + tall / 2 + 0.5, font, leads ? theme.gold : theme.faint, "right");
+  const colour = role === "down" ? theme.faint : theme.ink;
+  label(context, shown, left - 6, y + tall / 2 + 0.5, font, colour, "right");
+  label(context, sign, before, y + tall / 2 + 0.5, font, leads ? theme.gold : colour, "right");
 }
 
 // What the leader knows of a follower that is behind: a square at the last matching index, an arrow at the next one it will send.
