@@ -380,12 +380,13 @@ class Entries:
         return agrees
 
     def _decides(self, peer: _Peer) -> bool:
-        """Whether a peer leads, and no leader that was elected later holds the end of the history."""
+        """Whether a peer leads, and no later leader, by time and term, holds the end of the history."""
         if peer.leadership is None:
             return False
         end = self.history.get(self.highest_committed())
         for other in self.peers.values():
-            if other.leadership and other.leadership.start > peer.leadership.start and end and other.holds(end):
+            is_later = other.leadership is not None and other.leadership.start > peer.leadership.start
+            if is_later and (other.term or 0) >= (peer.term or 0) and end is not None and other.holds(end):
                 return False
         return True
 
