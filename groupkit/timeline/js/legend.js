@@ -105,8 +105,20 @@ const sampleBand = (colour) => (context, theme) => {
   context.fillStyle = theme[colour];
   context.fillRect(18, 6, 20, 2);
   context.globalAlpha = 0.18;
-  context.fillRect(18, 6, 20, 26);
+  if (colour === "red") context.fillRect(18, 6, 20, 26);
 };
+
+function samplePaleBar(context, theme) {
+  context.fillStyle = termColour(theme, 2);
+  context.globalAlpha = 0.25;
+  context.fillRect(4, 10, 48, 16);
+}
+
+function sampleFall(context, theme) {
+  strokeLines(context, theme.ink, 1.5, [[4, 26], [28, 6], [28, 28], [52, 14]]);
+  strokeLines(context, theme.red, 2.4, [[28, 6], [28, 24]]);
+  drawArrow(context, [28, 26], Math.PI / 2, 5, theme.red);
+}
 
 const sampleLines = (dashes) => (context, theme) => {
   strokeLines(context, theme.ink, 1.5, [[4, 30], [52, 8]]);
@@ -175,10 +187,12 @@ const SIGNS = [
   ["logs", sampleDiscarded, "An entry that the peer above has discarded. A red line: it was committed."],
   ["logs", sampleEntry("committed", "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
+  ["timeline leadership", samplePaleBar, "A pale bar: a peer believes that it leads, but has no majority.", hasLeaders],
   ["timeline leadership", sampleBand("red"), "An outage: no leader has a majority. Click on it to zoom.", hasLeaders],
   ["timeline leadership", sampleBand("amber"), "A client is stuck, or its calls fail, while the group works."],
   ["timeline leadership", sampleBar("amber"), "A fault. It is red where it stops the group, and grey when it is over."],
   ["timeline", sampleLines([]), "The commits of the group. In a close-up, a thin line is a peer that is behind.", (store) => store.history.steps.size],
+  ["timeline", sampleFall, "Acknowledged writes were lost here.", (store) => store.history.falls.length],
   ["timeline", sampleLines([4, 3]), "Dashed: the commits of the original run.", (store) => store.meta.fork.committed.length],
   ["spacetime", sampleBar("amber"), "A peer was frozen, or had a faulty disk or clock."],
   ["spacetime", sampleBar("faint"), "Links were cut."],
