@@ -189,6 +189,18 @@ def test_writes_that_a_restarted_leader_brings_back_are_not_lost():
     assert first_line(timeline).startswith("1 acknowledged write was lost at ") and "without it" in first_line(timeline)
 
 
+def test_without_log_matching_a_write_is_kept_at_an_earlier_index(story):
+    s = story("abc", voters=list("abc"), rules={"log_matching": False}).everybody(1, "a")
+    for index, command in enumerate("xy", 1):
+        s.row("command", "a", index, "submitted", (1, (command,))).row("command", "a", index, "indexed", (1, index, 1))
+        s.put("a", index, (1, command)).committed(index, "a").row("command", "a", index, "committed", (1, index, 1))
+    s.at(1).put("b", 1, (1, "y")).state("a", "down", 1).at(2).everybody(2, "b", but="a")
+    s.put("b", 2, (2, "z")).put("c", 1, (1, "y")).put("c", 1, (1, "y"), (2, "z")).committed(2, "b")
+    calls = s.timeline.commands(details=True)
+    assert (calls.outcome.tolist(), calls.applied.tolist()) == (["reverted", "committed"], [0, 1])
+    assert first_line(s.timeline).endswith("b was elected without it, while the rule log_matching was off")
+
+
 class CommitsInGroups(textbook.Raft):
     """One entry has all requests of a moment. A request that is sent again is answered from the log."""
 

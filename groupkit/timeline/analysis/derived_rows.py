@@ -71,9 +71,14 @@ _INHERITED: Final[WeakKeyDictionary[Recorder, _Inherited]] = WeakKeyDictionary()
 _key: Final = attrgetter("appended", "index", "term")
 
 
+@collector_paused()
+def _read(recorder: Recorder) -> Losses:
+    return _LOSSES.of(recorder)
+
+
 def entries_of(recorder: Recorder) -> list[Entry]:
     """Returns the entries of a run, in the order of their making. They change when the run goes on."""
-    entries = [entry for entry in _LOSSES.of(recorder).entries.entries if entry.is_new or not recorder.dropped_rows]
+    entries = [entry for entry in _read(recorder).entries.entries if entry.is_new or not recorder.dropped_rows]
     if recorder in _INHERITED:
         inherited = _INHERITED[recorder]
         entries = [*inherited.entries, *(inherited.outcomes.get(_key(entry), entry) for entry in entries)]
@@ -82,7 +87,7 @@ def entries_of(recorder: Recorder) -> list[Entry]:
 
 def leaders_of(recorder: Recorder, entries: Iterable[Entry]) -> list[str | None]:
     """Returns the peer that made each entry. For one that a log began with, that is the leader of its term."""
-    leaders = _LOSSES.of(recorder).entries.leaders
+    leaders = _read(recorder).entries.leaders
     return [entry.leader or leaders.get(entry.term) for entry in entries]
 
 
@@ -90,21 +95,21 @@ def discards_of(recorder: Recorder) -> dict[int, Discard]:
     """Returns the discards of a run in order, by the id of their row."""
     if recorder in _INHERITED:
         return _INHERITED[recorder].discards
-    return {} if _GROWTH.of(recorder).holds else _LOSSES.of(recorder).entries.discards
+    return {} if _GROWTH.of(recorder).holds else _read(recorder).entries.discards
 
 
 def losses_of(recorder: Recorder) -> Sequence[tuple[Row | None, Loss]]:
     """Returns the losses of a run in order, each with the row that caused it; None if that row is left out."""
     if recorder in _INHERITED:
         return _INHERITED[recorder].losses
-    return () if _GROWTH.of(recorder).holds else _LOSSES.of(recorder).losses
+    return () if _GROWTH.of(recorder).holds else _read(recorder).losses
 
 
 def applied_of(recorder: Recorder, numbers: Iterable[int]) -> list[int | None]:
     """Returns how many commands of each of these writes are in the history. None: the rows do not show that."""
     if recorder in _INHERITED:
         return [_INHERITED[recorder].applied.get(number, 0) for number in numbers]
-    writes = _LOSSES.of(recorder).writes
+    writes = _read(recorder).writes
     return [writes.applied(writes.by_number[number]) if number else 0 for number in numbers]
 
 
@@ -164,7 +169,7 @@ def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequenc
 
 def _entries_since(recorder: Recorder, start: float) -> tuple[list[Entry], dict[tuple[float, int, int], Entry]]:
     """Returns copies of the entries from before ``start`` that are open or have changed, and of later reverted ones."""
-    reader = _LOSSES.of(recorder).entries
+    reader = _read(recorder).entries
     changed = [entry for entry in reader.open_at(start) if entry.is_new or not recorder.dropped_rows]
     earlier, outcomes = [], {}
     for entry, leader in zip(changed, leaders_of(recorder, changed)):
