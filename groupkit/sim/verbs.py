@@ -89,7 +89,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         ended_by=("mend_disk",),
         menu=("Slow its disk to 1 s a write", 1.0),
         undo_menu="Mend its disk",
-        label="slow disk ({:g} s a write)",
+        label="slow disk ({:g} s per write)",
         lasted=("had a slow disk", "had slow disks"),
     ),
     "unsynced_disk": Description(

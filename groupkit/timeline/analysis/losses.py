@@ -161,7 +161,7 @@ class Losses:
         if reverted[0].committed is None:
             return f"{why}; {reverted[0].leader or 'a leader'} had answered before the commit"
         if self._is_bonded:
-            return f"{why}, as bonded quorum allows"
+            return f"{why}; under bonded quorum, each side commits"
         if len(self._rules_off) == 1:
             return f"{why}, while the rule {self._rules_off[0]} was off"
         return f"{why}, while the rules {listed(self._rules_off)} were off" if self._rules_off else why

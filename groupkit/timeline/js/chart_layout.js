@@ -3,8 +3,8 @@
 
 import { NO_TERM, firstAfter, plural } from "./drawing.js";
 import {
-  APART, AXIS, BURST_PAUSE, FAULT_ROW, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS, MOST_LABELLED, MOST_LEADER_ROWS,
-  NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
+  APART, AXIS, BURST_PAUSE, EXPLAINED_BAR, FAULT_ROW, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS,
+  MOST_LABELLED, MOST_LEADER_ROWS, NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
 } from "./measures.js";
 import { BOLD, Scale, area, arrowDown, colourOfTerm, fitting, label, line, range, rectangle, textsOf, timeText, timeTicks } from "./shapes.js";
 
@@ -92,12 +92,14 @@ export class Chart {
     const leading = (/** @type {Bar[]} */ bars) => this.visible(bars).filter(({ look }) => look === "leads");
     const outages = this.bands.filter(({ look }) => look === "outage");
     const bars = this.visible(withOutages(leaders, outages)).sort((one, other) => one.start - other.start);
-    const pale = bars.filter(({ look, start, end }) => look === "minority" && this.time.apart(start, end) > NARROW_BAR);
+    const overlap = (/** @type {Bar} */ one, /** @type {Bar} */ other) => this.time.apart(Math.max(one.start, other.start), Math.min(one.end, other.end)) > THINNEST;
+    const serving = leading(bars);
+    const needsBar = (/** @type {Bar} */ bar) => this.time.apart(bar.start, bar.end) > (serving.some((other) => overlap(bar, other)) ? NARROW_BAR : EXPLAINED_BAR);
+    const pale = bars.filter((bar) => bar.look === "minority" && needsBar(bar));
     /** @type {Bar[][]} */
     const rows = range(0, MOST_LEADER_ROWS).map(() => []);
-    for (const bar of [...leading(bars), ...pale]) {
-      const overlaps = (/** @type {Bar} */ other) => this.time.apart(Math.max(bar.start, other.start), Math.min(bar.end, other.end)) > THINNEST;
-      const free = rows.find((row) => !row.some(overlaps));
+    for (const bar of [...serving, ...pale]) {
+      const free = rows.find((row) => !row.some((other) => overlap(bar, other)));
       if (free || bar.look === "leads") (free ?? rows[rows.length - 1]).push(bar);
     }
     const [first, ...others] = rows;
@@ -230,9 +232,7 @@ export class Chart {
       let [colour, ink] = bar.lasts ? ["amber", "amber_text"] : ["none", "quiet"];
       if (bar.look === "violation") colour = ink = "red";
       if (bar.lasts && bar.stops.some(([, end]) => end >= this.content.now)) ink = "red";
-      if (bar.look === "violation" && this.losses.every(([moment]) => Math.abs(this.time.apart(bar.start, moment)) > APART)) {
-        yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
-      }
+      if (bar.look === "violation" && !this.losses.length) yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
       yield line([[left, y], [right, y]], colour === "none" && right - left < NARROW_BAR ? "faint" : colour, 3);
       for (const [start, end] of bar.stops) {
         if (start > this.time.high || end < this.time.low) continue;

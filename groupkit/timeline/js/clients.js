@@ -60,7 +60,7 @@ export class ClientSigns {
       const spot = ring.spots.get(peer);
       if (!spot) continue;
       const waits = waited > 1e-6 && waited >= NOTICED * rate;
-      const status = fails ? "fails" : waits ? `waits ${durationText(waited)}` : ""; // after a failure, a call is only a part of the wait
+      const status = fails ? "calls fail" : waits ? `waits ${durationText(waited)}` : ""; // after a failure, a call is only a part of the wait
       const suffers = fails || (waits && waited > meta.election / 2);
       const colour = suffers ? theme.harm : theme.faint;
       const [left, top, right, bottom] = /** @type {number[]} */ (room.take(peer, WIDTH, HEIGHT, ARROW, besideWords(spot.angle), { withLine: true }));

@@ -9,6 +9,7 @@ export const THINNEST = 2;
 export const APART = 8;
 export const NARROW_BAND = 4;
 export const NARROW_BAR = 6;
+export const EXPLAINED_BAR = 84;
 export const MOST_LEADER_ROWS = 3;
 export const MOST_FAULT_ROWS = 4;
 export const MOST_LABELLED = 16;

@@ -16,6 +16,7 @@ const LINE = 14; // pixels
 export const MOST_WITH_FACTS = 12; // peers; with more, only the hint at a peer has its attributes
 const MOST_NAMES = 26; // beside the ring
 const LONGEST_NAMES = 16; // letters, of a list of peers
+const MOST_ALIKE = 2; // peers with the same fault or count of votes beside them
 const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
 const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind is shown too
 const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
@@ -139,7 +140,25 @@ export function wordsOf(store, cluster, namesInside, changing) {
   }
 
   const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
-  return { beside, shared: shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map((fact) => fact.join(" "))] : [] };
+  const values = shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map((fact) => fact.join(" "))] : [];
+  return { beside, shared: [...values, ...takeRepeated(beside)] };
+}
+
+/**
+ * Removes the counts of votes and the faults that stand beside many peers. Returns them as lines for the corner.
+ * @type {(beside: Map<string, Line[]>) => string[]}
+ */
+function takeRepeated(beside) {
+  /** @type {Map<string, {name: string}[]>} */
+  const peersOf = new Map();
+  for (const [name, lines] of beside) {
+    for (const { text, look } of lines) {
+      if (look === "harm" || text.includes(", needs ")) peersOf.set(text, [...(peersOf.get(text) ?? []), { name }]);
+    }
+  }
+  const repeated = new Map([...peersOf].filter(([, some]) => some.length > MOST_ALIKE));
+  for (const [name, lines] of beside) beside.set(name, lines.filter(({ text }) => !repeated.has(text)));
+  return [...repeated].flatMap(([text, some]) => [`${whoText(some, beside.size)}:`, text]);
 }
 
 /**
@@ -218,7 +237,7 @@ export function drawShared(context, room, theme, texts) {
     context.font = `${room.ring.big ? 12 : 11}px ${theme.font}`;
     const shown = shorten(context, text, room.ring.width * 0.35);
     room.taken.push([0, LINE * row, context.measureText(shown.replace(/\d/g, "0")).width + 6, LINE * (row + 1) + 4]);
-    label(context, shown, 0, LINE * (row + 0.5) + 1, context.font, row ? theme.ink : theme.faint, "left", theme.paper);
+    label(context, shown, 0, LINE * (row + 0.5) + 1, context.font, text.endsWith(":") ? theme.faint : theme.ink, "left", theme.paper);
   });
 }
 

@@ -123,8 +123,8 @@ def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
             bands[-1] = bands[-1]._replace(end=max(bands[-1].end, part.end), open=bands[-1].open or part.open)
         else:
             word = client_word(part)
-            labels = [f"client {word} {DURATION}", f"{word} {DURATION}"]
-            note = f"a {'client' if part.client else 'call'} is {word}"
+            noun = "client" if part.client else "call"
+            labels, note = [f"{noun} {word} {DURATION}", f"{word} {DURATION}"], f"a {noun} is {word}"
             bands.append(Band(part.start, part.end, part.open, STUCK, part.why, labels, note))
     return bands
 

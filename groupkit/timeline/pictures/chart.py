@@ -19,6 +19,7 @@ from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.measures import (
     APART,
     AXIS,
+    EXPLAINED_BAR,
     FAULT_ROW,
     FEWEST_INDEXES,
     LABEL_ROW,
@@ -108,7 +109,7 @@ class Chart:
             return []
         bars = sorted(self._visible(self.content.leaders), key=lambda bar: bar.start)
         leading = [bar for bar in bars if bar.look == LEADS]
-        pale = [bar for bar in bars if bar.look == MINORITY and self.time.apart(bar.start, bar.end) > NARROW_BAR]
+        pale = [bar for bar in bars if bar.look == MINORITY and self._needs_bar(bar, leading)]
         rows: list[list[Bar]] = [[] for _ in range(MOST_LEADER_ROWS)]
         for bar in [*leading, *pale]:
             free = [row for row in rows if not any(self._overlap(bar, other) for other in row)]
@@ -121,6 +122,11 @@ class Chart:
                 labels = [f"original: {label}" for label in bar.labels]
                 original.append(bar._replace(look="original", labels=[*labels, *bar.labels[-2:]]))
         return [first, *filter(None, [*others, original])]
+
+    def _needs_bar(self, pale: Bar, leading: Sequence[Bar]) -> bool:
+        """Whether a leader without a majority is drawn. A short one beside no other would look like a short term."""
+        width = self.time.apart(pale.start, pale.end)
+        return width > (NARROW_BAR if any(self._overlap(pale, bar) for bar in leading) else EXPLAINED_BAR)
 
     def _overlap(self, one: Bar, other: Bar) -> bool:
         return self.time.apart(max(one.start, other.start), min(one.end, other.end)) > THINNEST
@@ -251,9 +257,7 @@ class Chart:
                 colour = ink = "red"
             if bar.lasts and any(end >= self.content.now for _, end in bar.stops):
                 ink = "red"
-            if bar.look == VIOLATION and all(
-                abs(self.time.apart(bar.start, loss.time)) > APART for loss in self.losses
-            ):
+            if bar.look == VIOLATION and not self.losses:  # beside an arrow, it would look like another loss
                 yield Line([(left + 1, self.top), (left + 1, self.bottom)], "red", 1.5)
             if colour == "none" and right - left < NARROW_BAR:
                 colour = "faint"

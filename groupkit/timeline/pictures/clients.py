@@ -51,7 +51,7 @@ class ClientSign(NamedTuple):
     @property
     def text(self) -> str:
         """The sign in words, such as ``client at b: waits 1.2 s``. After a failure it has no time."""
-        status = ": fails" if self.fails else f": waits {duration_text(self.waited)}" if self.waited else ""
+        status = ": calls fail" if self.fails else f": waits {duration_text(self.waited)}" if self.waited else ""
         return f"{self.name} at {self.peer}{status}"
 
 

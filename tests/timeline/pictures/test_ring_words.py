@@ -57,16 +57,21 @@ def test_a_vote_is_no_pre_vote_and_voters_are_no_votes():
     assert words_of({**frame, "changing": True})["a"] == ["1 vote, needs 2", "term 1", "voters abc", "and ab"]
 
 
-@pytest.mark.parametrize("size, sides", [(6, ["abc", "def"]), (5, ["ab", "cd", "e"])])
-def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides):
+@pytest.mark.parametrize(
+    "size, sides, corner",
+    [
+        (6, ["abc", "def"], ["all 6 peers:", "3 pre-votes, needs 4"]),
+        (5, ["ab", "cd", "e"], ["a, b, c, d:", "2 pre-votes, needs 3"]),
+    ],
+)
+def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides, corner):
     async def main():
         cluster = Cluster(size, machine=Counter)
         cluster.partition(*map(set, sides))
         await cluster.clock.advance(8)
         found = words(cluster)
-        for side in sides:
-            has = "1 pre-vote" if len(side) == 1 else f"{len(side)} pre-votes"
-            assert {found[name][0] for name in side} == {f"{has}, needs {size // 2 + 1}"}
+        assert found["corner"][-2:] == corner
+        assert found.get("e") == (["1 pre-vote, needs 3"] if size == 5 else None)
         assert sum("value" in line for lines in found.values() for line in lines) == 1
 
     run(main, seed=1)

@@ -126,7 +126,7 @@ def test_a_client_that_gets_its_errors_at_once_is_not_stuck(takes, word):
         fail(call(story.at(10 + number / 2), number, client=1).at(story.t + takes), number)
     call(story.at(15), 10, client=1).at(15.01)
     assert lines(story.timeline)[0].startswith(f"A client is {word} for 5.0 s, since 10 s")
-    assert [sign.text for sign in client_signs(story.timeline)] == ["client at b: fails"], "the band has the one number"
+    assert [sign.text for sign in client_signs(story.timeline)] == ["client at b: calls fail"], "the band has the one number"
     assert lines(story.at(16).timeline)[0].startswith("A client is stuck"), "its newest call has no answer"
 
 

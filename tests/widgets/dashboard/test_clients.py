@@ -59,7 +59,7 @@ def test_a_sign_has_no_old_news_and_goes_with_its_client():
         await cluster.clock.advance(10)
         client = cluster.client(timeout=1.0)
         await cluster.clock.advance(2.3)
-        assert signs_now(cluster) == ["client at b: fails"]
+        assert signs_now(cluster) == ["client at b: calls fail"]
         await cluster.clock.advance(5.05)
         assert signs_now(cluster) == ["client at c"]
         client.stop()
