@@ -161,7 +161,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
 
 def falls_of(losses: Iterable[Reverted]) -> list[Fall]:
     """Returns the fall of the committed index for each loss whose entries are known."""
-    return [Fall(loss.time, "", loss.last, loss.first - 1, loss.count) for loss in losses if loss.first]
+    return [Fall(loss.arrow, "", loss.last, loss.first - 1, loss.count) for loss in losses if loss.first]
 
 
 def _is_part_of(fall: Fall, losses: Iterable[Reverted]) -> bool:

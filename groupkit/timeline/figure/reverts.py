@@ -30,12 +30,15 @@ class Reverted:
     last: int
     newest: Loss  # the last one that it counts
     start: float  # of its bar
+    arrow: float  # when the entry at ``last`` was reverted. While two leaders commit, that is later than ``time``
     count: int = 0  # of the commands that are lost
     writes: dict[int, int] = field(default_factory=dict)  # number of a write -> how many of these are its own
     number: int | None = None  # of its bar, while that is shown
 
     def reach(self, loss: Loss) -> None:
         """Extends its indexes to the entries of a later loss."""
+        if loss.last > self.last:
+            self.arrow = loss.time
         self.first, self.last = min(self.first, loss.first or self.first), max(self.last, loss.last)
 
 
@@ -80,7 +83,7 @@ class Reverts:
                 bar.reach(loss)
                 bar.newest = loss
                 return bar
-        self._all.append(Reverted(loss.time, loss.why, loss.first, loss.last, loss, start=loss.time))
+        self._all.append(Reverted(loss.time, loss.why, loss.first, loss.last, loss, loss.time, loss.time))
         return self._all[-1]
 
     def _show(self, bar: Reverted) -> None:

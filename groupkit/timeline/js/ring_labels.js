@@ -141,7 +141,8 @@ export function wordsOf(store, cluster, namesInside, changing) {
 
   const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
   const values = shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map((fact) => fact.join(" "))] : [];
-  return { beside, shared: [...values, ...takeRepeated(beside)] };
+  const corner = [...values, ...takeRepeated(beside)];
+  return { beside, shared: corner.filter((text, row) => !text.endsWith(":") || text !== corner.slice(0, row).findLast((one) => one.endsWith(":"))) };
 }
 
 /**
@@ -158,6 +159,7 @@ function takeRepeated(beside) {
   }
   const repeated = new Map([...peersOf].filter(([, some]) => some.length > MOST_ALIKE));
   for (const [name, lines] of beside) beside.set(name, lines.filter(({ text }) => !repeated.has(text)));
+  repeated.delete("down"); // the crosses and the health line say that
   return [...repeated].flatMap(([text, some]) => [`${whoText(some, beside.size)}:`, text]);
 }
 

@@ -60,7 +60,7 @@ def test_a_vote_is_no_pre_vote_and_voters_are_no_votes():
 @pytest.mark.parametrize(
     "size, sides, corner",
     [
-        (6, ["abc", "def"], ["all 6 peers:", "3 pre-votes, needs 4"]),
+        (6, ["abc", "def"], ["all 6 peers:", "value 0", "3 pre-votes, needs 4"]),
         (5, ["ab", "cd", "e"], ["a, b, c, d:", "2 pre-votes, needs 3"]),
     ],
 )
@@ -70,7 +70,7 @@ def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size,
         cluster.partition(*map(set, sides))
         await cluster.clock.advance(8)
         found = words(cluster)
-        assert found["corner"][-2:] == corner
+        assert found["corner"][-len(corner) :] == corner
         assert found.get("e") == (["1 pre-vote, needs 3"] if size == 5 else None)
         assert sum("value" in line for lines in found.values() for line in lines) == 1
 
