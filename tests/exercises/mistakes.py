@@ -6,7 +6,14 @@ from __future__ import annotations
 from groupkit import Node, exercises
 from groupkit.textbook import Raft
 from tests.exercises.solutions import acceptor, append, paxos, raft, vote
-from tests.exercises.solutions.two_phase_commit import Coordinator, CuriousWorker, OneByOne, PatientCoordinator, Worker
+from tests.exercises.solutions.two_phase_commit import (
+    AnsweringCoordinator,
+    Coordinator,
+    CuriousWorker,
+    OneByOne,
+    PatientCoordinator,
+    Worker,
+)
 
 ALL = []
 WARNED = []
@@ -1102,6 +1109,28 @@ class VotesAgainAfterARestart(Node):
             self.broadcast("decided", decision=decision)
             if self.asked:
                 self.answer(self.asked, decision)
+
+
+@fails("two_phase_commit", "the coordinator fails", "decided to abort", "stays down", before=[AnsweringCoordinator])
+class GivesUpAfterARestart(Worker):
+    durable, voted, patience = ("decision", "voted"), False, 2.0
+
+    def on_prepare(self, sender, no):
+        self.voted = True
+        super().on_prepare(sender, no)
+
+    def on_start(self):
+        if self.voted and not self.decision:
+            self.send("boss", "ask")
+            self.after(self.patience, self.give_up)
+
+    def give_up(self):
+        self.decision = self.decision or "abort"
+
+
+@fails("two_phase_commit", "the coordinator fails", "decided to abort", "stays down", before=[AnsweringCoordinator])
+class GivesUpAnHourAfterARestart(GivesUpAfterARestart):
+    patience = 3600.0
 
 
 @fails("paxos", "a majority", "20 clients asked a", "never answered")

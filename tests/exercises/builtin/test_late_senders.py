@@ -83,8 +83,9 @@ def test_a_wrong_raft_does_not_pass_by_being_late(solution):
 
 
 @pytest.mark.slow
-def test_5_4_2_figure_8_is_found_if_only_the_acknowledgements_are_late():
-    (text,) = accusations(only("raft", "log").check(late(mistakes.CommitsOldTerms, 0.002, ["stored"])))
+@pytest.mark.parametrize("seconds", [0.002, 0.05])
+def test_5_4_2_figure_8_is_found_if_only_the_acknowledgements_are_late(seconds):
+    (text,) = accusations(only("raft", "log").check(late(mistakes.CommitsOldTerms, seconds, ["stored"])))
     assert "Figure 8" in text
 
 
@@ -117,3 +118,19 @@ class RepeatsItsPolls(Raft):
 @pytest.mark.slow
 def test_9_6_a_follower_that_repeats_its_requests_is_not_blamed_for_a_flood():
     assert accusations(exercises.raft.check(late(RepeatsItsPolls, 0.002))) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("drawn", [False, True], ids=["range", "number"])
+@pytest.mark.parametrize(
+    "shortest, delay", [(0.04, 0.001), (0.05, 0.002), (0.05, 0.01), (0.08, 0.002), (0.15, 0.05), (0.5, 0.09)]
+)
+@pytest.mark.parametrize("name", ["vote", "commit"])
+def test_a_late_answer_is_told_from_an_election_timeout_at_any_scale(name, shortest, delay, drawn):
+    class Scaled(Raft):
+        heartbeat = shortest / 3
+
+        def election_timeout(self):
+            return self.random.uniform(shortest, 2 * shortest) if drawn else (shortest, 2 * shortest)
+
+    assert accusations(getattr(exercises, name).check(late(Scaled, delay, ANSWERS))) == []

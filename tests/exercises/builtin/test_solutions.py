@@ -40,6 +40,12 @@ def test_the_textbook_passes_too(name):
     assert getattr(exercises, name).check(Raft)
 
 
+@pytest.mark.slow
+def test_a_restarted_worker_may_ask_for_the_decision_for_ever():
+    grade = exercises.two_phase_commit.check(two_phase_commit.AnsweringCoordinator, two_phase_commit.AskingWorker)
+    assert grade, grade
+
+
 def only(name: str, part: str):
     """The exercise with this part only, which is quicker."""
     exercise = copy(getattr(exercises, name))

@@ -148,4 +148,25 @@ class OneByOne(Node):
             self.answer(self.request, decision)
 
 
+class AnsweringCoordinator(Coordinator):
+    def on_ask(self, sender):
+        if self.decision:
+            self.send(sender, "decided", decision=self.decision)
+
+
+class AskingWorker(Worker):
+    """After a restart it asks for the decision, for as long as it takes."""
+
+    durable, voted = ("decision", "voted"), False
+
+    def on_prepare(self, sender, no):
+        self.voted = True
+        super().on_prepare(sender, no)
+
+    def on_start(self):
+        if self.voted and not self.decision:
+            self.send("boss", "ask")
+            self.after(0.5, self.on_start)
+
+
 PAIRS = [(Coordinator, Worker), (PatientCoordinator, CuriousWorker), (OneByOne, Worker)]

@@ -50,10 +50,12 @@ class Servers(Directed):
                     times.append(self.cluster.clock.now)
             self.cluster = None
             self.shared["timeout"] = 1.6 * median(times or [0.2])
+            self.shared["first election"] = min(times or [0.2])
         self.timeout: float = max(0.3, self.shared["timeout"])
         if "solution" not in self.shared:
-            is_late = await self._needs_clocks_to_answer()
-            self.shared["solution"] = (answering_at_once(self.solution[0]),) if is_late else self.solution
+            if await self._needs_clocks_to_answer():
+                self.solution = (answering_at_once(self.solution[0], self.shared["first election"]),)
+            self.shared["solution"] = self.solution
             self.cluster = None
         self.solution = self.shared["solution"]
 

@@ -127,6 +127,18 @@ async def both_crash(run: Transaction) -> None:
         await run.end()
 
 
+async def worker_restarts_alone(run: Transaction) -> None:
+    """The coordinator and a worker crash at some moment. The worker restarts, and the coordinator stays down."""
+    for no, moment in await run.cases(""):
+        run.begin(no)
+        await run.wait(moment)
+        run.cluster.kill(COORDINATOR)
+        run.cluster.kill(run.failing_worker)
+        await run.wait(BUSY)  # a decision that is on its way must not reach the worker
+        run.cluster.restart(run.failing_worker)
+        await run.wait_for_long_timers()
+
+
 async def _restart_coordinator(run: Transaction) -> None:
     run.crash_and_restart(COORDINATOR)
     try:
