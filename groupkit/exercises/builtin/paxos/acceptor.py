@@ -1,7 +1,7 @@
 """The exercise ``acceptor``: the rules of a Paxos acceptor, tried on all short sequences of messages and crashes.
 
 Only the answers are judged, so a solution may keep its state in any form. Small values hide mistakes, so the sequences
-are tried again under each of ``RENAMINGS``.
+are tried again with each of ``INPUTS``.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ class Event(NamedTuple):
         return f"accept(ballot={self.ballot}, value={self.value!r})"
 
 
-class Renaming(NamedTuple):
+class AcceptorInputs(NamedTuple):
     """The ballots, values and proposers of which sequences are made."""
 
-    hint: str = ""  # follows a wrong case, which is only shown if the renamings before have none
+    hint: str = ""  # follows a wrong case, which is only shown if the inputs before have none
     ballots: tuple[int, ...] = (1, 2, 3)
     values: tuple[Any, ...] = ("x", "y")
     proposers: str = "bcd"  # of each ballot
@@ -47,13 +47,15 @@ class Renaming(NamedTuple):
 
 
 # The simplest first, since the first wrong case is the one that the student reads.
-RENAMINGS: Final = (
-    Renaming(longest=5),
-    Renaming("0 is a value like any other, though `if value:` takes it for false.", values=(0, 1)),
-    Renaming("A value may be any text, also the empty one.", values=("", "word")),
-    Renaming("One proposer has sent all these messages. Only the ballot counts, not the sender.", proposers="bbb"),
-    Renaming("Ballots of one digit get the right answer. Do you treat ballots as text?", ballots=(9, 10, 11)),
-    Renaming(
+INPUTS: Final = (
+    AcceptorInputs(longest=5),
+    AcceptorInputs("0 is a value like any other, though `if value:` takes it for false.", values=(0, 1)),
+    AcceptorInputs("A value may be any text, also the empty one.", values=("", "word")),
+    AcceptorInputs(
+        "One proposer has sent all these messages. Only the ballot counts, not the sender.", proposers="bbb"
+    ),
+    AcceptorInputs("Ballots of one digit get the right answer. Do you treat ballots as text?", ballots=(9, 10, 11)),
+    AcceptorInputs(
         "Small numbers get the right answer. Do you compare with `is` instead of ==, or assume a highest number?",
         ballots=(257, 1000, 10_000),  # no higher: a right acceptor may keep a list with a place for each ballot
         values=(1000, 2000),
@@ -152,9 +154,9 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
     return repr(vars(bench.node)), answers
 
 
-def _shortest_mistake(solution: type[Node], renaming: Renaming, crashes: bool) -> str:
+def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: bool) -> str:
     """Returns the shortest sequence of events that the solution answers wrongly, or "" if there is none."""
-    possible = [*renaming.messages(), Event("crash")] if crashes else renaming.messages()
+    possible = [*inputs.messages(), Event("crash")] if crashes else inputs.messages()
     queue: list[tuple[tuple[Event, ...], Past]] = [((), Past())]
     seen = set()
     for before, past in queue:  # grows while it is read
@@ -171,21 +173,21 @@ def _shortest_mistake(solution: type[Node], renaming: Renaming, crashes: bool) -
                 mistake = f"your class {raised(error)}"
             if mistake:
                 earlier = f"First {', '.join(map(str, before))}; then" if before else "At the start comes"
-                return f"{earlier} {event}: {mistake}. {renaming.hint}".rstrip()
+                return f"{earlier} {event}: {mistake}. {inputs.hint}".rstrip()
             later = past.after(event, answers)
-            if len(events) < renaming.longest and (state, later) not in seen:
+            if len(events) < inputs.longest and (state, later) not in seen:
                 seen.add((state, later))
                 queue.append((events, later))
     return ""
 
 
 def sequences(solution: type[Node]) -> Iterator[Case]:
-    """Tries each short sequence of messages, with crashes and without them, under each renaming."""
-    for renaming in RENAMINGS:
-        with_crashes = _shortest_mistake(solution, renaming, crashes=True)
+    """Tries each short sequence of messages, with crashes and without them, with each of the inputs."""
+    for inputs in INPUTS:
+        with_crashes = _shortest_mistake(solution, inputs, crashes=True)
         if not with_crashes:
             continue
-        without_crashes = _shortest_mistake(solution, renaming, crashes=False)
+        without_crashes = _shortest_mistake(solution, inputs, crashes=False)
         if with_crashes == without_crashes:
             with_crashes += " This needs no crash, so the same mistake fails both parts."
         yield Case("crashes", with_crashes)

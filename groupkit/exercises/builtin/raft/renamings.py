@@ -17,7 +17,7 @@ from groupkit.exercises.small_cases import LAST_SHARED_NUMBER
 Log = tuple[Entry, ...]
 
 
-class Renaming(NamedTuple):
+class TermIndexRenaming(NamedTuple):
     """Other terms, indexes and commands for the small states.
 
     A log has no gaps. So it begins with ``indexes[0]`` entries that all servers share, and an entry is repeated until
@@ -50,19 +50,23 @@ class Renaming(NamedTuple):
         return ((self.first_term, self.commands[0]),) * self.indexes[0] + self.entries(log, 0)
 
 
-UNCHANGED: Final = Renaming(indexes=(0, 1, 2, 3), length=3, terms=3)
+UNCHANGED: Final = TermIndexRenaming(indexes=(0, 1, 2, 3), length=3, terms=3)
 # The simplest first, since the first wrong case is the one that the student reads.
 RENAMINGS: Final = (
     UNCHANGED,
-    Renaming("The command 0 is a command like any other, though `if command:` takes it for false.", commands=(0, 1)),
-    Renaming("The empty text is a command like any other.", commands=("", "y")),
-    Renaming(
+    TermIndexRenaming(
+        "The command 0 is a command like any other, though `if command:` takes it for false.", commands=(0, 1)
+    ),
+    TermIndexRenaming("The empty text is a command like any other.", commands=("", "y")),
+    TermIndexRenaming(
         "With one digit your rule is right. Do you compare numbers as text, or join two numbers into one?",
         indexes=(8, 9, 10),
         first_term=8,
     ),
-    Renaming("With short logs your rule is right. An index can be any number.", indexes=(0, 1, 12, 10_000_000)),
-    Renaming(
+    TermIndexRenaming(
+        "With short logs your rule is right. An index can be any number.", indexes=(0, 1, 12, 10_000_000)
+    ),
+    TermIndexRenaming(
         "With small numbers your rule is right. Do you compare with `is` instead of ==, or assume a highest number?",
         indexes=(LAST_SHARED_NUMBER, LAST_SHARED_NUMBER + 1, LAST_SHARED_NUMBER + 2),
         first_term=1000,

@@ -15,7 +15,7 @@ from itertools import combinations_with_replacement, groupby, product
 from typing import Any, Final, NamedTuple
 
 from groupkit.exercises.builtin.raft.properties import names_of
-from groupkit.exercises.builtin.raft.renamings import RENAMINGS, UNCHANGED, Log, Renaming
+from groupkit.exercises.builtin.raft.renamings import RENAMINGS, UNCHANGED, Log, TermIndexRenaming
 from groupkit.exercises.empty_or_copied import owner
 from groupkit.exercises.small_cases import Bench, Case, NoVerdict, SmallCases, distinct, raised
 from groupkit.exercises.trial import NotReached, Trial
@@ -51,32 +51,43 @@ class Rule(SmallCases):
 
     def smallest(self, trial: Trial) -> str:
         solution = trial.solution[0]
-        if not issubclass(solution, Raft):
-            return self._smallest_of_own_protocol(trial, solution)
-        # A state machine is no part of a rule, and may not understand the commands of a search.
-        solution = _with_textbook(solution, ["apply"])
+        if issubclass(solution, Raft):
+            # A state machine is no part of a rule, and may not understand the commands of a search.
+            return self._first(self._wrong_in_subclass(trial, _with_textbook(solution, ["apply"])))
+        return self._first(self._wrong_in_own_protocol(trial, solution))
+
+    def _wrong_in_subclass(self, trial: Trial, solution: type[Node]) -> list[Case]:
+        """Returns the wrong cases of this topic that count against a subclass of ``textbook.Raft``."""
         of_all_topics = self._wrong_cases(trial, solution)
         wrong = self._of_topic(of_all_topics)
         methods = (*REST, "send", "broadcast", "receive")
         replaced = [name for name in methods if owner(solution, name) not in (Raft, Node)]
         # A state that was missed has one topic, but could have shown a mistake in any.
-        if not of_all_topics or not replaced:
-            return self._first(wrong)
-        if unsafe := [case for case in wrong if case.unsafe]:
-            return self._first(unsafe)
-        wrong_alone = self._of_topic(self._wrong_cases(trial, _with_textbook(solution, replaced), "alone"))
-        if wrong_alone == wrong:
-            return self._first(wrong)
+        if of_all_topics and replaced:
+            if unsafe := [case for case in wrong if case.unsafe]:
+                return unsafe
+            wrong_alone = self._of_topic(self._wrong_cases(trial, _with_textbook(solution, replaced), "alone"))
+            if wrong_alone != wrong:
+                raise self._why_undecided(trial, solution, replaced, wrong_alone)
+        return wrong
+
+    def _why_undecided(
+        self, trial: Trial, solution: type[Node], replaced: list[str], wrong_alone: list[Case]
+    ) -> NotReached:
+        """Returns the error for a class whose ``replaced`` methods change which cases are wrong.
+
+        ``wrong_alone`` are the wrong cases with the textbook's methods in their place.
+        """
         since = f"since the class replaces {names_of(replaced)}"
         is_own_protocol = set(REST) <= set(replaced)
         if wrong_alone and not is_own_protocol and not self._is_right_with_one_of(replaced, trial, solution):
-            raise NoVerdict(
+            return NoVerdict(
                 f"the small states were not all reached, {since}. With the textbook's methods instead, a case "
                 f"fails. A person has to judge whether the class's own methods rule it out.\n{self._first(wrong_alone)}"
             )
-        raise NotReached(
+        return NotReached(
             f"a verdict on the class as a whole in the small states, {since}. These methods may be the only cause "
-            f"of this case: {of_all_topics[0].text}"
+            f"of this case: {self._wrong_cases(trial, solution)[0].text}"
         )
 
     def _is_right_with_one_of(self, replaced: list[str], trial: Trial, solution: type[Node]) -> bool:
@@ -87,7 +98,8 @@ class Rule(SmallCases):
             trial.shared[key] = any(next(cases, None) is None for cases in searches)
         return bool(trial.shared[key])
 
-    def _smallest_of_own_protocol(self, trial: Trial, solution: type[Node]) -> str:
+    def _wrong_in_own_protocol(self, trial: Trial, solution: type[Node]) -> list[Case]:
+        """Returns the wrong cases of this topic under the renamings, if the class is right without them."""
         key = f"{self.search.__name__} of own protocol"
         if key not in trial.shared:
             trial.shared[key] = []
@@ -96,7 +108,7 @@ class Rule(SmallCases):
                     trial.shared[key] = []
                     break
                 trial.shared[key].append(case)
-        return self._first(self._of_topic(trial.shared[key]))
+        return self._of_topic(trial.shared[key])
 
 
 class _StateMissed(Exception):
@@ -109,7 +121,7 @@ def _with_textbook(solution: type[Node], methods: Iterable[str]) -> type[Node]:
 
 
 def _under_each_renaming(
-    search: Callable[[type[Node], Renaming], Iterator[Case]], solution: type[Node]
+    search: Callable[[type[Node], TermIndexRenaming], Iterator[Case]], solution: type[Node]
 ) -> Iterator[Case]:
     """Yields the wrong cases of the small states as they are, and then those of each renaming, with its hint."""
     for renaming in RENAMINGS:
@@ -198,7 +210,7 @@ def votes(solution: type[Node]) -> Iterator[Case]:
     return _under_each_renaming(_votes, solution)
 
 
-def _votes(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
+def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
     logs = [renaming.log(log) for log in _logs(renaming.length, renaming.terms)]
     small_ends = sorted({(len(log), _last_term(log)) for log in _logs(len(renaming.indexes) - 1, renaming.terms)})
     ends = [(renaming.indexes[index], renaming.term(term)) for index, term in small_ends]
@@ -276,7 +288,7 @@ class Append(NamedTuple):
     prev_term: int
     entries: Log
 
-    def renamed(self, renaming: Renaming) -> Append:
+    def renamed(self, renaming: TermIndexRenaming) -> Append:
         """Returns this case with other terms, indexes and commands."""
         return Append(
             renaming.log(self.log),
@@ -312,7 +324,7 @@ def appends(solution: type[Node]) -> Iterator[Case]:
     return _under_each_renaming(_appends, solution)
 
 
-def _appends(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
+def _appends(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
     for small, shared in _messages(renaming.length, renaming.terms):
         case = small if renaming is UNCHANGED else small.renamed(renaming)
         if wrong := _wrong_append(solution, case, renaming.indexes[shared]):
@@ -375,7 +387,7 @@ def commits(solution: type[Node]) -> Iterator[Case]:
     return _under_each_renaming(_commits, solution)
 
 
-def _commits(solution: type[Node], renaming: Renaming) -> Iterator[Case]:
+def _commits(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
     groups = dict.fromkeys(("abc", "abcd"), renaming.length)  # the longest log in each group
     if renaming is UNCHANGED:  # no renaming changes how servers are counted
         groups |= {"abcde": renaming.length, "abcdef": 1, "abcdefg": 1}

@@ -257,28 +257,30 @@ async def stepped_down(run: Servers) -> None:
 async def late_rival(run: Servers) -> None:
     """a and c are candidates in the same term, and a wins. Then the request of c reaches a, which has voted for
     itself."""
-    await _late_rival(run, "a", crash=False)
+    await _delayed_vote_request(run, "a", crash=False)
 
 
 async def lonely_winner(run: Servers) -> None:
     """a and c are candidates in the same term, and a wins. a is cut off, and may step down for that. Then the request
     of c reaches a, which had voted for itself."""
-    await _late_rival(run, "a", crash=False, alone=3 * run.timeout)
+    await _delayed_vote_request(run, "a", crash=False, alone=3 * run.timeout)
 
 
 async def crashed_winner(run: Servers) -> None:
     """a and c are candidates in the same term, and a wins. a crashes and restarts. Then the request of c reaches a,
     which had voted for itself."""
-    await _late_rival(run, "a", crash=True)
+    await _delayed_vote_request(run, "a", crash=True)
 
 
 async def vote_and_heartbeat(run: Servers) -> None:
     """a and c are candidates in the same term. b votes for a, and follows it. Then the request of c reaches b."""
     for behind in (False, True):
-        await _late_rival(run, "b", crash=False, behind=behind)
+        await _delayed_vote_request(run, "b", crash=False, behind=behind)
 
 
-async def _late_rival(run: Servers, voter: str, crash: bool, behind: bool = False, alone: float = 0.0) -> None:
+async def _delayed_vote_request(
+    run: Servers, voter: str, crash: bool, behind: bool = False, alone: float = 0.0
+) -> None:
     """Lets a win against c in the same term. Then the request of c reaches ``voter``, which may crash first.
 
     Before that, a has ``alone`` seconds to notice that it reaches nobody.
@@ -909,7 +911,7 @@ async def _check_refusal(run: Servers, other: str, leader: str) -> None:
 async def vote_and_crash(run: Servers) -> None:
     """a and c are candidates in the same term. b votes for a, crashes and restarts. Then the request of c arrives."""
     for behind in (False, True):
-        await _late_rival(run, "b", crash=True, behind=behind)
+        await _delayed_vote_request(run, "b", crash=True, behind=behind)
 
 
 async def random_crashes(run: Servers) -> None:
