@@ -12,7 +12,7 @@ def test_after_a_restart_or_a_shutdown_it_says_that_the_connection_is_lost(noteb
     nb = led_dashboard(notebook)
     nb.page.evaluate(f"() => {SESSION}.restartKernel().then(() => null)")
     wait_attribute(nb, ".gk", "data-state", "ended")
-    nb.wait_text(".gk .gk-badge", "connection lost: reload the page, or run the cell again")
+    nb.wait_text(".gk .gk-badge", "connection lost: reload the page, or after a restart use Run All Above")
     assert nb.locator(".gk-controls button:visible").all_inner_texts() == ["⋯"]
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")

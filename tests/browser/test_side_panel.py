@@ -128,7 +128,7 @@ def test_the_next_day_each_widget_shows_its_last_picture(notebook, lab):
     for number in range(3):
         pictures.nth(number).wait_for()
         assert pictures.nth(number).evaluate("image => image.naturalWidth") > 300
-    assert "Run this cell to start again." in nb.text("[data-gk-still]")
+    assert "To start again, use Run All Above, and run this cell." in nb.text("[data-gk-still]")
     assert "a: down" in nb.saved().cells[0].outputs[1].data["text/plain"], "as it was after the last cell"
     assert not nb.page.get_by_text("Error displaying widget").locator("visible=true").count()
     nb.run_cell(0)

@@ -35,7 +35,7 @@ def test_the_picture_follows_the_cluster_after_each_cell_until_the_widget_is_clo
         dashboard._ipython_display_()
         (view, _), (picture, options) = shell.outputs
         assert view["text/plain"] == "" and "image/svg+xml" not in view, "else a converted notebook has two pictures"
-        assert "Run this cell to start again." in picture["text/html"] and "3 peers at 0.00 s" in picture["text/plain"]
+        assert "Run All Above" in picture["text/html"] and "3 peers at 0.00 s" in picture["text/plain"]
 
         end_cell(shell)
         assert len(shell.outputs) == 2, "nothing has changed"

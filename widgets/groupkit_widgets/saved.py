@@ -27,7 +27,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 # While a page loads the widget, its output is a bare text. The picture appears late, so that it does not flash.
 # A page that was exported from a notebook has no cell to run.
 PICTURE = """<div data-gk-still="{uid}">
-<p class="gk-run">This is a saved picture. Run this cell to start again.
+<p class="gk-run">This is a saved picture. To start again, use <i>Run All Above</i>, and run this cell.
 If you have just installed groupkit, reload this page first.</p>
 <p class="gk-wait" hidden>This is a saved picture. The page waits for the kernel.</p>
 <img alt="{alt}" src="data:image/svg+xml;base64,{svg}">
