@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, Final
 
 from groupkit.plain import cut, short_repr, stable_repr
@@ -34,13 +34,20 @@ def command_text(command: Any) -> str:
         return "no-op"
     class_name, _, arguments = text.partition("(")
     if class_name == "Voters":
-        return "voters"
+        return cut(_voters_text(arguments.removesuffix(")")), _COMMAND_LENGTH)
     short_form = _SHORT_FORMS.get(class_name.rpartition(".")[2])
     if short_form and arguments.endswith(")"):
         pattern, template = short_form
         if matched := re.fullmatch(pattern, arguments[:-1]):
             text = template.format(*map(_without_quotes, matched.groups())).replace("+-", "−").replace("−-", "+")
     return cut(text, _COMMAND_LENGTH)
+
+
+def _voters_text(names: str) -> str:
+    """Returns "voters abc→abd" for "a, b, c -> a, b, d". Longer names keep a space between them."""
+    sets = [part.split(", ") for part in names.split(" -> ")]
+    gap = "" if all(len(name) == 1 for name in chain(*sets)) else " "
+    return "voters " + "→".join(map(gap.join, sets))
 
 
 def _without_quotes(text: str) -> str:

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, Register, run
+from groupkit.plain import Names, Voters
 from groupkit.timeline.schema import NODE_ROWS, ROWS
 from groupkit.timeline.sentences import REASONS, first_few, reason_text, sentence
 from groupkit.timeline.short_texts import command_text
@@ -160,6 +161,9 @@ def test_of_many_commands_the_first_few_are_named() -> None:
         (KeyValue.Put("x", 5), "x=5"),
         (KeyValue.Append("x", "y"), "x+=y"),
         (KeyValue.Delete("x"), "del x"),
+        (Voters(Names("ab"), Names("abc")), "voters abc"),
+        (Voters(Names("abc"), Names("abd"), Names("abc")), "voters abc→abd"),
+        (Voters(Names("a"), Names(["a", "n1"])), "voters a n1"),
         ("x", "'x'"),
         (("put", 3), "('put', 3)"),
     ],
