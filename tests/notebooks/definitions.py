@@ -22,9 +22,15 @@ def definitions(number):
             continue
         source = solution_of(cell, cells[place:]) if is_a("task", cell) else cell.source
         tree = compile(source, "lesson", "exec", flags=ast.PyCF_ONLY_AST | ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
-        tree.body = [statement for statement in tree.body if isinstance(statement, DEFINITIONS) or is_data(statement)]
+        tree.body = [statement for statement in tree.body if is_definition(statement) or is_data(statement)]
         exec(compile(tree, "lesson", "exec"), names)
     return names
+
+
+def is_definition(statement):
+    """Whether a statement only defines something. A decorated coroutine is an app, which starts at once."""
+    is_app = isinstance(statement, ast.AsyncFunctionDef) and statement.decorator_list
+    return isinstance(statement, DEFINITIONS) and not is_app
 
 
 def is_data(statement):

@@ -29,6 +29,7 @@ SURVIVORS = {
     (9, 0): {},
     (12, 0): {"self.sold == 30 -> self.sold >= 30": "it never sells more than 30"},
     (12, 1): {},
+    (13, 0): {},
     (14, 0): {},
     (14, 1): {
         "cluster.leader() == peer -> True": "it hands over more often than needed",
@@ -73,6 +74,9 @@ STYLES = [
     (9, 0, PUT, 'self.on_put(self.id, self.key, copy)\n        self.broadcast("put", key=self.key, copy=copy)'),
     (12, 0, "self.sold == 30", "not self.sold < 30"),
     (12, 1, "Office.apply(self, order, ctx)", "super().apply(order, ctx)"),
+    (12, 1, "self.answers", "self.seats"),
+    (13, 0, "term < self.highest", "self.writes and term < self.writes[-1][1]"),
+    (13, 0, "super().write(peer, term)", "self.writes.append((peer, term))"),
     (14, 0, BOTH_AT_ONCE, "await group.add_voter(spare)\n    await group.remove_voter(dead)"),
     (14, 0, BOTH_AT_ONCE, "await group.remove_voter(dead)\n    await group.add_voter(spare)"),
     (14, 1, "cluster.leader() == peer", "cluster[peer].group.is_leader()"),
