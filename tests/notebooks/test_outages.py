@@ -1,0 +1,47 @@
+"""The runs of lesson 15 show what its reports and solutions say."""
+
+import pytest
+
+from groupkit import Counter
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+
+@virtual
+async def test_one_cut_link_unseats_the_same_leader_again_and_again():
+    run = await definitions(15)["record"]("cloudflare")
+    assert len(run.outages()) >= 8 and set(run.leadership()["leader"]) == {"a"}
+    assert set(run.elections()["peer"]) == {"a", "b"}
+
+
+@virtual
+async def test_check_quorum_alone_has_its_outage_after_the_repair():
+    run = await definitions(15)["record"]("cloudflare", check_quorum=True)
+    (start,) = run.outages()["start"]
+    assert start >= run.faults().query("verb == 'cut'")["end"].max()
+
+
+@virtual
+async def test_nobody_wins_with_slow_disks_and_a_long_timeout_lets_the_group_commit():
+    record = definitions(15)["record"]
+    run, cured = await record("etcd"), await record("etcd", election_timeout=5)
+    outcomes = run.elections().query("4 < end < 60")["outcome"]
+    assert len(outcomes) >= 20 and "won" not in set(outcomes)
+    assert set(run.messages()["fate"]) <= {"delivered", "on its way"}
+    assert run.commands().query("15 < committed < 60").empty
+    assert len(cured.commands().query("15 < committed < 60")) >= 4
+
+
+@virtual
+async def test_the_question_one_power_cut_loses_a_committed_command():
+    cluster = await definitions(15)["start"](sync_every=120)
+    cluster.isolate("b")
+    assert (await cluster["a"].group.execute(Counter.Increment(100))).result == 100
+    cluster.kill("c")
+    cluster.heal()
+    cluster.isolate("a")
+    cluster.restart("c")
+    await cluster.clock.advance(10)
+    assert (await cluster["c"].group.query(Counter.Value())).result == 0
