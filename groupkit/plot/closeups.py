@@ -55,8 +55,15 @@ def choose(
     chosen: list[CloseUp] = []
     for outage in sorted(narrow, key=lambda one: rank_of(one.look, one.start, one.end, now)):
         if len(chosen) < most and not any(near.start <= outage.start and outage.end <= near.end for near in chosen):
-            chosen = _on_one_scale([*(near.outage for near in chosen), outage], whole, election) or chosen
+            # It replaces the close-ups of what happens during it, such as a loss and the violation that follows.
+            wanted = [outage if _is_during(near.outage, outage) else near.outage for near in chosen] + [outage]
+            distinct = [one for place, one in enumerate(wanted) if one not in wanted[:place]]
+            chosen = _on_one_scale(distinct, whole, election) or chosen
     return chosen
+
+
+def _is_during(one: Bar, other: Bar) -> bool:
+    return other.start <= one.start and one.end <= other.end
 
 
 def _is_flat(outage: Bar, commits: Commits, whole: Scale, election: float) -> bool:

@@ -124,7 +124,7 @@ def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
         else:
             word = client_word(part)
             noun = "client" if part.client else "call"
-            labels, note = [f"{noun} {word} {DURATION}", f"{word} {DURATION}"], f"a {noun} is {word}"
+            labels, note = [f"{noun} {word} {DURATION}", f"{noun} {word}"], f"a {noun} is {word}"
             bands.append(Band(part.start, part.end, part.open, STUCK, part.why, labels, note))
     return bands
 

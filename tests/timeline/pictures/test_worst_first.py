@@ -88,6 +88,14 @@ def test_the_sentence_and_the_close_ups_begin_with_the_worst_whenever_it_happene
     assert Page(whole_run(timeline)).sentence[0][1]["start"] == worst_first[0], "Zoom goes there"
 
 
+def test_a_violation_during_an_outage_shares_its_close_up():
+    story = led().at(500).state("a", "follower", 1)
+    violation(story.at(505))
+    timeline = story.state("a", "leader", 1, "a").at(END).timeline
+    (near,) = choose(content_of(timeline, 0, END).bars(), Scale(0, END, 0, 900), 2.0, 3, END)
+    assert near.start < 500 and near.end > 505
+
+
 def test_an_outage_that_lasts_comes_before_a_longer_one_and_a_stuck_client_after_a_shorter_one():
     story = led().at(10)
     outage(2)(story)
