@@ -438,7 +438,7 @@ SENTENCES: Final[dict[str, Callable[..., str]]] = {
     "command": _command,
     "query": lambda peer, number, consistency, query: f"{peer} was asked a {consistency} query: {short_repr(query)}",
     "answer": lambda peer, number, result: f"{peer} answered {short_repr(result)}",
-    "applied": lambda peer, index: f"{peer}'s machine was rebuilt up to index {index}",
+    "applied": lambda peer, index: f"{peer} installed a snapshot up to index {index}",
     "stall": lambda _, seconds: f"the notebook was busy for {seconds:.3g} s and the group's clock stood still",
     "pace": lambda _, pace: f"the pace is {short_repr(pace)} now",
     "violation": lambda peer, property, reason, *_: f"violation of {property}: {reason_text(reason)}",
