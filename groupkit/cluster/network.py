@@ -385,7 +385,14 @@ class Network(HelpfulHandle):
         self._run.do("drift", peer, rate)
 
     def timeout_now(self, peer: Any) -> None:
-        """Let a peer start an election now."""
+        """Let a peer start an election now, as the target of a transfer of the leadership does.
+
+        This is more than an election timer that runs out. In groupkit's own Raft the peer skips the pre-vote, and
+        voters take its new term although they hear from a leader (the rule ``check_quorum``). So even a follower
+        whose log is too old to win unseats a healthy leader.
+
+        A node of your own runs its ``start_election``. A leader, and a peer that is down or frozen, do nothing.
+        """
         self._run.do("timeout_now", peer)
 
     def drop(self, predicate: Callable[[Parcel], object]) -> Dropping:
