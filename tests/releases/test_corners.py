@@ -46,7 +46,9 @@ def test_an_old_disk_opens_and_warns_where_releases_differ(release, tmp_path):
     assert run(value_on, folder, "delay") == ["ann"]
 
 
-def test_a_new_disk_records_its_release_and_needs_no_warning(tmp_path):
+@pytest.mark.parametrize("release", [groupkit.__version__, "0.10.1"])  # as text, 0.10 would come before 0.5
+def test_a_new_disk_records_its_release_and_needs_no_warning(release, tmp_path, monkeypatch):
+    monkeypatch.setattr(groupkit, "__version__", release)
     run(main, tmp_path)
     assert run(value_on, tmp_path, "swap") == ("ann", "bob")
-    assert SqliteLog(tmp_path / "swap.db").release == groupkit.__version__
+    assert SqliteLog(tmp_path / "swap.db").release == release
