@@ -61,7 +61,9 @@ class StatusFrame(_Frame):
         return StatusFrame
 
     def to_parquet(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.to_parquet``, with plain labels: pandas cannot read categorical ones again."""
+        """Works as ``pandas.DataFrame.to_parquet``, with plain labels: pandas cannot read categorical ones again.
+
+        Use the engine pyarrow: fastparquet crashes on this frame."""
         plain = pd.DataFrame(self).set_axis(pd.Index(self.columns.tolist()).set_names(self.columns.names), axis=1)
         plain.attrs = self.attrs
         return plain.to_parquet(*args, **options)

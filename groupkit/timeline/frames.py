@@ -40,7 +40,8 @@ NO_ENTRIES = "The entries of your own protocol are recorded if self.log is a lis
 NO_STATES = (
     "states() is for protocols of your own. Raft's roles, terms and indexes are in timeline.status(). The values "
     'of its machines are not recorded: read cluster["a"].node.machine, or for an earlier time '
-    'fork(timeline, at=5)["a"].node.machine.'
+    'fork(timeline, at=5)["a"].node.machine. For a table over time, see "What value did each peer have over time?" '
+    "on the page Tasks of the manual (docs/tasks.md)."
 )
 
 

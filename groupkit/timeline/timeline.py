@@ -555,7 +555,7 @@ class Timeline(Recording):
         """Returns a frame of the attributes that a protocol of your own lists in ``shows``, with a row for each change.
 
         The frame is empty for groupkit's own Raft: ``status()`` has its roles, terms and indexes, and
-        ``cluster["a"].node.machine`` its values.
+        ``cluster["a"].node.machine`` its values. The page Tasks of the manual has a recipe for the values over time.
 
         Returns
         -------

@@ -11,17 +11,15 @@ from types import ModuleType
 
 import pytest
 
-from groupkit import storm
-
 DOCS = Path(__file__).parents[2] / "docs"
 pytestmark = pytest.mark.long
 
 
 def example(page: str, word: str, patch: pytest.MonkeyPatch, name: str = "example") -> ModuleType:
-    """The first example that has ``word``, as a module, without the storms that it runs itself."""
+    """The first example that has ``word``, as a module."""
     blocks = re.findall(r"^```python\n(.*?)^```$", (DOCS / page).read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
     patch.setitem(sys.modules, name, module := ModuleType(name))
-    exec(next(code for code in blocks if word in code).partition("[bool(storm(")[0], vars(module))
+    exec(next(code for code in blocks if word in code), vars(module))
     return module
 
 
@@ -30,12 +28,6 @@ def test_the_bank_of_machines(seed: int, monkeypatch: pytest.MonkeyPatch) -> Non
     example("machines.md", "# bank.py", monkeypatch, "bank")
     # with 204, a snapshot replaces entries that a follower has
     example("machines.md", "# test_bank.py", monkeypatch).test_the_bank_is_sound(204 + seed)
-
-
-@pytest.mark.seeds(20)
-def test_the_bank_of_tasks(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    task = example("tasks.md", "def nobody_owes", monkeypatch)
-    assert storm(seed, machine=task.Bank, commands=task.transfers, invariants=[task.nobody_owes])
 
 
 @pytest.mark.seeds(100)

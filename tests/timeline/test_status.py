@@ -2,7 +2,9 @@
 
 import math
 import pickle
+import re
 from datetime import timedelta
+from pathlib import Path
 
 import pandas as pd
 import pytest
@@ -210,6 +212,8 @@ def test_the_empty_states_of_raft_say_where_the_values_are(timeline):
     states = timeline.states()
     assert states.empty
     assert all("node.machine" in text for text in (repr(states), states._repr_html_()))
+    (task,) = re.findall(r'see "(.+?)"', repr(states))
+    assert f"\n## {task}\n" in (Path(__file__).parents[2] / "docs" / "tasks.md").read_text(encoding="utf-8")
     assert type(pickle.loads(pickle.dumps(states))) is type(states.head()) is pd.DataFrame
 
 
