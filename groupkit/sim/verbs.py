@@ -7,8 +7,10 @@ from itertools import combinations
 from typing import Any, Final, NamedTuple
 
 Pair = tuple[str, str]  # one direction of a link: source, destination
-# Returns the directions that a fault cuts. It gets the peer and the arguments of its row, and the names of all peers.
-Cutter = Callable[[Any, Sequence[Any], Sequence[str]], list[Pair]]
+EACH_OTHER_PEER: Final = None  # in place of one end of a direction that a ``Cutter`` returns
+# Returns the directions that a fault cuts, from the peer and the arguments of its row. It does not get the names of all
+# peers: the simulation has those of that moment, but a recording also has those that were added later.
+Cutter = Callable[[Any, Sequence[Any]], Sequence[tuple[str | None, str | None]]]
 
 
 class Description(NamedTuple):
@@ -34,6 +36,21 @@ class Description(NamedTuple):
     word: str = ""  # names its bar in pictures, such as "isolated"; without it the verb does
     lasted: tuple[str, ...] = ()  # in the cause of an outage: the words after the name of one peer, and of several
 
+    def directions_cut(self, peer: str | None, args: Sequence[Any], peers: Iterable[str]) -> list[Pair]:
+        """Returns the directions that a row of this verb cuts. ``peers`` take the place of ``EACH_OTHER_PEER``."""
+        pairs: list[Pair] = []
+        patterns = []
+        for source, destination in self.cuts(peer, args) if self.cuts else ():
+            if source is EACH_OTHER_PEER or destination is EACH_OTHER_PEER:
+                patterns.append((source, destination))
+            else:
+                pairs.append((source, destination))
+        for other in peers:
+            for source, destination in patterns:
+                if other not in (source, destination):
+                    pairs.append((source or other, destination or other))
+        return pairs
+
 
 def both_ways(peer: str, others: Iterable[str]) -> list[Pair]:
     """Returns the directions from ``peer`` to each of the ``others``, and back."""
@@ -43,16 +60,16 @@ def both_ways(peer: str, others: Iterable[str]) -> list[Pair]:
     return pairs
 
 
-def _links_of_peer(peer: str, args: Sequence[Any], peers: Sequence[str]) -> list[Pair]:
-    return both_ways(peer, [other for other in peers if other != peer])
+def _links_of_peer(peer: str, args: Sequence[Any]) -> list[tuple[str | None, str | None]]:
+    return [(peer, EACH_OTHER_PEER), (EACH_OTHER_PEER, peer)]
 
 
-def _one_link(peer: str, args: Sequence[Any], peers: Sequence[str]) -> list[Pair]:
+def _one_link(peer: str, args: Sequence[Any]) -> list[Pair]:
     destination, *one_way = args
     return [(peer, destination)] if one_way else both_ways(peer, [destination])
 
 
-def _links_between_sides(peer: None, sides: Sequence[Any], peers: Sequence[str]) -> list[Pair]:
+def _links_between_sides(peer: None, sides: Sequence[Any]) -> list[Pair]:
     pairs: list[Pair] = []
     for side, other_side in combinations(sides, 2):
         for name in side:

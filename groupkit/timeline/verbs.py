@@ -34,8 +34,7 @@ DISABLING: Final = frozenset(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].h
 
 def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
     """Returns the directions that a recorded fault cuts. For most verbs there are none."""
-    cuts = DESCRIPTIONS[verb].cuts
-    return set(cuts(peer, args, peers)) if cuts else set()
+    return set(DESCRIPTIONS[verb].directions_cut(peer, args, peers))
 
 
 def word_of(verb: str) -> str:

@@ -50,8 +50,8 @@ def simulated(cluster):
 def pages(cluster, live, writer):
     """A page that has followed the run, one of the whole run, and one that begins with a trimmed recording."""
     live.take(writer.delta(cluster))
-    whole, now = whole_run(cluster.timeline), cluster.clock.now
-    state = RunState.after(summarise(cluster.recorder.rows, "abc", now), "abc")
+    whole, now, peers = whole_run(cluster.timeline), cluster.clock.now, cluster.timeline.peers
+    state = RunState.after(summarise(cluster.recorder.rows, peers, now), peers)
     return live, Page(whole), Page({**whole, **beginning(state, cluster.recorder, now), "rows": []})
 
 
@@ -108,6 +108,22 @@ async def test_a_verb_from_its_cause_to_its_undo(verb, protocol, tmp_path):
             replay(loaded, **protocol)
     else:
         assert replay(loaded, **protocol).timeline.digest() == cluster.timeline.digest()
+
+
+@pytest.mark.parametrize("verb", [verb for verb in VERBS if DESCRIPTIONS[verb].cuts])
+@virtual
+async def test_pages_show_the_links_that_are_cut_when_peers_are_added(verb):
+    cluster = Cluster(4)
+    cluster.add_peer("ab")  # the added peers come last in the simulation, and in the middle of the alphabet
+    writer = FrameWriter(cluster, says=False, messages=False)
+    live = Page(writer.full(cluster))
+    cause(cluster, verb)
+    for name in ("aa", "bb"):
+        await cluster.clock.advance(0.01)
+        cluster.add_peer(name)
+        _, cut = simulated(cluster)
+        for page in pages(cluster, live, writer):
+            assert {(link["src"], link["dst"]) for link in page.links if link["cut"]} == set(cut) != set()
 
 
 @pytest.mark.parametrize("verb, protocol", [case for case in CASES if DESCRIPTIONS[case.values[0]].menu])

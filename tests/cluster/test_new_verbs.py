@@ -15,19 +15,19 @@ STEPS = {
     "sim/faults.py": {
         "# -- links ---": """
 def deafen(world, peer): _cut_as_described(world, "deafen", peer, ())
-def line_up(world): _cut_as_described(world, "line_up", None, ())
+def line_up(world): _cut_as_described(world, "line_up", None, tuple(sorted(world.processes)))
 """,
         "VERBS: Final": '"deafen": Verb(deafen, check_peer), "line_up": Verb(line_up, check_nothing),',
     },
     "sim/verbs.py": {
         "WORLD_VERBS: Final": """
     "deafen": Description(
-        "", cuts=lambda peer, args, peers: [(other, peer) for other in peers if other != peer],
+        "", cuts=lambda peer, args: [(EACH_OTHER_PEER, peer)],
         menu=("Deafen",), word="deafened", lasted=("was deafened", "were deafened"),
     ),
     "line_up": Description(
-        world_row="", acts_on="links", word="severed",
-        cuts=lambda peer, args, peers: [(a, b) for a in peers for b in peers if abs(ord(a) - ord(b)) > 1],
+        world_row="name*", acts_on="links", word="severed",
+        cuts=lambda peer, line: [(a, b) for a in line for b in line if abs(line.index(a) - line.index(b)) > 1],
     ),
 """,
     },
@@ -56,6 +56,7 @@ def line_up(world): _cut_as_described(world, "line_up", None, ())
 def test_these_are_the_documented_steps():
     section = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8").partition("## How to add a fault")[2]
     assert re.findall(r"^\| \d\..*? \| `(\S+)` \|", section, re.MULTILINE) == list(STEPS)
+    assert "_cut_as_described" in section and "EACH_OTHER_PEER" in section
 
 
 @pytest.mark.slow
