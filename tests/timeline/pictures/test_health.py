@@ -151,6 +151,18 @@ def test_a_peer_is_no_fault_while_it_is_removed_from_the_voters(fault):
     assert [(bar.start, bar.end) for bar in content_of(story.timeline, 0, 5).faults] == [(1, 2), (4, 5)]
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_every_former_voter_is_no_fault_after_several_changes(seed):
+    names, luck = "abcdef", random.Random(seed)
+    story = Story(names, voters=list(names)).everybody(1, "a").at(1).state("e", "down", 1).state("f", "down", 1)
+    for time, down_voters in enumerate([luck.choice("ef"), "", *luck.choices(["", "e", "f", "ef"], k=4)], 2):
+        voters = tuple(f"abcd{down_voters}")
+        story.at(time).row("voters", "a", voters, ()).row("changed", "a", voters, ())
+        health = health_of(story.timeline)
+        assert set(health.removed) == set(names) - set(voters)
+        assert (health.level, set(health.signs)) == ("hurt" if down_voters else "well", set(down_voters))
+
+
 def test_both_sides_of_a_bonded_group_lead():
     async def main():
         cluster = Cluster(5, machine=Counter, quorum="bonded", seed=7)
