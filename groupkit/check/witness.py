@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from groupkit.check.models import Model, Operation, key_in
 from groupkit.check.search.backtracking import OrderSearch
-from groupkit.check.search.cached_model import WRONG, CachedModel
+from groupkit.check.search.cached_model import WRONG_OUTPUT, CachedModel
 from groupkit.check.search.subhistory import split
 
 TAKEN_BACK: Final = (0, 4, 16, 64)  # how many operations each attempt takes back from the end of the order
@@ -85,7 +85,7 @@ class _Order:
         if operation.ret is not None and operation.ret < latest:
             return False
         state = self._model.after(state, self._model.kind_of(operation))
-        if state == WRONG:
+        if state == WRONG_OUTPUT:
             return False
         del self._waiting(operation)[id(operation)]
         self._places[id(operation)] = len(self._placements)

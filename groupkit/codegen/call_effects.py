@@ -1,6 +1,8 @@
 """Finds the variables that a statement changes through the functions that it calls, as a decorator fills a dict.
 
-It reads the syntax, and follows calls by their names. So the result is a guess, with which a script copies more.
+groupkit prints scripts that repeat a failure, and copies the user's definitions into them. A script that needs the
+dict ``handlers`` also needs each ``@register`` that has filled it. This module reads the syntax, and follows calls by
+their names. So the result is a heuristic: where it is unsure, the script copies more.
 """
 
 from __future__ import annotations
@@ -10,12 +12,23 @@ from collections.abc import Iterable, Iterator, Mapping
 from types import FunctionType, ModuleType
 from typing import Any, Final
 
-from groupkit.plain.user_code import SCRIPTS, is_library, module_of, package_of
+from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of, package_of
 
-FUNCTIONS: Final = ast.FunctionDef | ast.AsyncFunctionDef
-DEFINITIONS: Final = FUNCTIONS | ast.ClassDef
-CHANGING: Final = ("add", "append", "appendleft", "extend", "insert", "register", "setdefault", "update")  # methods
-ELSEWHERE: Final = "another module"  # in place of a name: what a decorator from another file of the user's may change
+FUNCTION_NODES: Final = ast.FunctionDef | ast.AsyncFunctionDef
+DEFINITION_NODES: Final = FUNCTION_NODES | ast.ClassDef
+MUTATING_METHODS: Final = (
+    "add",
+    "append",
+    "appendleft",
+    "extend",
+    "insert",
+    "register",
+    "setdefault",
+    "update",
+)  # methods
+OTHER_MODULE: Final = (
+    "another module"  # in place of a name: what a decorator from another file of the user's may change
+)
 
 
 class CallEffects:
@@ -28,38 +41,38 @@ class CallEffects:
 
     def note(self, node: ast.stmt, global_names: set[str]) -> None:
         """Note the function, or the methods of the class, that a statement defines."""
-        if isinstance(node, FUNCTIONS):
+        if isinstance(node, FUNCTION_NODES):
             self._bodies[node.name] = [(node, global_names)]
         elif isinstance(node, ast.ClassDef):
             self._bodies[node.name] = []
             for method in node.body:
-                if isinstance(method, FUNCTIONS):
+                if isinstance(method, FUNCTION_NODES):
                     name = node.name if method.name == "__init_subclass__" else method.name
                     self._bodies.setdefault(name, []).append((method, global_names))
 
     def changed_by(self, statement: ast.stmt) -> set[str]:
         """Returns the variables that a statement may change through its calls, decorators and base classes."""
         changed: set[str] = set()
-        calls, seen = list(_calls(_run_at_once(statement))), set()
-        is_definition = isinstance(statement, DEFINITIONS)
+        calls, seen = list(_calls(_executed_nodes(statement))), set()
+        is_definition = isinstance(statement, DEFINITION_NODES)
         for callee, arguments in calls:  # the list grows
-            owner = self.variables.get(first_name(callee))
+            owner = self.variables.get(root_name(callee))
             if not is_definition and package_of(owner) in ("groupkit", "asyncio"):
                 return set()  # it runs a simulation, which a script must not run again
-            for body, global_names in self._bodies.get(getattr(callee, "attr", None) or first_name(callee), ()):
+            for body, global_names in self._bodies.get(getattr(callee, "attr", None) or root_name(callee), ()):
                 inside = _changed_inside(body)
                 changed |= inside & global_names
-                if inside - global_names:  # it may be an argument, or self
-                    changed.update(filter(self._can_change, map(first_name, [callee, *arguments])))
+                if inside - global_names:  # it changes a local name, which may be an argument or self
+                    changed.update(filter(self._can_change, map(root_name, [callee, *arguments])))
                 if body not in seen:
                     seen.add(body)
-                    calls += [(inner, []) for inner, _ in _calls(ast.walk(body)) if first_name(inner) in global_names]
-        for decorator, _ in _decorators(_run_at_once(statement)):
-            owner = self.variables.get(first_name(decorator))
-            if isinstance(decorator, ast.Attribute) and self._can_change(first_name(decorator)):
-                changed.add(first_name(decorator))  # such as ``@app.route`` or ``@function.register``
-            if owner is not None and module_of(owner) not in SCRIPTS and not is_library(module_of(owner)):
-                changed.add(ELSEWHERE)
+                    calls += [(inner, []) for inner, _ in _calls(ast.walk(body)) if root_name(inner) in global_names]
+        for decorator, _ in _decorators(_executed_nodes(statement)):
+            owner = self.variables.get(root_name(decorator))
+            if isinstance(decorator, ast.Attribute) and self._can_change(root_name(decorator)):
+                changed.add(root_name(decorator))  # such as ``@app.route`` or ``@function.register``
+            if owner is not None and module_of(owner) not in MAIN_MODULES and not is_library(module_of(owner)):
+                changed.add(OTHER_MODULE)
         return changed
 
     def _can_change(self, name: str) -> bool:
@@ -73,12 +86,12 @@ class CallEffects:
 Calls = Iterator[tuple[ast.expr, list[ast.expr]]]  # what is called, with its arguments
 
 
-def _run_at_once(node: ast.AST) -> Iterator[ast.AST]:
+def _executed_nodes(node: ast.AST) -> Iterator[ast.AST]:
     """Yields the parts of a statement that run with it: all but the bodies of its functions."""
     yield node
-    parts = node.decorator_list if isinstance(node, FUNCTIONS) else ast.iter_child_nodes(node)
+    parts = node.decorator_list if isinstance(node, FUNCTION_NODES) else ast.iter_child_nodes(node)
     for part in () if isinstance(node, ast.Lambda) else parts:
-        yield from _run_at_once(part)
+        yield from _executed_nodes(part)
 
 
 def _calls(nodes: Iterable[ast.AST]) -> Calls:
@@ -103,15 +116,15 @@ def _changed_inside(function: ast.AST) -> set[str]:
     for node in ast.walk(function):
         match node:
             case ast.Subscript(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()):
-                changed.add(first_name(node))
-            case ast.Call(ast.Attribute(attr=method) as callee) if method in CHANGING:
-                changed.add(first_name(callee))
+                changed.add(root_name(node))
+            case ast.Call(ast.Attribute(attr=method) as callee) if method in MUTATING_METHODS:
+                changed.add(root_name(callee))
             case ast.Global(names):
                 changed.update(names)
     return changed
 
 
-def first_name(node: ast.expr) -> str:
+def root_name(node: ast.expr) -> str:
     """Returns "x" for ``x.a[0].b``, or "" if the expression does not begin with a name."""
     while isinstance(node, ast.Subscript | ast.Attribute):
         node = node.value

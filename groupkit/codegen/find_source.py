@@ -17,7 +17,7 @@ from traceback import walk_stack
 from types import CodeType
 from typing import Final, NamedTuple
 
-from groupkit.codegen.call_effects import DEFINITIONS, CallEffects, first_name
+from groupkit.codegen.call_effects import DEFINITION_NODES, CallEffects, root_name
 from groupkit.internal.bytecode import globals_read, globals_set
 
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
@@ -39,7 +39,7 @@ class MainModule:
     def __init__(self) -> None:
         self.variables = vars(sys.modules["__main__"])
         self.statements: list[Statement] = []
-        self.places: dict[str, list[int]] = {}  # for each name, the positions in ``statements`` that make its value
+        self.positions: dict[str, list[int]] = {}  # for each name, the positions in ``statements`` that make its value
         self.lazy = False  # whether ``from __future__ import annotations`` has run
         self._effects = CallEffects(self.variables)
         for cell in self._cells():
@@ -76,17 +76,17 @@ class MainModule:
     def _add(self, node: ast.stmt, lines: list[str], ended: bool) -> None:
         """Add a statement, and note which names it defines and which it changes."""
         first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
-        text, place = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
+        text, position = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
         code = compiled(text, self.lazy)
-        text = f"\n\n{text}\n\n" if isinstance(node, DEFINITIONS) else text
+        text = f"\n\n{text}\n\n" if isinstance(node, DEFINITION_NODES) else text
         self.statements.append(Statement(text, code, isinstance(node, BLOCKS)))
         changed = {*self._changed(node), *(self._effects.changed_by(node) if ended else ())}
         self._effects.note(node, {*globals_read(code), *globals_set(code)})
         for name in changed:
-            self.places.setdefault(name, []).append(place)
-        self.places |= {name: [place] for name in globals_set(code) if name not in changed}
+            self.positions.setdefault(name, []).append(position)
+        self.positions |= {name: [position] for name in globals_set(code) if name not in changed}
         if isinstance(node, ast.ImportFrom) and node.names[0].name == "*":  # may define anything
-            self.places.setdefault("*", []).append(place)
+            self.positions.setdefault("*", []).append(position)
 
     def _changed(self, node: ast.AST) -> Iterator[str]:
         """Yields the variables that a statement changes in place: ``x += 1``, ``x[key] = 1``, ``x.append(1)``."""
@@ -94,11 +94,11 @@ class MainModule:
             case ast.AugAssign(ast.Name(name)):
                 yield name
             case ast.Subscript(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()):
-                yield first_name(node)
+                yield root_name(node)
             case ast.Expr(ast.Call(ast.Attribute() as method)):
-                if isinstance(self.variables.get(first_name(method)), list | dict | set):
-                    yield first_name(method)
-            case _ if not isinstance(node, DEFINITIONS | ast.Lambda):
+                if isinstance(self.variables.get(root_name(method)), list | dict | set):
+                    yield root_name(method)
+            case _ if not isinstance(node, DEFINITION_NODES | ast.Lambda):
                 for part in ast.iter_child_nodes(node):
                     yield from self._changed(part)
 

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from groupkit.plain.user_code import SCRIPTS, file_of, is_library
+from groupkit.plain.user_code import MAIN_MODULES, file_of, is_library
 
 
 def short_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.curdir) -> str:
@@ -49,7 +49,7 @@ def path_lines(modules: Iterable[str]) -> list[str]:
 def _user_file(module: str) -> Path | None:
     """Returns the file of a module, or None if the module is installed or is the running script."""
     file = file_of(module)
-    if file is None or file.suffix != ".py" or module in SCRIPTS or is_library(module):
+    if file is None or file.suffix != ".py" or module in MAIN_MODULES or is_library(module):
         return None
     return Path(os.path.abspath(file))
 

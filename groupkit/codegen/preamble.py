@@ -22,7 +22,7 @@ from importlib import import_module
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final
 
-from groupkit.codegen.call_effects import ELSEWHERE
+from groupkit.codegen.call_effects import OTHER_MODULE
 from groupkit.codegen.find_source import FUTURE_IMPORT, LAZY_ANNOTATIONS, MainModule, compiled
 from groupkit.codegen.import_paths import import_line, path_lines
 from groupkit.codegen.source_writer import SourceWriter, lambda_source
@@ -43,7 +43,7 @@ class Preamble:
         self._main = main
         self._lazy = main is not None and main.lazy
         self._imports: dict[str, dict[str, None]] = {}  # names by module
-        # The source of the definitions, by (place in ``main``, name). Copied statements have the name "".
+        # The source of the definitions, by (position in ``main``, name). Copied statements have the name "".
         self._texts: dict[tuple[float, str], str] = {}
         self._missing: list[str] = []  # the names that cannot be defined
         self._locals: dict[str, Any] = {}  # the names that are defined from their current values
@@ -55,8 +55,8 @@ class Preamble:
             self._add_value(value)
         if self.names.difference(*self._imports.values()):  # these may come from a ``from module import *``
             self._add_global("__main__", "*")
-        if main is not None and ELSEWHERE in main.places and (self._texts or path_lines(self._imports)):
-            self._add_global("__main__", ELSEWHERE)
+        if main is not None and OTHER_MODULE in main.positions and (self._texts or path_lines(self._imports)):
+            self._add_global("__main__", OTHER_MODULE)
         modules = sorted({path.partition(".")[0] for path in self._writer.dotted_names})
         self._aliases = {module: self._free_name(module) for module in modules}
         self._texts |= {key: self.adapted(self._texts[key]) for key in self._variables}
@@ -142,21 +142,21 @@ class Preamble:
             self._imports.setdefault(_public_module(module, name), {})[name] = None
         if module != "__main__" or (main := self._main) is None:
             return
-        places = main.places.get(name, [])
-        if any(main.statements[place].block for place in places):  # a loop or an ``if`` is not run again
+        positions = main.positions.get(name, [])
+        if any(main.statements[position].block for position in positions):  # a loop or an ``if`` is not run again
             if name in main.variables:
-                self._add_local(name, main.variables[name], places[-1])
+                self._add_local(name, main.variables[name], positions[-1])
             return
-        if not places and name in main.variables and "*" not in main.places and not name.startswith("__"):
+        if not positions and name in main.variables and "*" not in main.positions and not name.startswith("__"):
             self._missing.append(name)
-        for place in places:
-            if (place, "") not in self._texts:
-                self._texts[place, ""] = main.statements[place].text
-                for used in globals_read(main.statements[place].code):
+        for position in positions:
+            if (position, "") not in self._texts:
+                self._texts[position, ""] = main.statements[position].text
+                for used in globals_read(main.statements[position].code):
                     self._add_global(module, used)
 
-    def _add_local(self, name: str, value: Any, place: float = float("inf")) -> None:
-        """Define ``name`` from its current value. ``place`` orders the definition; the default is the end."""
+    def _add_local(self, name: str, value: Any, position: float = float("inf")) -> None:
+        """Define ``name`` from its current value. ``position`` orders the definition; the default is the end."""
         self.names.add(name)
         if name in self._locals:
             if self._locals[name] is not value:  # two different values have this name
@@ -164,9 +164,9 @@ class Preamble:
             return
         self._locals[name] = value
         try:
-            self._texts[place, name] = text = self._definition(name, value)
+            self._texts[position, name] = text = self._definition(name, value)
             if text.startswith(f"{name} = "):
-                self._variables.append((place, name))
+                self._variables.append((position, name))
         except (OSError, SyntaxError, TypeError):  # its source is not known, or sets variables of a function around it
             self._missing.append(name)
 

@@ -13,9 +13,11 @@ from typing import Any, Final
 
 from groupkit.experiments.explore.models.global_state import functions_of
 from groupkit.internal.bases import GroupkitError
-from groupkit.nodes.mistakes import UNREPEATABLE, modules_used
+from groupkit.nodes.mistakes import NONDETERMINISTIC_MODULES, modules_used
 
-WAYS_OUT: Final = UNREPEATABLE | dict.fromkeys(["numpy", "os", "uuid"], UNREPEATABLE["random"])  # by module
+WAYS_OUT: Final = NONDETERMINISTIC_MODULES | dict.fromkeys(
+    ["numpy", "os", "uuid"], NONDETERMINISTIC_MODULES["random"]
+)  # by module
 
 
 class NotRepeated(GroupkitError):

@@ -70,11 +70,11 @@ def names_used(code: CodeType, method: str) -> Iterator[tuple[str, bool]]:
     left out, up to the first call or condition: ``x`` in ``self.after(self.x, ...)``.
     """
     instructions, own_count, in_arguments = list(_all_instructions(code)), len(_own_instructions(code)), False
-    for place, instruction in enumerate(instructions):
+    for position, instruction in enumerate(instructions):
         if instruction.opname in (*_READ_ATTRIBUTE, *_READ_GLOBAL) and not in_arguments:
             in_arguments = instruction.argval == method
-            consumer = next(later for later in instructions[place:] if not later.opname.startswith(_ARITHMETIC))
-            yield instruction.argval, consumer.opname == "RETURN_VALUE" and place < own_count
+            consumer = next(later for later in instructions[position:] if not later.opname.startswith(_ARITHMETIC))
+            yield instruction.argval, consumer.opname == "RETURN_VALUE" and position < own_count
         elif "CALL" in instruction.opname or "JUMP" in instruction.opname:
             in_arguments = False
 

@@ -42,7 +42,9 @@ class _Notebook:
     """Two functions of ``runtime/notebook/cells.py``, which sets them. The checker must not import an event loop."""
 
     def __init__(self) -> None:
+        # Whether the caller runs in a task that the cell does not wait for.
         self.in_background: Callable[[], bool] = lambda: False
+        # Returns the exception to raise for an interrupt: ``CancelledError`` in a task other than the cell's.
         self.give_way: Callable[[Any, KeyboardInterrupt], BaseException] = lambda handler, error: error
 
 

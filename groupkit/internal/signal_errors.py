@@ -26,10 +26,10 @@ from typing import Any, Final
 from groupkit.internal.interruptible import is_own_handler, on_main_thread
 
 SIGNALS: Final = tuple(signal.valid_signals())
-STOPPING: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK")  # by name, since no system has them all
-TIMERS: Final = {"SIGALRM": "ITIMER_REAL", "SIGVTALRM": "ITIMER_VIRTUAL", "SIGPROF": "ITIMER_PROF"}
+STOP_SIGNALS: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK")  # by name, since no system has them all
+TIMER_SIGNALS: Final = {"SIGALRM": "ITIMER_REAL", "SIGVTALRM": "ITIMER_VIRTUAL", "SIGPROF": "ITIMER_PROF"}
 SIGACTION_SIZE: Final = 512  # bytes: more than ``struct sigaction`` has on any system
-CLEAN_UP: Final = 1.0  # seconds of wall time in which the tasks of an interrupted run have to end
+CLEAN_UP_SECONDS: Final = 1.0  # seconds of wall time in which the tasks of an interrupted run have to end
 
 
 class _FromHandler(KeyboardInterrupt):
@@ -58,7 +58,7 @@ class _Watch:
             # Raised in asyncio's own code, an exception can lose the wake-up of a task. The loop would never close.
             with suppress(RuntimeError):  # no loop runs
                 loop = asyncio.get_running_loop()
-                loop.call_soon_threadsafe(loop.call_later, CLEAN_UP, check_signals, context=Context())
+                loop.call_soon_threadsafe(loop.call_later, CLEAN_UP_SECONDS, check_signals, context=Context())
             raise self.interrupt from None
 
 
@@ -102,10 +102,10 @@ def signals_end_it() -> Iterator[None]:
 
 def _stops_call(number: int) -> bool:
     """Whether a signal is meant for the whole call: a request to stop, or that of a timer which runs already."""
-    for name, timer in TIMERS.items():
+    for name, timer in TIMER_SIGNALS.items():
         if number == getattr(signal, name, None):
             return any(signal.getitimer(getattr(signal, timer)))
-    return any(number == getattr(signal, name, None) for name in STOPPING)
+    return any(number == getattr(signal, name, None) for name in STOP_SIGNALS)
 
 
 def _exchange(number: int, old: Any, new: Any) -> None:

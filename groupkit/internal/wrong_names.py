@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-SIMILAR: Final = 0.75  # of difflib's ratio. Its default, 0.6, would answer "reset" with "restart" and "seed"
+MIN_SIMILARITY: Final = 0.75  # of difflib's ratio. Its default, 0.6, would answer "reset" with "restart" and "seed"
 
 
 def advice(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> str:
@@ -17,7 +17,7 @@ def advice(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> str:
 
     by_lower_case = {right.lower(): right for right in sorted(offered) if not right.startswith("_")}
     word = name.lower()
-    closest = get_close_matches(word, by_lower_case, cutoff=SIMILAR)
+    closest = get_close_matches(word, by_lower_case, cutoff=MIN_SIMILARITY)
     if not closest:
         # Such as "get_roles" for "roles", or "commit" for "committed".
         closest = [right for right in by_lower_case if _begins_alike(word, right)][:3]

@@ -4,7 +4,11 @@ A disk is a dict in one of two forms. While all attributes are plain data, it ha
 Otherwise it has one pickle of all, under the key ``PICKLE``, so that an object remains one object if two attributes
 hold it. Values on a disk are replaced, and never changed: ``faulty_disk.py`` keeps shallow copies of older disks.
 
-``save`` runs after every handler, so it copies deeply only what is new.
+``save`` runs after every handler, so it copies deeply only what is new. ``_copy`` tries the cheap cases first:
+
+1. A *flat* container, whose items are immutable, needs only a shallow copy.
+2. Of a list of mutable entries that has only grown, only the new entries are copied. ``_Log`` checks that quickly.
+3. Otherwise the value is compared with the disk's, and copied whole if it differs.
 """
 
 from __future__ import annotations
@@ -66,7 +70,7 @@ class Durable:
             return log.copy
         if type(old) is list and type(value) is list and certainly_same(old, value[: len(old)]):
             copy = old + plain_copy(value[len(old) :])
-            if log is None or log.complete:
+            if log is None or log.complete:  # the next write can take case 2, unless that has failed before
                 self._logs[name] = _Log()
                 self._logs[name].extend(copy, value)
         elif certainly_same(old, value):
@@ -181,7 +185,7 @@ def _is_flat(value: Any) -> bool:
 def _shallow_copy(value: Any, old: Any) -> Any:
     """Returns a shallow copy of ``value`` if it equals the flat ``old``, or has only grown by immutables; else None.
 
-    ``==`` does not decide whether to write, since it overlooks some changes. It only saves a look at each element,
+    ``==`` does not decide whether to write, since it overlooks some changes. It only saves a check of each element,
     which would take ten times as long as the copy."""
     copy = value.copy()
     added = []

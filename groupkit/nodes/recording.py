@@ -19,9 +19,9 @@ from groupkit.plain.definitions import is_local
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
-PEER: Final = "peer"  # the role of a node that has none
+DEFAULT_ROLE: Final = "peer"  # the role of a node that has none
 LONG_LIST: Final = 30  # entries, from which on the copies of a shown list share those that are equal
-STANDARD: Final = ("role", "term", "leader", "log", "committed")  # the attributes that pictures draw
+STANDARD_ATTRIBUTES: Final = ("role", "term", "leader", "log", "committed")  # the attributes that pictures draw
 
 
 class NodeRecording:
@@ -31,7 +31,7 @@ class NodeRecording:
 
     def __init__(self, host: NodeHost) -> None:
         self._host = host
-        self._standard: tuple[str, ...] = ()  # those of ``STANDARD`` that the node has in the usual shape
+        self._standard: tuple[str, ...] = ()  # those of ``STANDARD_ATTRIBUTES`` that the node has in the usual shape
         self.shows: tuple[str, ...] = ()  # the attributes that are shown as plain values
         self._raw_state: Any = None  # (role, term, leader) as the node had them, for a quick comparison
         # The last recorded values:
@@ -52,7 +52,7 @@ class NodeRecording:
 
     def begin(self, node: Node) -> None:
         """Prepares for a new ``node``, when the peer starts or restarts."""
-        self._standard = tuple([name for name in STANDARD if hasattr(node, name) and name not in self.shows])
+        self._standard = tuple([name for name in STANDARD_ATTRIBUTES if hasattr(node, name) and name not in self.shows])
         if type(getattr(node, "committed", 0)) is not int:  # False == 0, so this would not count as a change
             self._show_as_value("committed")
         self._raw_state = None
@@ -90,8 +90,8 @@ class NodeRecording:
         if not isinstance(leader, str | None):
             self._show_as_value("leader")
             leader = None
-        if (role or PEER, term, leader) != self._state:
-            self._publish_state(role or PEER, term, leader)
+        if (role or DEFAULT_ROLE, term, leader) != self._state:
+            self._publish_state(role or DEFAULT_ROLE, term, leader)
 
     def _show_as_value(self, name: str) -> None:
         """Shows a standard attribute with an unusual shape as a plain value from now on."""
@@ -123,7 +123,7 @@ class NodeRecording:
             return
         unchanged = len(recorded)
         if log[:unchanged] != recorded:
-            differences = (place for place, (old, new) in enumerate(zip(recorded, log)) if old != new)
+            differences = (position for position, (old, new) in enumerate(zip(recorded, log)) if old != new)
             unchanged = next(differences, min(len(recorded), len(log)))
         for entry in log[unchanged:]:
             if type(entry) not in (tuple, list) or len(entry) != 2 or type(term := entry[0]) is not int or term < 0:

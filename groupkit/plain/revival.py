@@ -1,7 +1,7 @@
 """Rebuilds users' commands from a timeline file, so that ``replay`` can submit them again.
 
 A file has only the text, the type and the fields of a command (``encoding.Shown``), and reading it never runs code. So
-only harmless classes are built: those in ``VALUES``, and the frozen dataclasses, named tuples and enums that the
+only harmless classes are built: those in ``SAFE_CLASSES``, and the frozen dataclasses, named tuples and enums that the
 module of the state machine defines or imports.
 """
 
@@ -24,7 +24,7 @@ from groupkit.plain.encoding import Shown, decode
 from groupkit.plain.pickles import of_groupkit
 from groupkit.plain.text import is_named_tuple
 
-VALUES: Final[dict[str, Any]] = {  # by the names in their ``repr``
+SAFE_CLASSES: Final[dict[str, Any]] = {  # by the names in their ``repr``
     **{kind.__name__: kind for kind in (Decimal, UUID, Counter, OrderedDict)},
     **{f"datetime.{kind.__name__}": kind for kind in (date, datetime, time, timedelta, timezone)},
     "zoneinfo.ZoneInfo": ZoneInfo,
@@ -58,7 +58,9 @@ def revived(value: Any, machine: Any) -> Any:
     with suppress(Exception):  # any text may stand there
         if issubclass(kind, enum.Flag):
             return kind(int(value.text.rpartition(": ")[2].removesuffix(">")))
-        classes = {**VALUES, kind.__name__: kind} if is_named_tuple(kind) else VALUES  # older files have no fields
+        classes = (
+            {**SAFE_CLASSES, kind.__name__: kind} if is_named_tuple(kind) else SAFE_CLASSES
+        )  # older files have no fields
         return _read(ast.parse(value.text, mode="eval").body, classes)
     raise ValueError(
         f"the recording has a command {value.text} of type {form.get('type')!r}, which is not here: define or import "

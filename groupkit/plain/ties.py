@@ -1,4 +1,8 @@
-"""Finds what ``copy.deepcopy`` loses of an object's attributes: ties between them, and the identity of sentinels."""
+"""Finds what ``copy.deepcopy`` loses of an object's attributes: aliasing, and the identity of sentinels.
+
+A *tie* is aliasing that a deep copy breaks. After ``self.add = self.items.append``, the copy of ``add`` still appends
+to the original list. The *parts* of the attributes are all objects that they lead to.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +31,7 @@ def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object)
     memories = [id(_memory_of(part)) for part in originals.values() if _is_buffer(part)]
     if len(set(memories)) < len(memories):
         return True
+    # A tie is cut if the copies still lead to an original that was itself replaced by a copy.
     replaced = originals.keys() - parts_of(copies, owner, copied=True).keys()
     return not replaced.isdisjoint(parts_of(copies, owner))
 
@@ -34,7 +39,7 @@ def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object)
 def parts_of(
     attributes: dict[str, Any], owner: object, copied: bool = False, ends: Container[int] = ()
 ) -> dict[int, Any]:
-    """Returns the objects that the attributes lead to, by id. With ``copied``, only on the ways that a copy takes.
+    """Returns the objects that the attributes lead to, by id. With ``copied``, only those that ``deepcopy`` visits.
 
     It does not look into the objects whose ids are in ``ends``.
     """
@@ -49,9 +54,11 @@ def parts_of(
         if id(part) in ends:
             pass
         elif isinstance(part, FunctionType):
-            waiting += () if copied else (part.__closure__, part.__defaults__, part.__kwdefaults__)
+            if not copied:
+                waiting += part.__closure__, part.__defaults__, part.__kwdefaults__
         elif isinstance(part, weakref.ref):
-            waiting += () if copied else (part(),)
+            if not copied:
+                waiting.append(part())
         elif not (copied and isinstance(part, BuiltinFunctionType)):
             waiting += gc.get_referents(part)
         parts[id(part)] = part

@@ -11,9 +11,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Final
 
-OURS: Final = frozenset({"groupkit", "groupkit_widgets"})
-SCRIPTS: Final = frozenset({"__main__", "__mp_main__"})
-INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
+OWN_PACKAGES: Final = frozenset({"groupkit", "groupkit_widgets"})
+MAIN_MODULES: Final = frozenset({"__main__", "__mp_main__"})
+INSTALL_FOLDERS: Final = frozenset({"site-packages", "dist-packages"})
 
 
 class UserCode:
@@ -23,7 +23,7 @@ class UserCode:
     So the packages of the classes and functions under test (``subjects``) always count as the user's."""
 
     def __init__(self, subjects: Iterable[Any] = ()) -> None:
-        self._packages = set(map(package_of, under_test(subjects))) - OURS - sys.stdlib_module_names
+        self._packages = set(map(package_of, under_test(subjects))) - OWN_PACKAGES - sys.stdlib_module_names
 
     def __contains__(self, module: object) -> bool:
         return str(module).partition(".")[0] in self._packages or not is_library(str(module))
@@ -45,14 +45,14 @@ def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
 def is_library(module: str) -> bool:
     """Whether the module of this name belongs to Python, to groupkit, or to an installed package."""
     package = module.partition(".")[0]
-    if package in SCRIPTS:
+    if package in MAIN_MODULES:
         return False
-    if package in OURS:
+    if package in OWN_PACKAGES:
         return True
     file = file_of(module) or file_of(package)
     if file is None:  # built in, or made by exec
         return package in sys.stdlib_module_names
-    if not INSTALLED.isdisjoint(file.parts):
+    if not INSTALL_FOLDERS.isdisjoint(file.parts):
         return True
     hides_standard_module = file.suffix == ".py" and not file.is_relative_to(Path(os.__file__).parent)
     return package in sys.stdlib_module_names and not hides_standard_module

@@ -11,7 +11,7 @@ from typing import Any
 from groupkit.plain import Reason, Stamp
 from groupkit.raft.log import common_prefix
 from groupkit.raft.messages import Append, AppendReply, PreVote, Snapshot, Vote, VoteReply
-from groupkit.raft.protocol import CANDIDATE, HEARD, LEADER, NO_PEERS, QUORUM, Progress, Raft, outcome_of
+from groupkit.raft.protocol import CANDIDATE, ELECTION_TIMER, LEADER, NO_PEERS, QUORUM_TIMER, Progress, Raft, outcome_of
 
 
 class BondedRaft(Raft):
@@ -124,7 +124,7 @@ class BondedRaft(Raft):
             return
         super().disconnected(peer)
         if self.role == LEADER:
-            self.news |= QUORUM
+            self.news |= QUORUM_TIMER
             self._count_followers()
             self.answer_reads()
         elif self.leader == peer:
@@ -165,7 +165,7 @@ class BondedRaft(Raft):
         """Move this peer and two rival leaders on to ``term``, which begins with an election."""
         leaders = {rival, self.leader} - {self.id, None}
         self.become_follower(term, None)
-        self.news |= HEARD
+        self.news |= ELECTION_TIMER
         self.note("rivals", rival, term, why)
         for peer in sorted(leader for leader in leaders if leader is not None):
             self.out.append((peer, AppendReply(term, False, 0, 0)))

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from groupkit.plain import Packed
 from groupkit.plain.user_code import package_of
-from groupkit.raft.disk_pickles import DATA, NotData, check_pickle, find, is_data
+from groupkit.raft.disk_pickles import DATA_CLASSES, NotData, check_pickle, find, is_data
 
 # The parts of Python that work on values. The others reach files, processes, the network or the interpreter.
 OF_VALUES: Final = (
@@ -71,7 +71,7 @@ class _ImportsUnpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         package = module.partition(".")[0]
         if module not in sys.modules and "__main__" not in module:  # a package may load its parts at their first use
-            installed = package not in sys.stdlib_module_names and (package in sys.modules or package in DATA)
+            installed = package not in sys.stdlib_module_names and (package in sys.modules or package in DATA_CLASSES)
             if installed or _is_of_values(module):
                 with suppress(ImportError):
                     import_module(module)

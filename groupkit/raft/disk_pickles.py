@@ -3,8 +3,10 @@
 To load a pickle calls whatever it names. So it is first loaded with stand-ins for classes and functions, which only
 check how they are used. There are two questions:
 
-- May the pickle *name* this? Yes for what ``DATA`` and ``KEPT`` list, classes of data, and the user's own code.
-- May it *call* this? Only what ``DATA`` lists, groupkit's ``REBUILDERS``, and classes that pickle rebuilds by a call.
+- May the pickle *name* this? Yes for what ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS`` list, other classes of data,
+  and the user's own code.
+- May it *call* this? Only what ``DATA_CLASSES`` lists, groupkit's ``REBUILDERS``, and classes that pickle rebuilds by
+  a call.
   The functions in ``WITH_ARGUMENTS`` only with harmless arguments.
 """
 
@@ -27,7 +29,7 @@ from groupkit.plain.states import REBUILDERS, definition, local_function, the_ow
 from groupkit.plain.user_code import file_of, is_library, package_of
 from groupkit.raft.machine import StateMachine
 
-DATA: Final = {  # package -> its classes of data, and the functions that rebuild them
+DATA_CLASSES: Final = {  # package -> its classes of data, and the functions that rebuild them
     "builtins": "bool bytearray bytes complex dict Ellipsis float frozenset int list object range set slice str tuple "
     "enumerate reversed zip",
     "_io": "BytesIO StringIO",
@@ -63,7 +65,7 @@ DATA: Final = {  # package -> its classes of data, and the functions that rebuil
     "pyarrow": "_restore_array py_buffer type_for_alias",
     "groupkit": "Context Cursor GroupKey IndexRange Shown Stamp",
 }
-KEPT: Final = {  # module -> functions that a state may keep. A pickle must not call them.
+STORABLE_FUNCTIONS: Final = {  # module -> functions that a state may keep. A pickle must not call them.
     "builtins": "abs all any len max min round sorted sum",
     "_operator": "add and_ eq floordiv ge gt le lt mod mul ne neg or_ pow sub truediv xor",
     "math": "ceil exp floor log sqrt",
@@ -73,7 +75,18 @@ KEPT: Final = {  # module -> functions that a state may keep. A pickle must not 
 # The methods of data that a state may keep.
 METHODS: Final = ("__next__", "casefold", "choice", "copy", "lower", "now", "randint", "random", "strip", "upper")
 LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}  # package -> the import that loads its data
-BASES: Final = (int, float, str, bytes, tuple, list, dict, set, frozenset, StateMachine)  # their subclasses are data
+DATA_BASE_CLASSES: Final = (
+    int,
+    float,
+    str,
+    bytes,
+    tuple,
+    list,
+    dict,
+    set,
+    frozenset,
+    StateMachine,
+)  # their subclasses are data
 
 
 class NotData(pickle.UnpicklingError, GroupkitError):
@@ -107,7 +120,7 @@ class _DataUnpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         label = f"{module}.{name}"
         listed = _is_listed(module, name)
-        kept = name in KEPT.get(module, "").split()
+        kept = name in STORABLE_FUNCTIONS.get(module, "").split()
         real = label if listed or kept else find(module, name)
         if real is getattr:
             self.named.add(real)
@@ -199,11 +212,11 @@ def _attribute(owner: Any, name: str) -> _DataStandInType:
 
 
 def _is_listed(module: str, name: str) -> bool:
-    """Whether ``DATA`` lists this name.
+    """Whether ``DATA_CLASSES`` lists this name.
 
     Libraries move their classes between inner modules, so any module counts that the package itself has loaded."""
     package = module.partition(".")[0]
-    if name not in DATA.get(package, "").split():
+    if name not in DATA_CLASSES.get(package, "").split():
         return False
     import_module(LOADED_BY.get(package, package))
     return module in sys.modules or package == "groupkit" or module.replace(".core.", "._core.") in sys.modules
@@ -248,7 +261,7 @@ def _is_data_class(real: Any) -> bool:
         return False
     if is_dataclass(real) and real.__dataclass_params__.frozen:  # type: ignore[attr-defined]
         return True
-    return issubclass(real, (*BASES, enum.Enum)) or (
+    return issubclass(real, (*DATA_BASE_CLASSES, enum.Enum)) or (
         issubclass(real, Exception) and package_of(real) in ("builtins", "decimal")
     )
 

@@ -42,9 +42,9 @@ def spread_timers(world: World) -> None:
     They keep their order, and the first runs out as soon as the last lease has ended."""
     for hosts in hosts_with_timers(world):
         first = max(world.now, *(host.lease_end for host in hosts))
-        gap = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
+        spacing = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
         hosts.sort(key=lambda host: (host.election_due, host.id))
-        _set_timers(world, "spread_timers", [(host, first + gap * place) for place, host in enumerate(hosts)])
+        _set_timers(world, "spread_timers", [(host, first + spacing * position) for position, host in enumerate(hosts)])
 
 
 def check_spread(world: World) -> tuple[()]:

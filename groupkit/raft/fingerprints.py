@@ -15,9 +15,9 @@ from typing import Any, Final
 
 from groupkit.plain.objects import Reduced, taken_apart
 
-LEVELS: Final = 6  # plain data that is nested deeper is not compared as text
-ROUNDS: Final = 32  # the depth to which the places of equal values are distinguished; the values themselves always are
-Part = str | int  # the text of a plain value, or the place of an object in a list of all objects
+MAX_TEXT_DEPTH: Final = 6  # plain data that is nested deeper is not compared as text
+MAX_REFINEMENT_ROUNDS: Final = 32  # the depth to which it matters where in a graph a value stands
+Part = str | int  # the text of a plain value, or the position of an object in a list of all objects
 _PLAIN: Final = frozenset({int, float, str, bool, type(None), bytes})
 _BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
     (int, int.__repr__),
@@ -43,7 +43,7 @@ def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
 
     References to ``owner`` are not followed."""
     try:
-        text = _text(value, LEVELS)
+        text = _text(value, MAX_TEXT_DEPTH)
     except ValueError:
         return _of_objects(value, owner)
     return hash(text), len(text)
@@ -95,7 +95,7 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
     that it holds, until that distinguishes no more objects (colour refinement).
     """
     objects: list[Any] = []  # also keeps them alive, so that no other object gets the id of one of them
-    places: dict[int, int] = {}  # id -> place in ``objects``
+    positions: dict[int, int] = {}  # id -> position in ``objects``
     size = 0
 
     def part(value: Any) -> Part:
@@ -104,10 +104,10 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
         size += 16 + len(text or "")  # an object takes about as long as 16 characters
         if text is not None:
             return text
-        if id(value) not in places:
-            places[id(value)] = len(objects)
+        if id(value) not in positions:
+            positions[id(value)] = len(objects)
             objects.append(value)
-        return places[id(value)]
+        return positions[id(value)]
 
     part(value)
     contents = [_content(held, part) for held in objects]  # ``objects`` grows meanwhile
@@ -117,7 +117,7 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
     def hash_row(row: tuple[Part, ...]) -> int:
         return hash(tuple([cell if type(cell) is str else numbers[cell] for cell in row]))  # type: ignore[index]
 
-    for _ in range(ROUNDS):
+    for _ in range(MAX_REFINEMENT_ROUNDS):
         numbers = [hash((number, *sorted(map(hash_row, rows)))) for number, rows in zip(numbers, contents)]
         count_before, distinct = len(distinct), set(numbers)
         if len(distinct) == count_before:

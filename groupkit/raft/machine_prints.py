@@ -1,8 +1,12 @@
 """Decides whether the state machines of two peers are equal, by their fingerprints, and says where they differ.
 
-Machines are equal if their snapshots are. But a user's own ``snapshot`` may write equal states in different orders,
-such as a set as a list. So two snapshots with the same characters also count as equal, if they are made only of
-attributes that are equal in both machines.
+A fingerprint is a hash of a value's content. Machines are equal if the fingerprints of their snapshots are.
+
+But a user's own ``snapshot`` may write equal states in different orders: ``list(self.names)`` of equal sets can be
+``["x", "y"]`` on one peer and ``["y", "x"]`` on another. So such snapshots also count as equal if both of these hold:
+
+1. Their texts consist of the same characters, in any order. This quick test excludes most real differences.
+2. The snapshot can be made from only those attributes that are equal in both machines (``_snapshot_from``).
 """
 
 from __future__ import annotations
@@ -16,12 +20,12 @@ from groupkit.plain.objects import blank_copy, set_state, state_of, without_cach
 from groupkit.raft.fingerprints import fingerprint
 from groupkit.raft.machine import ApplyError, Replica, StateMachine
 
-LARGER: Final = 256  # an attribute that is this many times as large as the snapshot is no part of it
-SHOWN: Final = 80  # characters of a value; of a longer container the first item that differs is shown
+MAX_SIZE_RATIO: Final = 256  # an attribute that is this many times as large as the snapshot is no part of it
+MAX_VALUE_CHARS: Final = 80  # characters of a value; of a longer container the first item that differs is shown
 MISSING: Final = object()
 
 
-class MachinePrint(NamedTuple):
+class MachineFingerprint(NamedTuple):
     """The fingerprints of a machine at one moment."""
 
     snapshot: int
@@ -31,7 +35,7 @@ class MachinePrint(NamedTuple):
     data: bytes = b""  # the snapshot itself, if it was kept for ``difference``
 
 
-def print_of(replica: Replica, like: MachinePrint | None = None) -> MachinePrint:
+def fingerprint_of(replica: Replica, like: MachineFingerprint | None = None) -> MachineFingerprint:
     """Returns the fingerprints of a machine, or ``like`` itself if the machine is equal to that one."""
     machine, state = replica.machine, replica.state()
     custom_snapshot = type(machine).snapshot is not StateMachine.snapshot
@@ -39,11 +43,12 @@ def print_of(replica: Replica, like: MachinePrint | None = None) -> MachinePrint
     if like is not None and number == like.snapshot:
         return like
     if not custom_snapshot:
-        return MachinePrint(number, size)
+        return MachineFingerprint(number, size)
+    # A very large attribute, such as a cache, is noted in ``replica.large``, and not hashed again.
     parts = {name: fingerprint(part, machine) for name, part in state_of(machine).items() if name not in replica.large}
-    replica.large |= {name for name, (_, cost) in parts.items() if cost > LARGER * (size + 16)}
+    replica.large |= {name for name, (_, cost) in parts.items() if cost > MAX_SIZE_RATIO * (size + 16)}
     attributes = frozenset((name, value) for name, (value, _) in parts.items())
-    ours = MachinePrint(number, size, _characters(state), attributes)
+    ours = MachineFingerprint(number, size, _characters(state), attributes)
     if like is not None and ours.characters == like.characters:
         equal = {name for name, _ in ours.attributes & like.attributes}
         if _snapshot_from(replica, equal) == number:
@@ -53,34 +58,34 @@ def print_of(replica: Replica, like: MachinePrint | None = None) -> MachinePrint
 
 def machines_equal(first: Replica, *others: Replica) -> bool:
     """Whether these machines have equal states."""
-    first_print = print_of(first)
-    return all(print_of(other, first_print) is first_print for other in others)
+    first_print = fingerprint_of(first)
+    return all(fingerprint_of(other, first_print) is first_print for other in others)
 
 
-def with_data(machine_print: MachinePrint, replica: Replica) -> MachinePrint:
-    """Returns ``machine_print`` with the snapshot from which it was made, if that can be written."""
+def with_data(known: MachineFingerprint, replica: Replica) -> MachineFingerprint:
+    """Returns ``known`` with the snapshot from which it was made, if that can be written."""
     with suppress(ApplyError):
-        return machine_print._replace(data=replica.snapshot())
-    return machine_print
+        return known._replace(data=replica.snapshot())
+    return known
 
 
-def difference(replica: Replica, other: MachinePrint) -> tuple[str, ...]:
-    """Returns where a machine differs from that of ``other``, as three texts: the place, its value, and the other's.
+def difference(replica: Replica, other: MachineFingerprint) -> tuple[str, ...]:
+    """Returns where a machine differs from that of ``other``, as three texts: the path, its value, and the other's.
 
     The tuple is empty if that is not known."""
     machine = replica.machine
-    with suppress(Exception):  # the print has no data, or an object of the user's fails
+    with suppress(Exception):  # ``other`` has no data, or an object of the user's fails
         ours, theirs = replica.state(), replica.states.load(other.data, machine)
-        name, place = type(machine).__name__, "snapshot()"
+        name, path = type(machine).__name__, "snapshot()"
         if type(machine).snapshot is StateMachine.snapshot:
             ours, theirs = without_caches(machine, ours), without_caches(machine, theirs)
-            place, ours, theirs = _first_different(ours, theirs, machine)
+            path, ours, theirs = _first_different(ours, theirs, machine)
         while type(ours) is type(theirs) and isinstance(ours, dict | list | tuple) and _is_long(ours, theirs):
             key, ours, theirs = _first_different(_by_key(ours), _by_key(theirs), machine)
-            place += f"[{short_repr(key)}]"
+            path += f"[{short_repr(key)}]"
         if isinstance(ours, set | frozenset) and isinstance(theirs, set | frozenset) and _is_long(ours, theirs):
-            place, ours, theirs = f"{place}, without the elements that both have,", ours - theirs, theirs - ours
-        return f"{name}.{place}", _shown(ours), _shown(theirs)
+            path, ours, theirs = f"{path}, without the elements that both have,", ours - theirs, theirs - ours
+        return f"{name}.{path}", _shown(ours), _shown(theirs)
     return ()
 
 
@@ -98,7 +103,7 @@ def _by_key(container: Any) -> dict[Any, Any]:
 
 
 def _is_long(*values: Any) -> bool:
-    return any(len(_shown(value)) >= SHOWN for value in values)
+    return any(len(_shown(value)) >= MAX_VALUE_CHARS for value in values)
 
 
 def _shown(value: Any) -> str:
@@ -107,8 +112,8 @@ def _shown(value: Any) -> str:
     if isinstance(value, defaultdict):
         value = dict(value)
     if full_repr(value) == object.__repr__(value):
-        return f"{type(value).__name__} with {short_repr(state_of(value), SHOWN)}"
-    return short_repr(value, SHOWN)
+        return f"{type(value).__name__} with {short_repr(state_of(value), MAX_VALUE_CHARS)}"
+    return short_repr(value, MAX_VALUE_CHARS)
 
 
 def _characters(state: Any) -> int | None:

@@ -1,7 +1,11 @@
 """Finds the objects that the machines of two peers share, such as an audit log, and keeps them shared in a restart.
 
-Real servers share no memory, so such an object stands for the outside world. A crash must not replace it by a copy. Two
-things would: the copies of a machine's first attributes, and a snapshot, which is a pickle.
+With ``Cluster(machine=lambda: Bank(audit))``, all machines hold the same list ``audit``. Real servers share no memory,
+so such an object stands for the outside world. But a restart rebuilds a machine from a copy of its first attributes, or
+from a snapshot, which is a pickle. Both would replace ``audit`` by a copy that the user no longer sees.
+
+``add`` finds the shared objects among the *parts* of each new machine: all objects that its attributes lead to. After a
+snapshot is restored, ``put_back`` walks through the old and the new attributes side by side, and puts them back.
 """
 
 from __future__ import annotations
@@ -23,9 +27,9 @@ class Shares:
 
     def __init__(self) -> None:
         self.outside: dict[int, Any] = {}
-        self._first_prints: dict[int, int] = {}  # their fingerprints when they were found
+        self._first_fingerprints: dict[int, int] = {}  # their fingerprints when they were found
         self._parts: dict[int, Any] = {}  # of all new machines; they are kept, so that no other object gets their ids
-        self._holders: dict[int, str] = {}  # the first peer that had each of them
+        self._first_holders: dict[int, str] = {}  # the first peer that had each of them
 
     def add(self, peer: str, machine: object) -> None:
         """Notes the parts of a peer's new machine."""
@@ -33,36 +37,40 @@ class Shares:
             if isinstance(part, NEVER_CHANGE):
                 continue
             self._parts[key] = part
-            if self._holders.setdefault(key, peer) != peer and key not in self.outside:
-                self.outside[key], self._first_prints[key] = part, fingerprint(part)[0]
+            if self._first_holders.setdefault(key, peer) != peer and key not in self.outside:
+                self.outside[key] = part
+                self._first_fingerprints[key], _ = fingerprint(part)
 
     def put_back(self, before: dict[str, Any], machine: object) -> None:
         """Puts the shared objects back where a snapshot has brought copies. ``before``: the attributes until then."""
         if self.outside:
-            set_state(machine, self._linked(before, state_of(machine), {id(machine): machine}))
+            set_state(machine, self._with_shared(before, state_of(machine), {id(machine): machine}))
 
-    def _linked(self, before: Any, restored: Any, seen: dict[int, Any]) -> Any:
+    def _with_shared(self, before: Any, restored: Any, seen: dict[int, Any]) -> Any:
         """Returns ``restored`` with the shared objects that ``before`` has at the same places."""
         if before is restored or type(before) is not type(restored):
             return restored
         if isinstance(before, MethodType | BuiltinMethodType):
-            return before if self._linked(before.__self__, restored.__self__, seen) is before.__self__ else restored
+            return (
+                before if self._with_shared(before.__self__, restored.__self__, seen) is before.__self__ else restored
+            )
         if id(before) in self.outside:
             # One that has never changed may be only the first value of an attribute, which commands have replaced.
             now = fingerprint(before)[0]
-            return before if now != self._first_prints[id(before)] or now == fingerprint(restored)[0] else restored
+            has_changed = now != self._first_fingerprints[id(before)]
+            return before if has_changed or now == fingerprint(restored)[0] else restored
         if id(restored) in seen:
             return restored
         seen[id(restored)] = restored
         if type(before) is tuple and len(before) == len(restored):
-            parts = tuple(self._linked(*pair, seen) for pair in zip(before, restored))
+            parts = tuple(self._with_shared(*pair, seen) for pair in zip(before, restored))
             return restored if all(map(is_, parts, restored)) else parts
         if isinstance(before, dict):
             for key in before.keys() & restored.keys():
-                restored[key] = self._linked(before[key], restored[key], seen)
+                restored[key] = self._with_shared(before[key], restored[key], seen)
         elif isinstance(before, list):
-            restored[: len(before)] = [self._linked(*pair, seen) for pair in zip(before, restored)]
+            restored[: len(before)] = [self._with_shared(*pair, seen) for pair in zip(before, restored)]
         elif hasattr(before, "__dict__") and not callable(before):
             with suppress(Exception):  # an object of a library may refuse it
-                set_state(restored, self._linked(state_of(before), state_of(restored), seen))
+                set_state(restored, self._with_shared(state_of(before), state_of(restored), seen))
         return restored

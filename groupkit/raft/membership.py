@@ -11,7 +11,9 @@ if TYPE_CHECKING:
     from groupkit.raft.log import Ident
     from groupkit.raft.messages import ChangeVoters
 
-ROUNDS: Final = 10  # the most rounds in which a newcomer gets the entries that were added meanwhile (diss. 4.2.1)
+MAX_CATCH_UP_ROUNDS: Final = (
+    10  # the most rounds in which a newcomer gets the entries that were added meanwhile (diss. 4.2.1)
+)
 
 
 def refusal(

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from groupkit.plain import short_repr
 from groupkit.raft.fingerprints import same
 from groupkit.raft.log import Entry, Ident
-from groupkit.raft.machine_prints import MachinePrint, difference, print_of, with_data
+from groupkit.raft.machine_prints import MachineFingerprint, difference, fingerprint_of, with_data
 from groupkit.raft.protocol import LEADER, Raft
 from groupkit.sim.disks import with_cause
 from groupkit.sim.recorder import BrokenProperty
@@ -24,11 +24,11 @@ if TYPE_CHECKING:
     from groupkit.sim.world import World
 
 NEVER: Final = 1 << 64  # as ``Watchdog.every``: no index is a multiple of it
-UNSEEN: Final[Entry] = (-1, None, None)  # committed by an earlier run on the same disks, and in a snapshot since
-CHEAP: Final = 128  # characters of fingerprint text for each index; larger machines are compared less often
-EACH: Final = 256  # up to this index every one is compared, after that one in STRIDE
+UNSEEN_ENTRY: Final[Entry] = (-1, None, None)  # committed by an earlier run on the same disks, and in a snapshot since
+CHARS_PER_INDEX: Final = 128  # characters of fingerprint text for each index; larger machines are compared less often
+COMPARE_ALL_UP_TO: Final = 256  # up to this index every one is compared, after that one in STRIDE
 STRIDE: Final = 16
-KEPT: Final = 4096  # the most indexes whose fingerprint is remembered
+MAX_FINGERPRINTS: Final = 4096  # the most indexes whose fingerprint is remembered
 Hard = tuple[int, str | None]  # term and vote
 Appended = tuple[int, list[Entry]]  # by the leader of a term: the first index, and all entries from there
 
@@ -60,7 +60,9 @@ class Watchdog:
         self.report = report
         self.every = 1  # at its multiples machines are compared, see ``applied``
         self._stride = 1
-        self._fingerprints: dict[int, tuple[str, MachinePrint]] = {}  # index -> (the first peer there, its machine's)
+        self._fingerprints: dict[
+            int, tuple[str, MachineFingerprint]
+        ] = {}  # index -> (the first peer there, its machine's)
         self._idents: set[Ident] = set()  # of the forwarded commands among those committed
         self._hard: dict[str, tuple[Hard, ...]] = {}  # peer -> what its disk holds; several after a write that failed
         self._leaders: dict[int, str] = {}  # term -> its leader
@@ -143,7 +145,7 @@ class Watchdog:
             self._violated(host, "State Machine Safety", (host.id,), new, "commit_beyond_log", new, log.last)
         start = max(old, log.base)
         if start > len(history):
-            history += [UNSEEN] * (start - len(history))
+            history += [UNSEEN_ENTRY] * (start - len(history))
         mine = log.entries[start - log.base : new - log.base]
         both = history[start : start + len(mine)]
         if both and (place := _first_difference(both, mine)) < len(both):
@@ -173,15 +175,15 @@ class Watchdog:
         """Check that the machine of ``host`` is equal to the machines of the others at the same index."""
         index = host.replica.applied
         _, first_print = self._fingerprints.get(index, ("", None))
-        ours = print_of(host.replica, first_print)
+        ours = fingerprint_of(host.replica, first_print)
         if first_print is None:
             ours = with_data(ours, host.replica)  # this machine will have moved on when another one differs
-        while ours.size > CHEAP * self._stride:
+        while ours.size > CHARS_PER_INDEX * self._stride:
             self._stride *= 2
-        self.every = self._stride if index < EACH else STRIDE * self._stride
+        self.every = self._stride if index < COMPARE_ALL_UP_TO else STRIDE * self._stride
         other, theirs = self._fingerprints.setdefault(index, (host.id, ours))
-        if len(self._fingerprints) > KEPT:
-            for old in list(self._fingerprints)[: KEPT // 2]:
+        if len(self._fingerprints) > MAX_FINGERPRINTS:
+            for old in list(self._fingerprints)[: MAX_FINGERPRINTS // 2]:
                 del self._fingerprints[old]
         if theirs is not ours:
             self.every = NEVER  # reported once: what follows from it differs as well
@@ -236,7 +238,7 @@ def _first_difference(wanted: Sequence[Entry], actual: Sequence[Entry]) -> int:
     """Returns the first place at which two lists of entries differ, or the shorter length if there is none."""
     if not all(map(is_, wanted, actual)):  # as a rule they are the very same
         for place, (entry, other) in enumerate(zip(wanted, actual)):
-            if entry is other or entry is UNSEEN:
+            if entry is other or entry is UNSEEN_ENTRY:
                 continue
             (term, command, ident), (other_term, other_command, other_ident) = entry, other
             if not (term == other_term and ident == other_ident and same(command, other_command)):

@@ -1,4 +1,4 @@
-"""The disk of a Raft peer after ``unsynced_disk``: a crash loses its newest writes."""
+"""A write-back cache for the disk of a Raft peer (the fault ``unsynced_disk``): a crash loses its newest writes."""
 
 from __future__ import annotations
 
@@ -16,14 +16,17 @@ if TYPE_CHECKING:
 
 
 class UnsyncedDisk:
-    """A cache in front of ``disk``: it passes writes on in their order, once they are old enough. A disk is read or
-    wiped only after a crash, when the cache is empty."""
+    """A cache in front of ``disk``: it passes writes on in their order, once they are old enough.
+
+    The other methods bypass the cache. They are called only before a peer starts, when the cache is empty.
+    """
 
     def __init__(self, disk: LogStorage, world: World, process: Process) -> None:
         self.disk = disk
         self._world = world
         self._process = process
-        self._cache: deque[tuple[float, tuple[int, str | None, Changes, Snapshot | None]]] = deque()  # by when it syncs
+        # (time of the sync, arguments of the write), the oldest first
+        self._cache: deque[tuple[float, tuple[int, str | None, Changes, Snapshot | None]]] = deque()
         self.read, self.wipe, self.claim, self.begin = disk.read, disk.wipe, disk.claim, disk.begin
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from groupkit.plain import stable_repr
 
-FEW: Final = 256  # fewer entries are copied
+MIN_SHARED_ENTRIES: Final = 256  # fewer entries are copied
 
 
 class SharedEntries(Sequence[Any]):
@@ -46,10 +46,10 @@ class SharedEntries(Sequence[Any]):
         return self._between(0, len(self))
 
     def __getitem__(self, key: Any) -> Any:
-        places: int | range = range(len(self))[key]
-        if isinstance(places, int):
-            return next(self._between(places, places + 1))
-        return tuple(self._between(places.start, places.stop)) if places.step == 1 else tuple(self)[key]
+        positions: int | range = range(len(self))[key]
+        if isinstance(positions, int):
+            return next(self._between(positions, positions + 1))
+        return tuple(self._between(positions.start, positions.stop)) if positions.step == 1 else tuple(self)[key]
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, tuple | SharedEntries) and tuple(self) == tuple(other)
@@ -66,18 +66,22 @@ class SharedEntries(Sequence[Any]):
 
 def first_of(entries: Sequence[Any], kept: int) -> Sequence[Any]:
     """Returns ``entries[:kept]``, without a copy if they are many."""
-    return entries[:kept] if kept < FEW else SharedEntries(entries, kept, ())
+    return entries[:kept] if kept < MIN_SHARED_ENTRIES else SharedEntries(entries, kept, ())
 
 
 def shared_copy(entries: Sequence[Any], earlier: Sequence[Any]) -> Sequence[Any]:
     """Returns an immutable copy of ``entries``, which refers to the ``earlier`` copy as far as both are equal."""
     kept = min(len(entries), len(earlier))
-    if kept >= FEW:
+    if kept >= MIN_SHARED_ENTRIES:
         before = tuple(earlier)
-        for place in compress(count(), map(is_not, entries, before)):  # a disk in a file gives new objects
-            new, old = entries[place], before[place]
+        for position in compress(count(), map(is_not, entries, before)):  # a disk in a file gives new objects
+            new, old = entries[position], before[position]
             terms_differ = new[0] != old[0]
             if terms_differ or stable_repr(new) != stable_repr(old):
-                kept = place
+                kept = position
                 break
-    return tuple(entries) if kept < FEW else SharedEntries(earlier, kept, tuple(islice(entries, kept, None)))
+    return (
+        tuple(entries)
+        if kept < MIN_SHARED_ENTRIES
+        else SharedEntries(earlier, kept, tuple(islice(entries, kept, None)))
+    )

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 USUAL: Final = (0.010, 0.015)  # the default latency, in seconds
 REORDERED_BY: Final = 3.0  # the most extra delay of a reordered message, as a multiple of the longest latency
-LISTED: Final = 8  # the most numbers of messages that an error lists
+MAX_MESSAGES_LISTED: Final = 8  # the most numbers of messages that an error lists
 Receive = Callable[[Any, Any, "SimLink", int], None]  # (to, message, link, number)
 
 
@@ -359,5 +359,5 @@ def _in_flight_text(world: World) -> str:
     numbers = [str(number) for _, number, _, _ in _deliveries(world)]
     if not numbers:
         return "nothing is on its way at the moment: pause the clock and step() until something is"
-    more = f" and {len(numbers) - LISTED} more" if len(numbers) > LISTED else ""
-    return f"on their way are {', '.join(numbers[:LISTED])}{more}: in_flight() lists them"
+    more = f" and {len(numbers) - MAX_MESSAGES_LISTED} more" if len(numbers) > MAX_MESSAGES_LISTED else ""
+    return f"on their way are {', '.join(numbers[:MAX_MESSAGES_LISTED])}{more}: in_flight() lists them"

@@ -12,9 +12,9 @@ from typing import Final
 
 from groupkit.sim.world import Seeds, World
 
-FIRST: Final = 0.2  # virtual seconds to the first fault
-BETWEEN: Final = (0.5, 2.5)  # from one to the next
-LASTS: Final = (1.0, 4.0)  # until it is ended
+FIRST_FAULT_DELAY: Final = 0.2  # virtual seconds to the first fault
+PAUSE_RANGE: Final = (0.5, 2.5)  # seconds from one fault to the next
+DURATION_RANGE: Final = (1.0, 4.0)  # seconds until a fault is ended
 Pair = tuple[str, str]  # source and destination of a link
 Ended = tuple[str, tuple[str, ...]]  # the verb that ended a fault, and its peers
 End = Callable[[], Ended | None]  # ends a fault; returns None if another call has ended it before
@@ -34,7 +34,7 @@ class RandomFaults:
         self._random = Seeds(seed).stream("weather")  # the name is part of the seed: another one, other faults
         self._numbers = count()
         self._lasting: dict[int, End] = {}  # the faults that last now, by their number
-        world.at(world.now + FIRST, self._next)
+        world.at(world.now + FIRST_FAULT_DELAY, self._next)
 
     def end(self) -> list[Ended]:
         """End the faults that still last; returns what was done for it."""
@@ -47,13 +47,13 @@ class RandomFaults:
         self._lasting.clear()
 
     def _next(self) -> None:
-        """Cause the next fault, and plan its end and the fault after it."""
+        """Cause the next fault, and schedule its end and the fault after it."""
         world, random = self._world, self._random
         if world.random_faults is not self:
             return
         fault = random.choice((self._kill, self._freeze, self._isolate, self._cut))
         names = random.sample(sorted(world.processes), min(2, len(world.processes)))
-        lasts, pause = random.uniform(*LASTS), random.uniform(*BETWEEN)
+        lasts, pause = random.uniform(*DURATION_RANGE), random.uniform(*PAUSE_RANGE)
         end = None if world.now in world.skipped_faults else fault(names)
         if end is not None:
             number = next(self._numbers)

@@ -133,50 +133,52 @@ def _names_in(text: str) -> list[str]:
 def _other_rows(table: Table) -> Ambiguity | None:
     """``Slot: 1 2 3`` or ``nextIndex: 4 3 3`` beside ``S1: 1 1 3``, or ``1 2 3`` above logs without names."""
     rows = table.rows
-    places = [place for place in range(len(rows)) if len(rows) > 1 and _may_be_no_peer(table, place)]
-    if not places or _shared_rows(table):  # names are compared in the reading that has a row for each peer
+    positions = [position for position in range(len(rows)) if len(rows) > 1 and _may_be_no_peer(table, position)]
+    if not positions or _shared_rows(table):  # names are compared in the reading that has a row for each peer
         return None
     others = []
-    for left_out in [places, *[[place] for place in places if len(places) > 1]]:
-        if kept := [row for place, row in enumerate(rows) if place not in left_out]:
-            indexes = next((rows[place] for place in left_out if _may_be_indexes(table, place)), None)
+    for left_out in [positions, *[[position] for position in positions if len(positions) > 1]]:
+        if kept := [row for position, row in enumerate(rows) if position not in left_out]:
+            indexes = next((rows[position] for position in left_out if _may_be_indexes(table, position)), None)
             start = _numbers(indexes.cells)[0] if indexes else 0
             others.append(Table(kept, start or table.first, indexes.line if indexes and start else table.heading))
-    quoted = listed([_quoted(rows[place]) for place in places[:3]] + ["others"] * (len(places) > 3))
-    what = "the indexes" if all(_may_be_indexes(table, place) for place in places) else "something else"
+    named = [_quoted(rows[position]) for position in positions[:3]]
+    quoted = listed([*named, "others"] if len(positions) > 3 else named)
+    what = "the indexes" if all(_may_be_indexes(table, position) for position in positions) else "something else"
     return Ambiguity(
-        f"{quoted} can be {'the log of a peer' if len(places) == 1 else 'logs of peers'}, or {what}", others
+        f"{quoted} can be {'the log of a peer' if len(positions) == 1 else 'logs of peers'}, or {what}", others
     )
 
 
-def _may_be_no_peer(table: Table, place: int) -> bool:
+def _may_be_no_peer(table: Table, position: int) -> bool:
     rows = table.rows
-    name, cells, _, line = rows[place]
+    name, cells, _, line = rows[position]
     if name is None:
-        return bool(line) and _may_be_indexes(table, place)
+        return bool(line) and _may_be_indexes(table, position)
     names, own = [row.name or "" for row in rows], tuple(_numbers(cells))
-    shared = max(common(own, tuple(_numbers(row.cells))) for row in rows if row is not rows[place])
+    shared = max(common(own, tuple(_numbers(row.cells))) for row in rows if row is not rows[position])
     if name.lower() == "leader":  # as in figure 7. Above or below the logs, "Leader: 2" may name the leader
-        return len(own) == 1 and place in (0, len(rows) - 1) and _shape(name) != _usual_shape(names)
+        return len(own) == 1 and position in (0, len(rows) - 1) and _shape(name) != _usual_shape(names)
     if _shape(name) != _usual_shape(names):
         return counts(cells) or shared <= len(rows)  # else it repeats a log, and is too long for a number for each peer
     if _in_series(name, names):
         return False
     one_for_each_peer = 2 <= len(own) < len(rows) and (not shared or list(own) != sorted(own))
-    return one_for_each_peer or _may_be_indexes(table, place) or (place == 0 and cells == ())  # the last is a title
+    is_title = position == 0 and cells == ()
+    return one_for_each_peer or _may_be_indexes(table, position) or is_title
 
 
-def _may_be_indexes(table: Table, place: int) -> bool:
+def _may_be_indexes(table: Table, position: int) -> bool:
     """Whether the row counts, and stands above or below the others. Many logs count up to 2, so that says less."""
     rows = table.rows
-    size = len(rows[place].cells or ())
+    size = len(rows[position].cells or ())
     longest = max(len(row.cells or ()) for row in rows)
     if re.search(r"\d", table.heading) or sum(bool(row.cells) for row in rows) < 2:  # it would add nothing
         return False
-    if place == len(rows) - 1:
-        return counts(rows[place].cells) and size == longest >= 3
-    is_above = place == 0 or bool(rows[0].name and not rows[0].cells and place == 1)  # or below a title
-    return counts(rows[place].cells) and is_above and size >= max(2, min(3, longest))
+    if position == len(rows) - 1:
+        return counts(rows[position].cells) and size == longest >= 3
+    is_above = position == 0 or bool(rows[0].name and not rows[0].cells and position == 1)  # or below a title
+    return counts(rows[position].cells) and is_above and size >= max(2, min(3, longest))
 
 
 def _shape(name: str) -> str:
@@ -251,10 +253,10 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
     """``[1,1] [1,2]``: each group may be one entry, and any of its numbers the term."""
     for pattern in (BRACKETS, COMMAS):
         grouped = [_groups(pattern, row.text) for row in table.rows]
-        place = next((place for place, groups in enumerate(grouped) if len(groups) > 1), None)
-        if place is None:
+        position = next((position for position, groups in enumerate(grouped) if len(groups) > 1), None)
+        if position is None:
             continue
-        size, others = len(grouped[place][0]), []
+        size, others = len(grouped[position][0]), []
         for column in range(size):
             rows = [
                 row._replace(cells=tuple(group[column] for group in groups), text="")
@@ -264,7 +266,7 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
             ]
             others.append(table._replace(rows=rows))
         by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)  # [1,1] [2,2] may be four entries
-        why = f"in {_quoted(table.rows[place])}, each group can be one entry, and any of its numbers can be the term"
+        why = f"in {_quoted(table.rows[position])}, each group can be one entry, and any of its numbers can be the term"
         return Ambiguity(why, others, certain=pattern is BRACKETS and not by_term)
     return None
 
@@ -320,12 +322,12 @@ def _in_columns(row: Row, columns: Sequence[range]) -> Row:
     terms = _numbers(row.cells)
     if not terms or terms != list(row.cells or ()):
         return row
-    column_at = {x: place for place, column in enumerate(columns) for x in column}
-    places = [column_at.get(span[0], column_at.get(span[-1], -1)) for span in _spans(row.line)[-len(terms) :]]
-    found = dict(zip(places, terms))
+    column_at = {x: position for position, column in enumerate(columns) for x in column}
+    positions = [column_at.get(span[0], column_at.get(span[-1], -1)) for span in _spans(row.line)[-len(terms) :]]
+    found = dict(zip(positions, terms))
     if -1 in found or len(found) < len(terms):
         return row
-    skipped = [columns[place] for place in range(max(found)) if place not in found]
+    skipped = [columns[position] for position in range(max(found)) if position not in found]
     if any(row.line[max(0, column.start - 1) : column.stop].strip() for column in skipped):
         return row
-    return row._replace(cells=tuple(found.get(place) for place in range(max(found) + 1)))
+    return row._replace(cells=tuple(found.get(position) for position in range(max(found) + 1)))

@@ -14,7 +14,7 @@ from typing import Any, Final
 from groupkit.cluster.protocols.given_logs import GivenPeer
 from groupkit.internal.arguments import is_whole, whole
 from groupkit.plain import short_repr
-from groupkit.situation.terms import GAP, MOST, Log
+from groupkit.situation.terms import GAP, MAX_TERM_OR_LENGTH, Log
 
 Given = Mapping[str, Log | None]
 LATEST_FIRST: Final = 10_000  # nodes hold the common beginning entry by entry
@@ -75,9 +75,10 @@ def _terms(logs: Given, term: Any, leader: str | None) -> dict[str, int]:
     given = term if isinstance(term, Mapping) else {} if term is None else dict.fromkeys(logs, term)
     checked_names(logs, "term", given)
     terms = {name: whole(given.get(name, newest), "term") for name in logs}
-    if (highest := max(terms.values())) > MOST:
+    if (highest := max(terms.values())) > MAX_TERM_OR_LENGTH:
         raise ValueError(
-            f"term is at most {MOST}, not {short_repr(highest)}: only the order of terms matters, so renumber them"
+            f"term is at most {MAX_TERM_OR_LENGTH}, not {short_repr(highest)}: only the order of terms matters, so "
+            "renumber them"
         )
     if leader is not None and leader not in given and (why := _foreign_entry(logs, leader, newest)):
         raise ValueError(

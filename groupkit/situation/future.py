@@ -5,6 +5,10 @@ voter accepts a candidate that it refuses today.
 
 How it works
 ------------
+A log is a tuple of the terms of its entries, and ``end(log)`` is what voters compare: the last term, then the length.
+A ``Turn`` is one whole term: an election, and the logs after it. To *cut* a log means that a leader overwrites it from
+the first entry that differs. A *way* is a list of turns.
+
 Take a log ``low`` that cannot win now. Only more up-to-date logs can lead until it does. The *stem* of such a log is
 its longest beginning that is not more up to date than ``low``.
 
@@ -21,7 +25,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import product, takewhile
+from itertools import product
 
 from groupkit.situation.terms import Log, Logs, OutOfTime, Turn, common, end, has
 
@@ -33,8 +37,9 @@ def later_leaders(
 
     Only the ``peers`` take part, and the first of them are preferred. They are a majority. Raises ``OutOfTime``."""
     until, present = time.process_time() + seconds, max(terms.values())
-    now, ways = _Moment(logs, peers, present), dict[Log, list[Turn]]()
-    openings: list[Iterator[_Moment]] = [iter([now])]
+    now, ways = _LogsAfter(logs, peers, present), dict[Log, list[Turn]]()
+    # The moments from which new elections may follow: now, and after what the present leader may still do.
+    openings: list[Iterator[_LogsAfter]] = [iter([now])]
     if leader is not None:
         if terms[leader] == present:
             ways[logs[leader]] = [Turn(present, leader, (), logs)]
@@ -45,19 +50,19 @@ def later_leaders(
             if time.process_time() > until:
                 raise OutOfTime
             for log in dict.fromkeys(moment.logs[name] for name in peers):
-                if log not in ways and (ready := moment.letting_win(log)):
+                if log not in ways and (ready := moment.after_making_electable(log)):
                     ways[log] = ready.elect(log).turns
     return sorted(ways.values(), key=len)
 
 
-class _Moment:
+class _LogsAfter:
     """The logs after some ``turns``. ``term`` is the highest term so far."""
 
     def __init__(self, logs: Logs, peers: Sequence[str], term: int, turns: Sequence[Turn] = ()) -> None:
         self.logs, self.peers, self.term, self.turns = logs, peers, term, list(turns)
 
-    def after(self, turn: Turn) -> _Moment:
-        return _Moment(turn.logs, self.peers, max(self.term, turn.term), [*self.turns, turn])
+    def after(self, turn: Turn) -> _LogsAfter:
+        return _LogsAfter(turn.logs, self.peers, max(self.term, turn.term), [*self.turns, turn])
 
     def voters(self, log: Log) -> tuple[str, ...]:
         return tuple(name for name in self.peers if end(self.logs[name]) <= end(log))
@@ -71,47 +76,54 @@ class _Moment:
     def holder(self, log: Log) -> str:
         return next(name for name in self.peers if self.logs[name] == log)
 
-    def elect(self, log: Log, cuts: Collection[str] = (), appends: bool = False) -> _Moment:
+    def elect(self, log: Log, cuts: Collection[str] = (), appends: bool = False) -> _LogsAfter:
         """Returns the moment after a term of the peer with this log, which overwrites the peers ``cuts``."""
         leader, term = self.holder(log), self.term + 1
         changed = {name: _cut(self.logs[name], log) for name in cuts} | {leader: (*log, term) if appends else log}
         return self.after(Turn(term, leader, self.voters(log), {**self.logs, **changed}))
 
-    def letting_win(self, low: Log) -> _Moment | None:
+    def after_making_electable(self, low: Log) -> _LogsAfter | None:
         """Returns a later moment at which the log ``low`` wins an election, or None if there is none."""
         if self.wins(low):
             return self
         best, *better = self._better_than(low)
         other = next((log for log in better if _stem(log, low) != _stem(best, low)), None)
-        ready = None if other is None else self.letting_win(other)
+        ready = None if other is None else self.after_making_electable(other)
         return ready and ready._gain_votes(low)
 
     def _better_than(self, low: Log) -> list[Log]:
         """Returns the logs that are more up to date than ``low``, the best first."""
         return sorted({self.logs[name] for name in self.peers if end(self.logs[name]) > end(low)}, key=end)[::-1]
 
-    def _gain_votes(self, low: Log) -> _Moment:
+    def _gain_votes(self, low: Log) -> _LogsAfter:
         """Returns the moment after one to three terms that let ``low`` win. Two stems can lead."""
         missing, accepting = self.missing_votes(low), self.voters(low)
         if missing <= 0:
             return self
         refusing = [name for name in self.peers if name not in accepting]
-        able = [log for log in self._better_than(low) if self.wins(log)]
-        gains = {log: [name for name in refusing if end(_cut(self.logs[name], log)) <= end(low)] for log in able}
-        for cutter in able:
+        electable = [log for log in self._better_than(low) if self.wins(log)]
+        # For each log that can win: the refusing peers that would accept ``low`` once its leader has cut their logs.
+        gains = {log: [name for name in refusing if end(_cut(self.logs[name], log)) <= end(low)] for log in electable}
+        for cutter in electable:
             if len(gains[cutter]) >= missing:
                 return self.elect(cutter, gains[cutter][:missing])
-        cutter, other = next((one, two) for one, two in product(able, able) if self.holder(two) in gains[one])
+        # No leader gains enough votes directly. So ``other`` first overwrites more peers, and ``cutter`` cuts them.
+        cutter, other = next((one, two) for one, two in product(electable, electable) if self.holder(two) in gains[one])
         keeper, direct = self.holder(cutter), gains[cutter]
-        raised = [name for name in refusing if name not in direct and name != keeper][: missing - len(direct)]
-        moment = self.elect(other, raised)
-        if not moment.wins(cutter):  # the raised peers refuse it now, unless it has appended an entry before
-            moment = self.elect(cutter, appends=True).elect(other, raised)
-        return moment.elect(moment.logs[keeper], [*direct, *raised])
+        overwritten = [name for name in refusing if name not in direct and name != keeper][: missing - len(direct)]
+        moment = self.elect(other, overwritten)
+        if not moment.wins(cutter):  # the overwritten peers refuse it now, unless it has appended an entry before
+            moment = self.elect(cutter, appends=True).elect(other, overwritten)
+        return moment.elect(moment.logs[keeper], [*direct, *overwritten])
 
 
 def _stem(log: Log, low: Log) -> Log:
-    return log[: len(list(takewhile(lambda entry: entry <= end(low), zip(log, range(1, len(log) + 1)))))]
+    """Returns the longest beginning of ``log`` that is not more up to date than ``low``."""
+    limit = end(low)
+    for length, term in enumerate(log, 1):
+        if (term, length) > limit:
+            return log[: length - 1]
+    return log
 
 
 def _cut(log: Log, leaders: Log) -> Log:
@@ -120,7 +132,7 @@ def _cut(log: Log, leaders: Log) -> Log:
     return leaders[: same + 1] if same < len(leaders) else log
 
 
-def _last_acts(now: _Moment, leader: str, terms: Mapping[str, int]) -> Iterator[_Moment]:
+def _last_acts(now: _LogsAfter, leader: str, terms: Mapping[str, int]) -> Iterator[_LogsAfter]:
     """Yields what a leader that cannot win again may still do: append an entry, and make logs less up to date."""
     own, term = now.logs[leader], terms[leader]
     for log in [own] if term in own else [own, (*own, term)]:
@@ -128,6 +140,7 @@ def _last_acts(now: _Moment, leader: str, terms: Mapping[str, int]) -> Iterator[
         for name in now.peers:
             if terms[name] <= term and end(_cut(now.logs[name], log)) < end(now.logs[name]):
                 alike.setdefault(now.logs[name], []).append(name)
+        # Followers with equal logs can be swapped, so it only matters how many of them are cut.
         for counts in product(*[range(len(names) + 1) for names in alike.values()]):
             cuts = {name: _cut(old, log) for (old, names), n in zip(alike.items(), counts) for name in names[:n]}
             yield now.after(Turn(term, leader, (), {**now.logs, leader: log, **cuts}))

@@ -1,4 +1,7 @@
-"""Searches for the terms that lead from empty logs to given ones.
+"""Searches for a Raft history that leads from empty logs to given ones: ``Situation.past()``.
+
+A log is a tuple of the terms of its entries, and ``end(log)`` is what voters compare: the last term, then the length.
+A *way* is such a history, as one ``Turn`` for each term with a leader. A *part* of a log is a prefix of it.
 
 How it works
 ------------
@@ -11,7 +14,7 @@ end of this term. At first that is its given log. To go back over a term, it cho
 - A voter had a log that was not more up to date than the leader's (5.4.1).
 
 A term may also have had no leader. There is a way if no set is empty before term 1. The logs are numbered in the order
-in which voters compare them, and a set is a whole number with a bit for each log.
+in which voters compare them, and a set is a bitmask with a bit for each log.
 
 Commit indexes
 --------------
@@ -36,9 +39,9 @@ from itertools import accumulate, combinations, product
 from operator import or_
 from typing import Final, NamedTuple
 
-from groupkit.situation.terms import VOTING, Log, OutOfTime, Turn, common, end, listed, log_text, voters_of
+from groupkit.situation.terms import VOTING_RULE, Log, OutOfTime, Turn, common, end, listed, log_text, voters_of
 
-Sets = tuple[int, ...]  # for each peer
+Sets = tuple[int, ...]  # for each peer, the bitmask of the logs that it may have
 LATER_TERMS: Final = 2  # for which a "no" holds beyond the newest entry, if the present term is not given
 
 
@@ -64,7 +67,7 @@ class Question(NamedTuple):
 
 
 class Move(NamedTuple):
-    """A term with a leader: its place among the peers, its log at the end, and the sets at the end."""
+    """A term with a leader: its position among the peers, its log at the end, and the sets at the end."""
 
     term: int
     leader: int
@@ -102,7 +105,7 @@ def _commits(question: Question) -> Iterator[dict[int, Log]]:
     needs = {  # an index, and the last term in which its peer can have heard of it
         (index, question.terms[name] if question.terms else question.last) for name, index in question.committed.items()
     }
-    options = []
+    options = []  # for each need that no other one implies, the logs whose commit would meet it
     for index, latest in sorted(needs):
         if not any(other >= index and term <= latest for other, term in needs - {(index, latest)}):
             fitting = [log for log in sorted(on_majority, key=len) if len(log) >= index and log[-1] <= latest]
@@ -126,30 +129,36 @@ class _Search:
                 if end(log) < (term + 1, 0):
                     tails[log].append((*log, term))
 
+        # The bitmasks. The logs are sorted, so ``2 * bit - 1`` has a log and all that come before it.
         self._logs = sorted(known.union(*tails.values()), key=lambda log: (end(log), log))
-        self._bit = bit = {log: 1 << place for place, log in enumerate(self._logs)}
-        self._up_to = {end(log): 2 * bit[log] - 1 for log in self._logs}  # the logs that are not more up to date
-        by_term = {term: logs for (term, _), logs in self._up_to.items()}
-        self._older = [0, *accumulate((by_term.get(term, 0) for term in range(last + 1)), or_)]  # than each term
-        self._parts = dict.fromkeys(self._logs, 0)  # the logs with which each log begins
-        self._longer = dict.fromkeys(self._logs, 0)  # the logs that begin with each log
+        self._bit = bit = {log: 1 << position for position, log in enumerate(self._logs)}
+        self._not_ahead_of = {end(log): 2 * bit[log] - 1 for log in self._logs}  # the logs that are not more up to date
+        by_term = {term: logs for (term, _), logs in self._not_ahead_of.items()}
+        self._older_than_term = [
+            0,
+            *accumulate((by_term.get(term, 0) for term in range(last + 1)), or_),
+        ]  # than each term
+        self._prefixes = dict.fromkeys(self._logs, 0)  # the logs with which each log begins
+        self._extensions = dict.fromkeys(self._logs, 0)  # the logs that begin with each log
         for log in self._logs:
             self._check_time()
             for size in range(len(log) + 1):
-                self._parts[log] |= bit[log[:size]]
-                self._longer[log[:size]] |= bit[log]
+                self._prefixes[log] |= bit[log[:size]]
+                self._extensions[log[:size]] |= bit[log]
         # What the leader that has written the end of each log had when it was elected:
         self._elected_with = {log: [log[: log.index(log[-1])]] for log in self._logs if log}
         for logs in tails.values():
-            for place, log in enumerate(logs):  # its last entry stands for several, also of the earlier terms
-                self._parts[log] |= sum(map(bit.__getitem__, logs[:place]))
-                self._longer[log] = 0
+            for position, log in enumerate(logs):  # its last entry stands for several, also of the earlier terms
+                self._prefixes[log] |= sum(map(bit.__getitem__, logs[:position]))
+                self._extensions[log] = 0
                 if log[-1] not in self._longest:
-                    self._elected_with[log] += logs[:place]
+                    self._elected_with[log] += logs[:position]
 
         self._tried: set[object] = set()  # states, without the order of the peers
         self._failed: dict[int, list[int]] = defaultdict(list)  # by term: the largest sets, joined into one number
-        self._able: dict[int, set[int]] = defaultdict(set)  # by term: the peers that could vote in some state
+        self._possible_voters: dict[int, set[int]] = defaultdict(
+            set
+        )  # by term: the peers that could vote in some state
 
     def _check_time(self) -> None:
         if time.process_time() > self._until:
@@ -157,7 +166,7 @@ class _Search:
 
     def moves(self, last: int) -> list[Move] | None:
         """Returns moves that arrive at the logs by the term ``last``, or None."""
-        anything = self._older[last + 1]
+        anything = self._older_than_term[last + 1]
         sets = tuple(anything if log is None else self._bit[log] for log in self._question.logs.values())
         return self._back(last, sets)
 
@@ -168,7 +177,8 @@ class _Search:
         self._check_time()
         leads = [name == self._question.leader for name in self._names]
         key = term, *sorted(zip(sets, self._terms, leads))
-        joined = sum(logs << place * len(self._logs) for place, logs in enumerate(sets))
+        # All sets as one bitmask. If it is a subset of one that has failed, it fails, too.
+        joined = sum(logs << position * len(self._logs) for position, logs in enumerate(sets))
         failed = self._failed[term]
         if key in self._tried or any(joined & other == joined for other in failed):
             return None
@@ -184,38 +194,40 @@ class _Search:
         """Yields the sets for each majority that can have the entry which this term commits; without one, ``sets``."""
         if term not in self._commits:
             return iter([sets])
-        return _with_majority(sets, range(len(sets)), self._longer[self._commits[term]])
+        return _with_majority(sets, range(len(sets)), self._extensions[self._commits[term]])
 
     def _choices(self, term: int, sets: Sets) -> Iterator[tuple[Move | None, Sets]]:
         """Yields each way to go back over ``term``, with the sets before it. None is a term without a leader."""
-        older = self._older[term]
-        present = [place for place, reached in enumerate(self._terms) if term <= reached]
+        older = self._older_than_term[term]
+        present = [position for position, reached in enumerate(self._terms) if term <= reached]
         given = [p for p in present if self._names[p] == self._question.leader and self._terms[p] == term]
         unchanged = tuple(logs & older for logs in sets)
         optional = all(unchanged) and not given
         if optional:
             yield None, unchanged
         finals = list(self._question.logs.values())  # the plainest leader is a peer that keeps the entries of the term
-        for leader in given or sorted(present, key=lambda place: -(finals[place] or ()).count(term)):
-            for log in self._each(sets[leader] if all(unchanged) else sets[leader] & ~older):
+        for leader in given or sorted(present, key=lambda position: -(finals[position] or ()).count(term)):
+            for log in self._logs_in(sets[leader] if all(unchanged) else sets[leader] & ~older):
                 self._check_time()
                 before = list(unchanged)
-                for place in present:
-                    if copied := sets[place] & self._parts[log]:
-                        before[place] |= older & ~self._longer[self._logs[copied.bit_length() - 1]]
+                for position in present:
+                    if copied := sets[position] & self._prefixes[log]:  # its highest bit is the longest such part
+                        before[position] |= older & ~self._extensions[self._logs[copied.bit_length() - 1]]
                 for elected in self._elected_with[log] if log[-1:] == (term,) else [log]:
                     before[leader] = self._bit[elected]
+                    # A leader that allows no more than the term without a leader did need not be tried.
                     if all(before) and not (optional and all(x & y == x for x, y in zip(before, unchanged))):
                         for voted in self._votes(term, before, present, elected):
                             yield Move(term, leader, log, sets), voted
 
     def _votes(self, term: int, sets: list[int], present: list[int], elected: Log) -> Iterator[Sets]:
         """Yields the sets for each majority that can vote for a candidate with the log ``elected``."""
-        low = self._up_to[end(elected)]
-        self._able[term].update(place for place in present if sets[place] & low)
+        low = self._not_ahead_of[end(elected)]
+        self._possible_voters[term].update(position for position in present if sets[position] & low)
         return _with_majority(sets, present, low)
 
-    def _each(self, logs: int) -> Iterator[Log]:
+    def _logs_in(self, logs: int) -> Iterator[Log]:
+        """Yields the logs of a bitmask, from its lowest bit on."""
         while logs:
             yield self._logs[(logs & -logs).bit_length() - 1]
             logs &= logs - 1
@@ -249,25 +261,25 @@ class _Search:
         elif leader and term == self._terms[self._names.index(leader)]:
             log = self._question.logs[leader] or ()
         else:
-            return f"No order of elections gives these logs. {VOTING}"
+            return f"No order of elections gives these logs. {VOTING_RULE}"
         refusing = [
             name
-            for place, name in enumerate(self._names)
-            if place not in self._able[term] and term <= self._terms[place]
+            for position, name in enumerate(self._names)
+            if position not in self._possible_voters[term] and term <= self._terms[position]
         ]
         had = f"the log {log_text(log)}" if log else "an empty log"
         if (first := self._question.first) > 1:
             had = f"the entries {log_text(log)} from index {first}" if log else f"no entry at index {first}"
         elected = f"The leader of term {term} was elected with {had}"
         if 2 * len(refusing) < len(self._names):
-            return f"{elected}, but the later terms leave no majority that can have voted for it. {VOTING}"
-        return f"{elected}, but by then {listed(refusing)} must have had more up-to-date entries. {VOTING}"
+            return f"{elected}, but the later terms leave no majority that can have voted for it. {VOTING_RULE}"
+        return f"{elected}, but by then {listed(refusing)} must have had more up-to-date entries. {VOTING_RULE}"
 
 
-def _with_majority(sets: Sequence[int], places: Iterable[int], wanted: int) -> Iterator[Sets]:
-    """Yields the sets for each way in which a majority of all peers, chosen from ``places``, has a ``wanted`` log."""
-    able = [place for place in places if sets[place] & wanted]
-    unsure = [place for place in able if sets[place] & ~wanted]  # the others have only wanted logs
+def _with_majority(sets: Sequence[int], positions: Iterable[int], wanted: int) -> Iterator[Sets]:
+    """Yields the sets for each choice of a majority of all peers, from ``positions``, that has a ``wanted`` log."""
+    able = [position for position in positions if sets[position] & wanted]
+    unsure = [position for position in able if sets[position] & ~wanted]  # the others have only wanted logs
     missing = len(sets) // 2 + 1 - (len(able) - len(unsure))
     for chosen in combinations(unsure, max(0, missing)):
-        yield tuple(logs & wanted if place in chosen else logs for place, logs in enumerate(sets))
+        yield tuple(logs & wanted if position in chosen else logs for position, logs in enumerate(sets))

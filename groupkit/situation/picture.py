@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import math
 from base64 import b64encode
 from collections.abc import Collection, Mapping, Sequence
 from html import escape
@@ -17,9 +18,9 @@ from groupkit.timeline.pictures.colours import term_colour
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-CELL: Final = 0.3  # inches for one entry, which is the unit of both axes
-WIDEST: Final = 32  # cells, after which the panels go on in a new row
-LETTER: Final = 0.3  # the width of a letter, in cells
+CELL_INCHES: Final = 0.3  # inches for one entry, which is the unit of both axes
+MAX_ROW_CELLS: Final = 32  # cells, after which the panels go on in a new row
+LETTER_WIDTH: Final = 0.3  # the width of a letter, in cells
 
 
 class Panel(NamedTuple):
@@ -36,7 +37,11 @@ class Panel(NamedTuple):
 
     def state(self, name: str) -> str:
         """Returns "leads", "is gone", "is down" or ""."""
-        return "leads" if name == self.leader else "is gone" if name in self.gone else "is down" * (name in self.down)
+        if name == self.leader:
+            return "leads"
+        if name in self.gone:
+            return "is gone"
+        return "is down" if name in self.down else ""
 
     def label(self, name: str) -> str:
         """Returns the text before the log of a peer."""
@@ -46,23 +51,25 @@ class Panel(NamedTuple):
 def draw(panels: Sequence[Panel], ax: Axes | None = None, *, new_figure: Any = None) -> Axes:
     """Draws the panels into ``ax``, or into a figure of their size. ``new_figure`` makes it, by default pyplot."""
     require("matplotlib")
-    labels = LETTER * max(len(panel.label(name)) for panel in panels for name in panel.logs) + 0.5
-    notes = LETTER * max([0, *[len(note) for panel in panels for note in panel.notes.values()]])
+    # All widths and heights are in cells.
+    labels = LETTER_WIDTH * max(len(panel.label(name)) for panel in panels for name in panel.logs) + 0.5
+    notes = LETTER_WIDTH * max([0, *[len(note) for panel in panels for note in panel.notes.values()]])
     columns = max(1, *[len(log or ()) for panel in panels for log in panel.logs.values()])
-    width = max(labels + columns + notes, LETTER * max(len(panel.title) for panel in panels)) + 0.8
+    width = max(labels + columns + notes, LETTER_WIDTH * max(len(panel.title) for panel in panels)) + 0.8
     height = len(panels[0].logs) + 2.2
-    in_row = min(len(panels), max(1, int(WIDEST / width)))
-    size = width * in_row, height * -(-len(panels) // in_row)
+    in_row = min(len(panels), max(1, int(MAX_ROW_CELLS / width)))
+    size = width * in_row, height * math.ceil(len(panels) / in_row)
     if ax is None:
         if new_figure is None:
             from matplotlib.pyplot import figure as new_figure
-        ax = new_figure(figsize=(size[0] * CELL, size[1] * CELL)).add_axes((0, 0, 1, 1))
+        ax = new_figure(figsize=(size[0] * CELL_INCHES, size[1] * CELL_INCHES)).add_axes((0, 0, 1, 1))
     ax.set(xlim=(0, size[0]), ylim=(size[1], 0), aspect="equal")
     ax.set_axis_off()
     box = ax.get_window_extent()
-    font = 9 * min(box.width / size[0], box.height / size[1]) / ax.figure.dpi / CELL
-    for place, panel in enumerate(panels):
-        row, column = divmod(place, in_row)
+    # 9 points if a cell has its usual size, and less if ``ax`` is smaller
+    font = 9 * min(box.width / size[0], box.height / size[1]) / ax.figure.dpi / CELL_INCHES
+    for position, panel in enumerate(panels):
+        row, column = divmod(position, in_row)
         _draw_panel(ax, panel, column * width, labels, row * height, columns, font)
     return ax
 
@@ -75,9 +82,9 @@ def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, 
 
     theme, zero, boxes = theme_of(ax), left + labels - 0.5, []  # ``zero`` is the middle of index 0
 
-    def write(x: float, y: float, text: object, colour: str = theme.ink, ha: str = "center", **look: Any) -> None:
-        look.setdefault("fontsize", font)
-        ax.text(x, y, literal(str(text)), color=colour, ha=ha, va="center_baseline", **look)
+    def write(x: float, y: float, text: object, colour: str = theme.ink, ha: str = "center", **style: Any) -> None:
+        style.setdefault("fontsize", font)
+        ax.text(x, y, literal(str(text)), color=colour, ha=ha, va="center_baseline", **style)
 
     write(left + 0.2, top + 0.5, panel.title, ha="left", weight="bold")
     skipped = panel.first - 1
@@ -94,8 +101,8 @@ def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, 
             if term == GAP:
                 continue
             border = 2.0 if skipped + index <= panel.committed.get(name, 0) else 0.6
-            look: dict[str, Any] = {"facecolor": term_colour(term, theme.dark), "edgecolor": theme.ink}
-            boxes.append(Rectangle((zero + index - 0.44, y - 0.39), 0.88, 0.78, linewidth=border, **look))
+            style: dict[str, Any] = {"facecolor": term_colour(term, theme.dark), "edgecolor": theme.ink}
+            boxes.append(Rectangle((zero + index - 0.44, y - 0.39), 0.88, 0.78, linewidth=border, **style))
             write(zero + index, y, term, theme.on_term)
     ax.add_collection(PatchCollection(boxes, match_original=True))
 

@@ -1,4 +1,9 @@
-"""Plays elections and whole terms message by message, in the real handlers of the nodes."""
+"""Plays elections and whole terms message by message, in the real handlers of the nodes.
+
+The searches of ``Situation`` treat a whole term as one move, a ``Turn``. ``Play`` confirms such an answer: it delivers
+or loses each single message so that the nodes arrive at the same logs. It runs on the model of ``explore``, and not in
+a cluster. A *story* is the resulting list of steps, which a user can go through in the stepper widget.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +20,8 @@ from groupkit.experiments.explore.space import Left
 from groupkit.situation.terms import Log, Logs, Turn
 from groupkit.textbook import Raft
 
-SPARE: Final = 2  # losses, timers and crashes beyond those of a story, so that a stepper can leave it
-MOST_MESSAGES: Final = 20_000  # that follow one event
+SPARE_FAULTS: Final = 2  # losses, timers and crashes beyond those of a story, so that a stepper can leave it
+MAX_MESSAGES: Final = 20_000  # that follow one event
 
 
 class OneEntryAtATime(Raft):
@@ -53,7 +58,7 @@ class Play:
     """A run from given logs in which the caller decides each event. ``actions`` are steps for a ``Stepping``."""
 
     def __init__(self, start: GivenLogs) -> None:
-        self._subject = checked_subject(start, 3, None, (), True)
+        self._subject = checked_subject(start, peers=3, rules=None, ignore=(), ordered=True)
         self._model = model_of(self._subject)
         self._skipped = start.first - 1  # entries of the common beginning
         self._states: dict[str, int] = {}
@@ -88,12 +93,12 @@ class Play:
 
     def pass_messages(self, arrives: Callable[[UnderWay], bool]) -> None:
         """Delivers or loses each message, and those that follow from it, until none is on its way."""
-        for _ in range(MOST_MESSAGES):
+        for _ in range(MAX_MESSAGES):
             if not self._under_way:
                 return
             action = self._under_way.popleft()
             self._take(action if arrives(self._message(action)) else action._replace(kind="lose"))
-        raise RuntimeError(f"the peers of {self._model.name} still answer each other after {MOST_MESSAGES:,} messages")
+        raise RuntimeError(f"the peers of {self._model.name} still answer each other after {MAX_MESSAGES:,} messages")
 
     def time_out(self, name: str) -> None:
         """Lets the election timer of a peer run out. A leader has none, so it crashes and restarts first."""
@@ -132,9 +137,9 @@ class Play:
         return list(map(self._model.sentence, self.actions))
 
     def board(self) -> Board:
-        """Returns a board on which the steps are possible, and a few more."""
+        """Returns the stepper's setup: the model, and limits that allow the steps so far and a few more."""
         counts = Counter(action.kind for action in self.actions)
-        losses, crashes, timers = (counts[kind] + SPARE for kind in ("lose", "restart", "timer"))
+        losses, crashes, timers = (counts[kind] + SPARE_FAULTS for kind in ("lose", "restart", "timer"))
         requests = tuple(action for action in self.actions if action.kind == "request")
         limits = Limits(losses=losses, crashes=crashes, timers=timers)
         return Board(self._model, self._subject, limits, Left(requests, losses, crashes, timers))

@@ -1,4 +1,11 @@
-"""Random logs that Raft can arrive at, and the traps in them, for ``Situation.random``."""
+"""Random logs that Raft can arrive at, for the quiz questions of ``Situation.random``. A log is a tuple of terms.
+
+A *trap* is a property of the logs that misleads students:
+
+- "longest": a peer with the longest log cannot win an election.
+- "shorter": a peer can win, although it would lose if voters compared only lengths.
+- "majority": an entry is on a majority, and yet a peer that lacks it can win.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +25,7 @@ def random_logs(random: Random, names: Sequence[str]) -> dict[str, Log]:
     for term in range(1, random.randint(3, 5) + 1):
         leader = random.choice([name for name in names if 2 * len(voters_of(name, logs)) > len(names)])
         own = logs[leader] = logs[leader] + (term,) * random.choice((1, 1, 2))
+        # The chance that a follower gets entries. It is high at first, so that most logs begin alike.
         share = 0.9 if term == 1 else random.choice((0.1, 0.3, 0.6))
         for name in names:
             if name != leader and random.random() < share:
@@ -31,7 +39,7 @@ def has_trap(trap: str, logs: Logs) -> bool:
     winners = {log for name, log in logs.items() if len(voters_of(name, logs)) > half}
     if trap == "longest":
         return any(len(log) == max(lengths) and log not in winners for log in logs.values())
-    if trap == "shorter":  # than so many others that it would lose by its length
+    if trap == "shorter":
         return any(sum(length <= len(log) for length in lengths) <= half for log in winners)
     copies = Counter(entry for log in logs.values() for entry in enumerate(log, 1))
     return any(count > half and not has(log, *entry) for entry, count in copies.items() for log in winners)

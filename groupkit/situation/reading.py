@@ -168,11 +168,11 @@ def _lines(text: str, first: int | None) -> tuple[str, list[tuple[Any, Any, str]
         )
     if any(name and HEADING.fullmatch(name) for name, _, _ in rows):
         raise ValueError("only the first line can have the indexes: remove the other such lines")
-    return heading, rows, comments | {place: comment for place, (_, comment) in enumerate(filled) if comment}
+    return heading, rows, comments | {position: comment for position, (_, comment) in enumerate(filled) if comment}
 
 
 def _trimmed(lines: list[tuple[str, str]]) -> list[tuple[str, str]]:
-    filled = [place for place, (line, _) in enumerate(lines) if line.strip()]
+    filled = [position for position, (line, _) in enumerate(lines) if line.strip()]
     return lines[filled[0] : filled[-1] + 1] if filled else []
 
 
@@ -239,8 +239,8 @@ def _remarks(names: list[str], comments: Mapping[int | None, str]) -> Remarks:
     """Returns what the comments say that are written as ``str(situation)`` writes them."""
     said: dict[str, dict[str, int]] = {word: {} for word in ("leads", "is down", "is gone", "term", "committed")}
     unread = ""
-    for place, name in enumerate(names):
-        comment = comments.get(place, "")
+    for position, name in enumerate(names):
+        comment = comments.get(position, "")
         parts = [match for part in comment.split(", ") if (match := REMARK.fullmatch(part))]
         if len(parts) > comment.count(", "):
             for part in parts:

@@ -12,10 +12,10 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.peer import peer_names
 from groupkit.internal.arguments import is_whole
 from groupkit.plain import short_repr
-from groupkit.situation.terms import GAP, MOST, Log, log_text
+from groupkit.situation.terms import GAP, MAX_TERM_OR_LENGTH, Log, log_text
 
 EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a text with lines such as "S1: 1 1 3"'
-LONGEST_ROW: Final = 10 * MOST  # characters
+LONGEST_ROW: Final = 10 * MAX_TERM_OR_LENGTH  # characters
 BLANK: Final = "␣"  # stands for a cell of a table with nothing in it
 EMPTY: Final = re.compile(rf"[-–—_.∅{BLANK}]?|empty( log)?|none", re.IGNORECASE)  # a cell without an entry
 
@@ -43,12 +43,12 @@ class Table(NamedTuple):
         return {name: _log(name, row.cells, indexes) for name, row in zip(names, self.rows)}
 
 
-def plain(text: str, most: int = LONGEST_ROW) -> str:
+def plain(text: str, max_chars: int = LONGEST_ROW) -> str:
     """Returns text without invisible characters and bold marks, and with the usual spaces, digits and bars."""
-    if len(text) > most:
+    if len(text) > max_chars:
         raise ValueError(
-            f"the text that begins with {short_repr(text[:30])} has {len(text):,} characters, and at most {most:,} "
-            f"are read: give only the logs, with at most {MOST} entries in each"
+            f"the text that begins with {short_repr(text[:30])} has {len(text):,} characters, and at most "
+            f"{max_chars:,} are read: give only the logs, with at most {MAX_TERM_OR_LENGTH} entries in each"
         )
     text = unicodedata.normalize("NFKC", text).replace("│", "|").replace("**", "")
     return "".join(letter for letter in text if unicodedata.category(letter) != "Cf")
@@ -73,12 +73,15 @@ def row_of(name: str | None, given: Any, called: str, line: str = "") -> Row:
 
 def _cell(entry: Any) -> Any:
     term = entry[0] if isinstance(entry, tuple) and len(entry) == 2 else entry  # (term, command)
+    if isinstance(term, float) and math.isnan(term):  # an empty cell of a frame
+        return None
     if isinstance(term, float):
-        return None if math.isnan(term) else int(term) if term.is_integer() else term
+        return int(term) if term.is_integer() else term
     return int(term) if is_whole(term) else term
 
 
 def _cells(name: str, text: str) -> tuple[Any, ...]:
+    """Splits the text of one log into cells: "1 1 3", "[1, 1, 3]", "[1][1][3]" and "| 1 | 1 | 3 |" are the same."""
     text = re.sub(r"^[\[(]|[\])][,;]?$", "", re.sub(r"\] *\[", ",", text)).strip("| ")
     if EMPTY.fullmatch(text):
         return ()
@@ -91,31 +94,39 @@ def _cells(name: str, text: str) -> tuple[Any, ...]:
     cells = [word for cell in re.split(r"[,;|\t]", text) for word in cell.split() or [BLANK]]
     while cells and EMPTY.fullmatch(cells[-1]):
         cells.pop()
-    return tuple(
-        int(cell) if re.fullmatch(r"[0-9]{1,200}", cell) else None if cell != BLANK and EMPTY.fullmatch(cell) else cell
-        for cell in cells
-    )
+    return tuple(map(_parse_cell, cells))
+
+
+def _parse_cell(cell: str) -> int | str | None:
+    """Returns a term, None for a gap, or else the text itself, which ``_log`` reports."""
+    if re.fullmatch(r"[0-9]{1,200}", cell):
+        return int(cell)
+    if cell != BLANK and EMPTY.fullmatch(cell):
+        return None
+    return cell
 
 
 def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
     if cells is None:
         return None
-    if len(cells) > MOST:
-        raise ValueError(f"the log of {name} has more than {MOST} entries: leave out a common beginning, with first=")
+    if len(cells) > MAX_TERM_OR_LENGTH:
+        raise ValueError(
+            f"the log of {name} has more than {MAX_TERM_OR_LENGTH} entries: leave out a common beginning, with first="
+        )
     if other := next((cell for cell in cells if _looks_like_name(cell, name)), None):
         raise ValueError(
             f"the log of {name} has {short_repr(other)}, which looks like the name of another peer: give each log a "
             "line of its own"
         )
     terms = []
-    for place, cell in enumerate(cells, 1):
+    for index, cell in enumerate(cells, 1):
         is_blank = isinstance(cell, str) and cell == BLANK
         if is_blank and len(cells) > indexes:  # only below its index, an empty cell is certainly a gap
-            raise ValueError(f"entry {place} of {name} is an empty cell: remove it, or write _ for a gap in the log")
-        if not (cell is None or is_blank or (type(cell) is int and 1 <= cell <= MOST)):
+            raise ValueError(f"entry {index} of {name} is an empty cell: remove it, or write _ for a gap in the log")
+        if not (cell is None or is_blank or (type(cell) is int and 1 <= cell <= MAX_TERM_OR_LENGTH)):
             raise ValueError(
-                f"entry {place} of {name} is {short_repr(cell)}: write the term of each entry, a whole number from 1 "
-                f"to {MOST}, such as '1 1 3'"
+                f"entry {index} of {name} is {short_repr(cell)}: write the term of each entry, a whole number from 1 "
+                f"to {MAX_TERM_OR_LENGTH}, such as '1 1 3'"
             )
         terms.append(cell if type(cell) is int else GAP)
     return tuple(terms)

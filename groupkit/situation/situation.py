@@ -27,8 +27,8 @@ from groupkit.situation.questions import TRAPS, has_trap, random_logs
 from groupkit.situation.reading import read_logs
 from groupkit.situation.rows import as_argument, written
 from groupkit.situation.terms import (
-    MOST,
-    VOTING,
+    MAX_TERM_OR_LENGTH,
+    VOTING_RULE,
     Log,
     Logs,
     OutOfTime,
@@ -161,7 +161,7 @@ class Situation(GivenLogs):
         while True:
             logs = random_logs(random, names)
             if not kind or has_trap(kind, logs):
-                ways = later_leaders(logs, dict.fromkeys(names, MOST), None, names, math.inf)
+                ways = later_leaders(logs, dict.fromkeys(names, MAX_TERM_OR_LENGTH), None, names, math.inf)
                 if {"safe", "open"} <= set(_fates(logs, ways).values()):
                     return cls(logs)
 
@@ -285,7 +285,7 @@ class Situation(GivenLogs):
             able = [name for name, log in logs.items() if name in peers and log in leading]
             why = (
                 f"{entry} is safe. Each peer that can be elected has it: {listed(able)}. A candidate without it is "
-                f"refused by a majority, also after later terms. {VOTING}."
+                f"refused by a majority, also after later terms. {VOTING_RULE}."
             )
             leads = f"only {self.leader} leads" if self.leader else "no peer leads"
             present = f"{leads}, no peer is beyond term {self.term}, and no earlier message is on its way"
@@ -377,7 +377,7 @@ class Situation(GivenLogs):
         leader = self.leader
         if leader and self._terms[leader] == self.term and 2 * len(voters := voters_of(leader, logs)) <= len(logs):
             refusing = listed(name for name in logs if name not in voters)
-            return f"{leader} cannot have been elected in term {self.term}, since {refusing} refused. {VOTING}"
+            return f"{leader} cannot have been elected in term {self.term}, since {refusing} refused. {VOTING_RULE}"
         fates = _fates(self._shown_logs(), self._leaders(list(logs), seconds), self.first) if self.committed else {}
         for name, index in self.committed.items():
             term = logs[name][index - 1]

@@ -17,8 +17,10 @@ from groupkit.internal.bases import GroupkitError
 Log = tuple[int, ...]  # the term of each entry
 Logs = Mapping[str, Log]
 GAP: Final = 0  # in place of a term: the log has no entry at this index, but a later one
-MOST: Final = 200  # the highest term, and the longest log: a story has steps for each term and each entry
-VOTING: Final = "A peer votes only for a log that is at least as up to date as its own (Election Restriction, 5.4.1)"
+MAX_TERM_OR_LENGTH: Final = 200  # a limit, since an answer lists steps for each term and each entry
+VOTING_RULE: Final = (
+    "A peer votes only for a log that is at least as up to date as its own (Election Restriction, 5.4.1)"
+)
 
 
 class Turn(NamedTuple):
@@ -42,7 +44,7 @@ def end(log: Log) -> tuple[int, int]:
 
 def common(one: Log, other: Log) -> int:
     """Returns the number of entries with which both logs begin."""
-    return next((place for place, (x, y) in enumerate(zip(one, other)) if x != y), min(len(one), len(other)))
+    return next((position for position, (x, y) in enumerate(zip(one, other)) if x != y), min(len(one), len(other)))
 
 
 def has(log: Log, index: int, term: int) -> bool:
@@ -68,16 +70,16 @@ def listed(names: Iterable[str]) -> str:
 
 def contradiction(logs: Logs) -> str:
     """Returns why one log, or a pair of logs, cannot arise; "" if only a search can find that out."""
-    first: dict[int, tuple[str, Log]] = {}  # for each term: a peer with entries of it, and its entries before them
+    first_seen: dict[int, tuple[str, Log]] = {}  # for each term: a peer with entries of it, and its entries before them
     for name, log in logs.items():
-        for place, term in enumerate(log):
-            if place and term < log[place - 1]:
+        for position, term in enumerate(log):
+            if position and term < log[position - 1]:
                 return (
-                    f"The term falls from {log[place - 1]} to {term} at index {place + 1} of {name}. A leader has no "
-                    "entry of a later term than its own, so the terms in a log never fall (5.1, 5.3)"
+                    f"The term falls from {log[position - 1]} to {term} at index {position + 1} of {name}. A leader "
+                    "has no entry of a later term than its own, so the terms in a log never fall (5.1, 5.3)"
                 )
-            other, before = first.setdefault(term, (name, log[:place]))
-            if log.index(term) == place and before != log[:place]:
+            other, before = first_seen.setdefault(term, (name, log[:position]))
+            if log.index(term) == position and before != log[:position]:
                 return (
                     f"{other} and {name} both have entries of term {term}, but differ before them. A term has one "
                     "leader, and a follower takes its entries only behind the same earlier ones (Log Matching, 5.3)"

@@ -44,7 +44,7 @@ class Nodes(dict[str, Raft]):
         """Move what the nodes want to send onto the wire; returns it."""
         new = []
         for name, node in self.items():
-            node.end_moment()  # the moment is over
+            node.flush()  # the moment is over
             new += [(name, dst, message) for dst, message in node.out]
             node.out.clear()
         self.wire += new

@@ -6,7 +6,7 @@ import pytest
 
 from groupkit.raft.config import ALL_RULES
 from groupkit.raft.messages import Append, AppendReply, Commit, Vote, VoteReply
-from groupkit.raft.protocol import CANDIDATE, FOLLOWER, HARD, LEADER
+from groupkit.raft.protocol import CANDIDATE, FOLLOWER, HARD_STATE, LEADER
 from tests.raft.nodes import Nodes
 
 
@@ -25,7 +25,7 @@ def test_5_1_a_peer_that_sees_a_higher_term_becomes_a_follower_in_it(role: str) 
     assert nodes["a"].role == role
     nodes["a"].receive("b", AppendReply(9, False, 0, 0))
     assert (nodes["a"].role, nodes["a"].term, nodes["a"].leader) == (FOLLOWER, 9, None)
-    assert nodes["a"].news & HARD, "the new term has to be on the disk"
+    assert nodes["a"].news & HARD_STATE, "the new term has to be on the disk"
 
 
 def test_5_1_a_new_term_clears_the_vote() -> None:

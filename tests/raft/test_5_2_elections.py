@@ -5,7 +5,7 @@ from __future__ import annotations
 from groupkit.raft.bonded import BondedRaft
 from groupkit.raft.config import ALL_RULES, ConsensusConfig
 from groupkit.raft.messages import Append, PreVote, Vote, VoteReply
-from groupkit.raft.protocol import BEAT, CANDIDATE, FOLLOWER, HARD, HEARD, LEADER
+from groupkit.raft.protocol import CANDIDATE, ELECTION_TIMER, FOLLOWER, HARD_STATE, HEARTBEAT_TIMER, LEADER
 from tests.raft.nodes import Nodes, fill
 
 
@@ -24,8 +24,8 @@ def test_5_2_a_candidate_raises_its_term_votes_for_itself_and_asks_all_others() 
     nodes = Nodes("abc")
     nodes["a"].timeout_now("test")
     assert (nodes["a"].term, nodes["a"].vote, nodes["a"].leader) == (1, "a", None)
-    assert nodes["a"].news & HARD
-    assert nodes["a"].news & HEARD, "its election timer starts again"
+    assert nodes["a"].news & HARD_STATE
+    assert nodes["a"].news & ELECTION_TIMER, "its election timer starts again"
     assert {dst for _, dst, m in nodes.collect() if m.kind == "vote"} == {"b", "c"}
 
 
@@ -65,10 +65,10 @@ def test_5_2_granting_a_vote_restarts_the_election_clock_and_goes_to_the_disk() 
     nodes = Nodes("abc")
     nodes["a"].news = 0
     nodes["a"].receive("b", Vote(1, 0, 0))
-    assert nodes["a"].news & HEARD and nodes["a"].news & HARD
+    assert nodes["a"].news & ELECTION_TIMER and nodes["a"].news & HARD_STATE
     nodes["a"].news = 0
     nodes["a"].receive("c", Vote(1, 0, 0))
-    assert not nodes["a"].news & HEARD, "a refusal does not"
+    assert not nodes["a"].news & ELECTION_TIMER, "a refusal does not"
 
 
 def test_5_2_the_first_heartbeat_goes_out_at_once() -> None:
@@ -77,7 +77,7 @@ def test_5_2_the_first_heartbeat_goes_out_at_once() -> None:
     nodes.deliver("vote", dst="b")
     nodes.deliver("vote_reply", src="b")
     assert {dst for _, dst, m in nodes.collect() if m.kind == "append"} == {"b", "c"}
-    assert nodes["a"].news & BEAT
+    assert nodes["a"].news & HEARTBEAT_TIMER
 
 
 def test_5_2_a_candidate_that_hears_the_leader_of_its_term_follows_it() -> None:
@@ -114,7 +114,7 @@ def test_5_2_a_follower_that_hears_its_leader_does_not_stand() -> None:
     nodes["b"].news = 0
     nodes["a"].send_heartbeats()
     nodes.settle()
-    assert nodes["b"].news & HEARD
+    assert nodes["b"].news & ELECTION_TIMER
 
 
 def test_5_2_without_the_rule_a_peer_votes_twice_in_a_term() -> None:
@@ -162,7 +162,7 @@ def test_5_2_a_vote_goes_to_the_disk_also_when_the_term_is_known_already() -> No
     nodes["a"].become_follower(1, None)
     nodes["a"].news = 0
     nodes["a"].receive("b", Vote(1, 0, 0))
-    assert nodes["a"].vote == "b" and nodes["a"].news & HARD
+    assert nodes["a"].vote == "b" and nodes["a"].news & HARD_STATE
 
 
 def test_5_2_a_follower_votes_for_no_other_candidate_in_its_leaders_term() -> None:

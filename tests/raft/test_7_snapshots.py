@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from groupkit.raft.log import Log
 from groupkit.raft.messages import Append, AppendReply, Snapshot
-from groupkit.raft.protocol import HEARD, Raft
+from groupkit.raft.protocol import ELECTION_TIMER, Raft
 from tests.raft.nodes import Nodes, fill
 
 
@@ -120,7 +120,7 @@ def test_7_a_snapshot_restarts_the_election_clock_and_says_how_far_the_log_match
     nodes["b"].leader_timeout()
     nodes["b"].news = 0
     nodes["b"].receive("a", Snapshot(1, 2, 1, b"", {}, 1))
-    assert nodes["b"].fresh and nodes["b"].news & HEARD
+    assert nodes["b"].fresh and nodes["b"].news & ELECTION_TIMER
     assert nodes["b"].matched == 2
 
 

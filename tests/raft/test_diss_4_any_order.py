@@ -106,7 +106,7 @@ class Walk:
     def check(self, name: str) -> None:
         peer = self.peers[name]
         if self.random.random() < 0.8:  # otherwise more happens at this moment
-            peer.end_moment()
+            peer.flush()
         self.wire = [*self.wire, *[(name, dst, message) for dst, message in peer.out]][-300:]
         peer.out.clear()
         if peer.role == LEADER and self.leaders.setdefault(peer.term, name) != name:

@@ -200,7 +200,7 @@ def test_3_10_the_target_gets_the_whole_log_and_stands_past_leases() -> None:
     nodes, a = led("abc", "abc")
     a.propose(((1, "second", None),))
     a.receive("b", Transfer(1, ("b#1/admin", 1), "c"))
-    a.end_moment()
+    a.flush()
     assert not [m for _, m in a.out if m.kind == "timeout_now"], "c lacks an entry"
     nodes.settle()
     assert nodes["c"].role == LEADER and nodes["c"].term == 2 and nodes["c"].log.last >= 2

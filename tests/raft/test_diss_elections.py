@@ -7,7 +7,7 @@ import pytest
 from groupkit import run
 from groupkit.raft.config import ALL_RULES
 from groupkit.raft.messages import Append, AppendReply, PreVote, Vote, VoteReply
-from groupkit.raft.protocol import CANDIDATE, FOLLOWER, HARD, LEADER, QUORUM
+from groupkit.raft.protocol import CANDIDATE, FOLLOWER, HARD_STATE, LEADER, QUORUM_TIMER
 from tests.helpers import led, others
 from tests.raft.nodes import Nodes, fill
 
@@ -17,7 +17,7 @@ def test_9_6_a_pre_vote_changes_no_term_and_no_vote() -> None:
     nodes["a"].news = 0
     nodes["a"].election_timeout()
     assert (nodes["a"].role, nodes["a"].pre, nodes["a"].term, nodes["a"].vote) == (CANDIDATE, True, 0, None)
-    assert not nodes["a"].news & HARD
+    assert not nodes["a"].news & HARD_STATE
     nodes.deliver("prevote", dst="b")
     assert (nodes["b"].term, nodes["b"].vote, nodes["b"].role) == (0, None, FOLLOWER)
 
@@ -127,9 +127,9 @@ def test_6_2_answers_of_a_quorum_renew_the_lease() -> None:
     nodes["a"].news = 0
     nodes["a"].receive("b", AppendReply(1, True, 0, 1))
     nodes["a"].receive("b", AppendReply(1, True, 0, 2))
-    assert not nodes["a"].news & QUORUM, "one peer twice is no quorum"
+    assert not nodes["a"].news & QUORUM_TIMER, "one peer twice is no quorum"
     nodes["a"].receive("c", AppendReply(1, True, 0, 1))
-    assert nodes["a"].news & QUORUM
+    assert nodes["a"].news & QUORUM_TIMER
 
 
 def test_6_2_a_single_voter_commits_alone() -> None:
@@ -137,7 +137,7 @@ def test_6_2_a_single_voter_commits_alone() -> None:
     nodes["a"].election_timeout()
     nodes["a"].news = 0
     nodes["a"].quorum_timeout()
-    assert nodes["a"].role == LEADER and nodes["a"].news & QUORUM
+    assert nodes["a"].role == LEADER and nodes["a"].news & QUORUM_TIMER
 
 
 def test_6_2_without_the_rule_a_lonely_leader_stays() -> None:
@@ -215,7 +215,7 @@ def contacts(nodes: Nodes, *peers: str) -> bool:
     nodes["a"].news = 0
     for peer in peers:
         nodes["a"].receive(peer, AppendReply(nodes["a"].term, True, 0, 1))
-    return bool(nodes["a"].news & QUORUM)
+    return bool(nodes["a"].news & QUORUM_TIMER)
 
 
 def test_6_2_each_renewal_of_the_lease_needs_a_quorum_of_its_own() -> None:

@@ -24,11 +24,11 @@ from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
 from groupkit.history.short_text import short_repr
 from groupkit.internal.interruptible import interruptible
 
-BLANKS: Final = r"(?:[\s,]++|;.*+)*+"  # of EDN, with commas and comments
+EDN_WHITESPACE: Final = r"(?:[\s,]++|;.*+)*+"  # of EDN, with commas and comments
 # How a text begins: with an object of JSON; with a map of EDN, perhaps in a list; with any list or tag of EDN.
-JSON: Final = re.compile(r'[\s\[]*+\{\s*+"[^"]*+"\s*+:')
-MAPS: Final = re.compile(rf"(?:{BLANKS}[\[(])*+{BLANKS}(?:#[\w./:-]++\s*+)?\{{")
-EDN: Final = re.compile(rf"{BLANKS}(?:[\[(]|#\S)")
+JSON_START: Final = re.compile(r'[\s\[]*+\{\s*+"[^"]*+"\s*+:')
+EDN_MAP_START: Final = re.compile(rf"(?:{EDN_WHITESPACE}[\[(])*+{EDN_WHITESPACE}(?:#[\w./:-]++\s*+)?\{{")
+EDN_START: Final = re.compile(rf"{EDN_WHITESPACE}(?:[\[(]|#\S)")
 
 
 @interruptible()
@@ -143,14 +143,14 @@ def is_frame(value: object) -> bool:
 
 def _from_text(text: str, raw_results: bool, monitor: WorkMonitor) -> ParsedHistory:
     """Recognises the format of a file's text, and reads it."""
-    if JSON.match(text):
+    if JSON_START.match(text):
         return events.pair_events("JSON", json_events.items(text), monitor)
-    if not MAPS.match(text):
+    if not EDN_MAP_START.match(text):
         if header := table.find_header(text):
             return table.from_csv(text, *header, raw_results, monitor)
         if jepsen_log.has_events(text):
             return events.pair_events("Jepsen's log", jepsen_log.items(text), monitor)
-        if not EDN.match(text):
+        if not EDN_START.match(text):
             first = text[:200].partition("\n")[0]
             raise ValueError(
                 f"line 1 is {short_repr(first)}: this is neither Jepsen's history (EDN, JSON or text) nor a CSV file "

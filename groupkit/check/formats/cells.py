@@ -19,7 +19,7 @@ from enum import Enum
 from typing import Any, Final
 
 from groupkit.check.formats.reading import call_name, model_for
-from groupkit.check.formats.text import DEEPEST, TOO_DEEP, check_value
+from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, check_value
 from groupkit.check.models import READS
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import same, token
@@ -32,35 +32,35 @@ class CallStatus(Enum):
     UNKNOWN = "it may have happened"
 
 
-WORDS: Final = {"": None, "none": None, "nil": None, "null": None, "true": True, "false": False}
-DONE: Final = ("ok", "okay", "done", "success", "succeeded", "ack", "yes", "true")
+LITERAL_WORDS: Final = {"": None, "none": None, "nil": None, "null": None, "true": True, "false": False}
+SUCCESS_WORDS: Final = ("ok", "okay", "done", "success", "succeeded", "ack", "yes", "true")
 STATUSES: Final = {
     **dict.fromkeys(("fail", "failed", "failure", "rejected", "refused", "aborted"), CallStatus.FAILED),
     **dict.fromkeys(("timeout", "timedout", "unknown", "info", "pending", "?"), CallStatus.UNKNOWN),
 }
 # Words that may be a value or the report of an error.
-UNCLEAR: Final = re.compile(
+AMBIGUOUS_RESULT: Final = re.compile(
     r"error|exception|timed?out|^(?:ok|err|notfound|missing|nan|#?n/?a|#[a-z/0]+[!?]|\(nil\)|)$"
 )
 WORD: Final = re.compile(r"""(?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+')(?!\S)|\S+""")
-WHOLE: Final = re.compile(r"0|-?[1-9][0-9]{0,99}")
+INTEGER: Final = re.compile(r"0|-?[1-9][0-9]{0,99}")
 DECIMAL_COMMA: Final = re.compile(r"[+-]?[0-9]++,[0-9]++")
-GROUPED: Final = re.compile(r"-?[1-9]\d{0,2}(?P<mark>[.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
+GROUPED_NUMBER: Final = re.compile(r"-?[1-9]\d{0,2}(?P<mark>[.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
 PUNCTUATION: Final = ",:;=()"
 Call = tuple[Any, ...]
 
 
 def value_of(text: str) -> Any:
     """Parses a cell as a number, truth value, quoted text, list or dict, or else returns its text. Empty is None."""
-    if text.lower() in WORDS:
-        return WORDS[text.lower()]
-    if WHOLE.fullmatch(text):
+    if text.lower() in LITERAL_WORDS:
+        return LITERAL_WORDS[text.lower()]
+    if INTEGER.fullmatch(text):
         return int(text)
     if DECIMAL_COMMA.fullmatch(text):
         return float(text.replace(",", "."))
     if text.isidentifier() or ("#" in text and text[-1] not in "\"')]}"):  # Python would read 1#a as 1
         return text
-    if len(text) - len(text.lstrip("[({")) > DEEPEST:
+    if len(text) - len(text.lstrip("[({")) > MAX_DEPTH:
         raise ValueError(TOO_DEEP)
     value = text
     for parse in (ast.literal_eval, json.loads) if text[0] in "[{" else (ast.literal_eval,):
@@ -102,7 +102,7 @@ class WrittenValues:
         value = value_of(text)
         if self.appended and not self.numbers and value is not None and not isinstance(value, str):
             return text
-        if (grouped := GROUPED.fullmatch(text)) and value not in self.numbers:
+        if (grouped := GROUPED_NUMBER.fullmatch(text)) and value not in self.numbers:
             number = value_of(text.replace(grouped["mark"], ""))
             if number in self.numbers:
                 raise _two_spellings(self.numbers[number], text)
@@ -186,7 +186,7 @@ class Cells:
         written, word, model = self._written(call), plain_word(text), model_for(call)
         status = STATUSES.get(word)
         if not returned:
-            if status or value_of(text) is None or (word != "ok" and UNCLEAR.search(word)):
+            if status or value_of(text) is None or (word != "ok" and AMBIGUOUS_RESULT.search(word)):
                 return status or CallStatus.UNKNOWN
             raise ValueError(f"the result is {short_repr(text)}, but end is empty: add the end, or remove the result")
         if model is not None and call[0] not in READS:
@@ -195,7 +195,7 @@ class Cells:
             # For another model a failure may be an answer to check, as for a lock that is taken.
             if status is CallStatus.UNKNOWN or (status and model):
                 return status
-            if model and not written.appended and UNCLEAR.search(word):
+            if model and not written.appended and AMBIGUOUS_RESULT.search(word):
                 raise _not_understood(call, text, "the value (nothing if there was none, in quotes if it is this text)")
         return written.read(text)
 
@@ -205,8 +205,8 @@ def _result_of_change(call: Call, text: str) -> Any:
     name, value, word = call[0], value_of(text), plain_word(text)
     status = STATUSES.get(word)
     if name == "cas":
-        if status or word in (*DONE, "false", "no"):
-            return status or word in DONE
+        if status or word in (*SUCCESS_WORDS, "false", "no"):
+            return status or word in SUCCESS_WORDS
         raise _not_understood(call, text, "true, false")
     if value is False and name != "delete":  # of a delete it may mean that the key was missing
         status = CallStatus.FAILED
@@ -215,7 +215,7 @@ def _result_of_change(call: Call, text: str) -> Any:
         if not repeats:
             return status
         raise ValueError(f"the result {text!r} may be the outcome or the value written: write ok, :fail or :info")
-    if value is None or word in DONE or repeats:
+    if value is None or word in SUCCESS_WORDS or repeats:
         return value
     if name == "append" and isinstance(appended := call[-1], str):
         new = value if isinstance(value, str) else text

@@ -17,7 +17,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Any, Final
 
-from groupkit.check.formats.text import DEEPEST, TOO_DEEP, TOO_LONG
+from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, TOO_LONG
 from groupkit.history.short_text import short_repr
 
 TOKEN: Final = re.compile(
@@ -82,7 +82,7 @@ class EdnParser:
         while True:
             token = next(self._tokens)
             kind, self.place = token.lastgroup, token.end()
-            if depth > DEEPEST + 1:  # the event is a level, too
+            if depth > MAX_DEPTH + 1:  # the event is a level, too
                 raise self._error(token, TOO_DEEP)
             if kind == "discard":
                 self.value(self.token(depth + 1), depth + 1)

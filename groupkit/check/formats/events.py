@@ -18,8 +18,8 @@ from groupkit.history.short_text import short_repr
 from groupkit.history.values import same
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
-KEYED: Final = {"read": "get", "write": "put"}  # a register for each key is a key-value store
-STEP: Final = 1e-9  # seconds between two events of the same time, so that they keep their order
+KEY_VALUE_CALLS: Final = {"read": "get", "write": "put"}  # a register for each key is a key-value store
+TIE_BREAK_SECONDS: Final = 1e-9  # seconds between two events of the same time, so that they keep their order
 
 
 @dataclass(slots=True)
@@ -120,7 +120,7 @@ def _in_order(events: list[JepsenEvent]) -> Iterator[tuple[float, JepsenEvent]]:
     for time, group in groupby(sorted(events, key=attrgetter("time")), key=attrgetter("time")):
         # In a file that is sorted by time, the order of the lines decides between equal times.
         for together in [[event] for event in group] if ordered else _simultaneous_groups(list(group)):
-            now = max(float(time) * unit, now + STEP, math.nextafter(now, math.inf))
+            now = max(float(time) * unit, now + TIE_BREAK_SECONDS, math.nextafter(now, math.inf))
             for event in together:
                 yield now, event
 
@@ -161,7 +161,7 @@ def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation
     name, arguments, value = call.name, list(call.key), call.value
     if keyed and _is_pair(value):
         key, value = value
-        name, arguments = KEYED.get(name, name), [key]
+        name, arguments = KEY_VALUE_CALLS.get(name, name), [key]
     takes_no_value = name == "reset" or (name == "delete" and bool(arguments))
     if name == "cas" and isinstance(value, list):
         arguments += value

@@ -10,26 +10,30 @@ from groupkit.check.formats import edn
 from groupkit.check.formats.text import lines_of
 from groupkit.history.short_text import short_repr
 
-TYPE: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"
+TYPE_AND_FUNCTION: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"
 # In a printed map, the word before the type is `:type`.
-EVENT: Final = re.compile(rf'(?<!\S)(?!:type\s)("[^"\n]*+"|[^\s"()\[\]{{}}]++)[ \t]++{TYPE}', re.IGNORECASE)
+EVENT: Final = re.compile(
+    rf'(?<!\S)(?!:type\s)("[^"\n]*+"|[^\s"()\[\]{{}}]++)[ \t]++{TYPE_AND_FUNCTION}', re.IGNORECASE
+)
 # A line that looks like an event, though EVENT does not match it.
-DAMAGED: Final = re.compile(r"(?:^|jepsen\.util(?: -|:) )\d++\s++(?::|\S++\s++:)|\t:(?:invoke|ok|fail|info)")
+DAMAGED_EVENT: Final = re.compile(r"(?:^|jepsen\.util(?: -|:) )\d++\s++(?::|\S++\s++:)|\t:(?:invoke|ok|fail|info)")
 DATE: Final = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?")
-COLOUR: Final = re.compile(r"\x1b\[[\d;]*+m")
+ANSI_COLOUR: Final = re.compile(r"\x1b\[[\d;]*+m")
 
 
 def has_events(text: str) -> bool:
     """Whether a line of the text is an event."""
-    return bool(re.search(TYPE, text, re.IGNORECASE) and EVENT.search(text))  # the first search is much faster
+    return bool(
+        re.search(TYPE_AND_FUNCTION, text, re.IGNORECASE) and EVENT.search(text)
+    )  # the first search is much faster
 
 
 def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
     """Yields (line number, event) for each event. An event is a dict, as in the other formats of Jepsen."""
-    for number, line in enumerate(lines_of(COLOUR.sub("", text)), 1):
+    for number, line in enumerate(lines_of(ANSI_COLOUR.sub("", text)), 1):
         match = EVENT.search(line)
         if match is None:
-            if DAMAGED.search(line):
+            if DAMAGED_EVENT.search(line):
                 raise ValueError(f"line {number} is {short_repr(line)}: write an event as 0 :ok :read 3")
             continue
         process, kind, name = match.groups()
@@ -38,7 +42,7 @@ def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
         rest = line[match.end() :].strip()
         if rest and kind.lower() in ("invoke", "ok"):  # the others may have any text of an error
             event["value"], rest = edn.first_value(rest, number)
-            if re.search(TYPE, rest):
+            if re.search(TYPE_AND_FUNCTION, rest):
                 raise ValueError(f"line {number} has two events: write each in a line of its own")
         if date := DATE.search(line, 0, match.start()):
             event["time"] = date[0]

@@ -10,21 +10,21 @@ from typing import Any, Final
 from groupkit.check.formats.edn import as_dict
 from groupkit.check.formats.text import TOO_DEEP, TOO_LONG
 
-NEXT: Final = re.compile(r"[^\s,]")
+NEXT_TOKEN: Final = re.compile(r"[^\s,]")
 
 
 def items(text: str) -> Iterator[tuple[int, Any]]:
     """Yields (line number, value). A list at the top is read value by value, so that a wrong one is refused at once."""
     decoder = json.JSONDecoder(object_pairs_hook=as_dict)
-    place, counted, line, in_list = 0, 0, 1, False
-    while match := NEXT.search(text, place):
+    position, counted, line, in_list = 0, 0, 1, False
+    while match := NEXT_TOKEN.search(text, position):
         line += text.count("\n", counted, match.start())
         counted = match.start()
         if match[0] == ("]" if in_list else "["):
-            place, in_list = match.end(), not in_list
+            position, in_list = match.end(), not in_list
             continue
         try:
-            value, place = decoder.raw_decode(text, match.start())
+            value, position = decoder.raw_decode(text, match.start())
         except json.JSONDecodeError as error:
             raise ValueError(f"line {error.lineno}: {error.msg}; is the file complete?") from None
         except RecursionError:

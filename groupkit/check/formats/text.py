@@ -10,8 +10,8 @@ from typing import Any, Final
 from groupkit.history.short_text import short_repr
 
 MAX_BYTES: Final = 250_000_000
-DEEPEST: Final = 100  # levels of a value: the checker's functions call themselves for each
-TOO_DEEP: Final = f"a value is nested more than {DEEPEST} levels deep; write a flatter one"
+MAX_DEPTH: Final = 100  # levels of a value: the checker's functions call themselves for each
+TOO_DEEP: Final = f"a value is nested more than {MAX_DEPTH} levels deep; write a flatter one"
 TOO_LONG: Final = "a number has too many digits; write it as text, in quotes"
 NOT_UTF8: Final = re.compile("[\ud800-\udfff]")
 OTHER_FILES: Final = {  # by their first bytes
@@ -55,7 +55,7 @@ def lines_of(text: str) -> Iterator[str]:
     return (match[0] for match in re.finditer("^.*", text, re.MULTILINE))
 
 
-def check_value(value: Any, levels: int = DEEPEST) -> None:
+def check_value(value: Any, levels: int = MAX_DEPTH) -> None:
     """Refuses a value that is nested too deeply, or has bytes that are not UTF-8."""
     if isinstance(value, str):
         if not value.isascii() and NOT_UTF8.search(value):

@@ -15,10 +15,10 @@ from groupkit.history.short_text import short_repr
 
 Time = int | Decimal
 NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})?")
-CLOCK: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
+TIME_OF_DAY: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
-THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
-EXACT: Final = Context(prec=130)
+MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
+EXACT_ARITHMETIC: Final = Context(prec=130)
 
 
 class Times:
@@ -54,23 +54,25 @@ class Times:
             return None
         if NUMBER.fullmatch(text):
             mark = "," if "," in text else "."
-            if THOUSANDS.fullmatch(text):
+            if MAYBE_THOUSANDS.fullmatch(text):
                 self._doubtful.setdefault(mark, f"{name} is {text!r}")
             elif mark in text:
                 self._decimal_marks.add(mark)
             return "a number", Decimal(text.replace(",", "."))
         decimals = FRACTION.search(text)  # datetime would cut nanoseconds off
         whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
-        if clock := CLOCK.fullmatch(whole):
+        if clock := TIME_OF_DAY.fullmatch(whole):
             days, hours, minutes, seconds = map(int, clock.groups("0"))
-            time = EXACT.add(((days * 24 + hours) * 60 + minutes) * 60 + seconds, fraction)
+            time = EXACT_ARITHMETIC.add(((days * 24 + hours) * 60 + minutes) * 60 + seconds, fraction)
             if clock["days"] is None:
                 self._of_day.append(time)
             return "a time of day", time
         with suppress(ValueError):
             date = datetime.fromisoformat(whole.replace(" UTC", "Z").replace("/", "-"))
             stamp = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
-            return f"a date {'with' if date.tzinfo else 'without'} a time zone", EXACT.add(Decimal(stamp), fraction)
+            return f"a date {'with' if date.tzinfo else 'without'} a time zone", EXACT_ARITHMETIC.add(
+                Decimal(stamp), fraction
+            )
         return None
 
     def check(self) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from groupkit.check.search.cached_model import WRONG, CachedModel
+from groupkit.check.search.cached_model import WRONG_OUTPUT, CachedModel
 from groupkit.check.search.lookahead import Lookahead
 from groupkit.check.search.operation_table import OperationTable
 from groupkit.check.search.subhistory import Subhistory, TimedOperation
@@ -123,7 +123,7 @@ class OrderSearch:
             guard = self._lookahead.guard(state, waiting, used)
             for index, kind in candidates:
                 result, number = self._after(state, kind), waiting[index]
-                if result != WRONG and not (guard and guard.forbids(result, number, kind)):
+                if result != WRONG_OUTPUT and not (guard and guard.forbids(result, number, kind)):
                     yield self._table.without(waiting, index), result, used, (*detour, number)
             yield None
             for number, kind in self._pending_candidates(waiting, used, excluded):
@@ -188,10 +188,10 @@ class OrderSearch:
         return waiting, tuple(placed)
 
     def _after(self, state: int, kind: int) -> int:
-        """Takes one step: returns the state after an operation of this kind, or `WRONG`."""
+        """Takes one step: returns the state after an operation of this kind, or `WRONG_OUTPUT`."""
         self.steps += 1
         result = self.model.after(state, kind)
-        return result if result == WRONG else self._lookahead.merge(result)
+        return result if result == WRONG_OUTPUT else self._lookahead.merge(result)
 
     def _is_new(self, waiting: Waiting, state: int, used: int) -> bool:
         """Whether the search has to go on from this position. If so, notes it as visited, and moves the frontier."""

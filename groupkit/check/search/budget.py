@@ -1,4 +1,4 @@
-"""Shares a budget of steps, time and memory among the searches of several parts, which take turns."""
+"""Shares a budget of steps, time and memory among the checker's searches, one for each key. They take turns."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from time import monotonic
 from groupkit.check.monitor import WorkMonitor
 from groupkit.check.search.backtracking import OrderSearch
 
-STEPS_A_TURN = 1_000  # of the search in one part, before the next part's turn
+STEPS_A_TURN = 1_000  # of one search, before the next one's turn
 
 
 class Budget:

@@ -12,8 +12,8 @@ from groupkit.history.operation import model_input
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import Token, exact, frozen, is_hashable, token
 
-WRONG = -1  # in place of a state: the output of the operation is wrong
-MOST_ANSWERS = 1_000_000  # a larger cache is emptied
+WRONG_OUTPUT = -1  # in place of a state: the output of the operation is wrong
+MAX_CACHED_ANSWERS = 1_000_000  # a larger cache is emptied
 
 
 class CachedModel:
@@ -54,12 +54,12 @@ class CachedModel:
         return number
 
     def after(self, state: int, kind: int) -> int:
-        """Returns the state after an operation of this kind, or `WRONG` if its output would be wrong."""
+        """Returns the state after an operation of this kind, or `WRONG_OUTPUT` if its output would be wrong."""
         answers = self._answers[kind]
         number = answers.get(state)
         if number is None:
             number = self._ask(state, kind)
-            if self._answers_held >= MOST_ANSWERS:
+            if self._answers_held >= MAX_CACHED_ANSWERS:
                 self._forget()
             answers[state] = number
             self._answers_held += 1
@@ -82,7 +82,7 @@ class CachedModel:
             error.add_note(f"while {self._name()} checked {operation} in state {short_repr(state)}")
             raise
         if answer is IMPOSSIBLE:
-            return WRONG if returned else number  # a call without an answer need not take effect
+            return WRONG_OUTPUT if returned else number  # a call without an answer need not take effect
         if not (isinstance(answer, (tuple, list)) and len(answer) == 2):
             raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
         ok, new_state = answer
@@ -98,7 +98,7 @@ class CachedModel:
                 "let it copy the state, change the copy and return that"
             )
         if returned and not ok:
-            return WRONG
+            return WRONG_OUTPUT
         result = self._number(new_state)
         if self.reads[kind] and result != number and frozen(new_state) != frozen(state):
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")

@@ -1,7 +1,9 @@
 """Excludes orders that cannot succeed, by the hints of the ready-made models (`OperationHint`).
 
-A hint says which state an operation needs, and which it gives. If an operation that changes the state has no hint,
-nothing is excluded. The rules:
+The linearizability checker searches for an order of the operations on one key (a *part*). A hint says which state an
+operation needs, and which it gives: a read of 3 needs the state 3, and a write of 3 gives it. An operation is *pending*
+if it never returned, and *waiting* if it may be next in the order. Operations of one *kind* have equal inputs and
+outputs. If an operation that changes the state has no hint, nothing is excluded. The rules:
 
 - If an operation needs a state that is neither the first one nor ever written, no order exists (`is_impossible`).
 - A state that an operation still needs, and that no later operation can write again, must not be overwritten (`Guard`).

@@ -1,4 +1,12 @@
-"""Indexes of the states that operations need, for `lookahead.py`: of plain values, and of text with appends."""
+"""Finds quickly which operations of a history need a given state. `lookahead.py` prunes the checker's search with it.
+
+An operation *needs* a state if its output is right only there: a read that returned 3 needs the state 3. Such a *need*
+is stored with the operation's call rank, its position in the order of calls. A `Token` is a state as a hashable pair of
+its type's name and its value.
+
+There are two lookup tables. In `NeededValues`, a state meets only the need for itself. In `NeededTexts`, operations
+also append to a text, so the state "a" may still meet the need "ab".
+"""
 
 from __future__ import annotations
 
@@ -12,7 +20,7 @@ Need = tuple[Token, int]  # the state that an operation needs, and the operation
 
 
 class NeededStates(Protocol):
-    """An index of the needs of a part. It is sorted so that the needs which one state can meet are neighbours."""
+    """The needs of the operations on one key, in a list. Those that one state can meet are neighbours in it."""
 
     call_ranks: list[int]  # of the operation of each need
 
@@ -23,7 +31,7 @@ class NeededStates(Protocol):
         """Whether this state is the needed one, or may become it."""
 
     def sources(self, state: Token) -> list[Token]:
-        """Returns the written states from which the needs of this one could be met again, and perhaps a few more."""
+        """Returns the states that some operation writes, and that could meet the needs of `state`; perhaps more."""
 
 
 class NeededValues:
@@ -72,7 +80,8 @@ class NeededTexts:
 
     def sources(self, state: Token) -> list[Token]:
         text = _text(state)
-        longer = [self._written[place] for place in _beginning_with(text, self._written)]
+        # A written text can meet the same needs if it begins with `text`, or `text` begins with it.
+        longer = [self._written[index] for index in _beginning_with(text, self._written)]
         starts = {text[:length] for length in self._lengths if length < len(text)}
         return [("str", state) for state in (*longer, *(starts & self._written_set))]
 

@@ -1,4 +1,9 @@
-"""Numbers the operations of a part, and computes which of them wait at a position of the search."""
+"""Numbers the operations on one key (a *part*) for the checker's search, and computes which of them may be next.
+
+The search puts the operations in order, one by one. An operation is *waiting* if it may be next: it is not in the order
+yet, and was called before the first return of all such operations. Operations with equal inputs and outputs have the
+same *kind*. Times are the numbers of events in the history.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ class OperationTable:
 
     Operations that returned are numbered by the order of their returns, so that of any set of them the smallest
     number returns first. Pending ones (never returned) are numbered by the order of their calls. The *call rank* of
-    a returned operation is its place in the order of calls.
+    a returned operation is its position in the order of calls.
     """
 
     def __init__(self, part: Subhistory, model: CachedModel) -> None:

@@ -1,4 +1,12 @@
-"""``Member``: the internal state behind a ``Group`` and its ``When``, and the futures of one peer."""
+"""``Member``: one peer's state behind the public ``Group`` and ``group.when()``. It makes and fails their futures.
+
+Each future gets functions that explain why it cannot end, for the error of a script that would wait for ever. Two
+arguments describe the wait to them:
+
+- ``outcome``: the words for what is impossible without a majority, such as "no command can be committed". It is "" if
+  the wait needs no majority.
+- ``writes``: whether the writes of background clients can end the wait.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +63,8 @@ class Member:
     # -- futures
 
     def wait(self, what: str, outcome: str = NO_COMMIT) -> Wait[Any]:
-        """Returns a new future for the request ``what``. For ``outcome``, see ``Outlook``."""
+        """Returns a new future for a request, such as ``execute`` or ``query``. ``what`` names it in errors."""
+        # This class notes when users' code reads the answer: a fork cannot repeat calls that depended on it.
         wait: Wait[Any] = RevealingWait(self.run.pump, what, ANSWER)
         wait.obstacle = partial(self.obstacle, outcome)
         return wait
@@ -69,10 +78,9 @@ class Member:
         prefix: str = "group.when().",
         writes: Writes = Writes.NOTHING,
     ) -> Wait[Any]:
-        """Returns a new future for the condition that users write as ``{prefix}{what}``.
+        """Returns a new future for a condition, which users write as ``{prefix}{what}``.
 
-        ``change`` is the kind of change that the wait misses if it is called too late. For ``outcome`` and
-        ``writes``, see ``Outlook``.
+        With ``change``, the error of the wait can say that such a change had already happened before the call.
         """
         name = f"{what} on {self.host.id}"
         self.check_call(name)
@@ -93,21 +101,28 @@ class Member:
             self.host.listener.fail(GroupTerminated(self.ended))
 
     def fail(self, wait: Wait[Any], error: Exception) -> None:
-        """Let a request's future raise ``error``, or ``GroupTerminated`` if the group has ended for this peer."""
+        """Let a request's future raise ``error``, or ``GroupTerminated`` if the group has ended for this peer.
+
+        ``machine_errors`` is told first: it reports an exception of the state machine that reaches no user.
+        """
         if self.ended:
             error = GroupTerminated(self.ended)
         self.run.machine_errors.handing_out(error, wait)
         wait.fail(error)
 
     def obstacle(self, outcome: str = NO_COMMIT, writes: Writes = Writes.REQUEST) -> str:
-        """Returns the reason why a wait at this peer cannot end, or "" if it can. See ``Outlook``."""
+        """Returns the reason why a wait at this peer cannot end, or "" if it can. The reason is certain."""
         return Outlook(outcome, writes).obstacle(self.run, self.group_hosts(), self.host)
 
     def _likely_obstacle(self, outcome: str, writes: Writes) -> str:
+        """Returns why a wait will probably not end, or "". A script uses it only after an hour of virtual time."""
         return Outlook(outcome, writes).likely_obstacle(self.run, self.group_hosts(), self.host)
 
     def withdraw(self, number: int, outcome: str = "", why: Reason = ()) -> None:
-        """Give up the request ``number`` after its timeout. For commands, ``outcome`` and ``why`` are recorded."""
+        """Give up the request ``number`` after its timeout.
+
+        For commands, their status (here ``outcome``, such as "unknown") and ``why`` are recorded.
+        """
         self.run.journal("withdraw", self.host.id, number, outcome, why)
         self.host.requests.withdraw_number(number)
         if outcome:

@@ -1,6 +1,6 @@
 """Apps in storms, ``storm(setup=)``: starts them, checks the end, and finds out whether the run can be repeated.
 
-``setup(cluster)`` starts the apps, and may return a check. After the faults the apps go on for ``CALM`` seconds. Then
+``setup(cluster)`` starts the apps, and may return a check. After the faults the apps go on for some seconds. Then
 the check runs, exceptions that no app has read are reported, and apps, clients and random faults are stopped.
 
 Apps are ordinary Python, so they can use things that the seed does not decide. ``play_watched`` looks for these, and
@@ -23,7 +23,7 @@ from groupkit.cluster.invariants import is_verdict, name_of
 from groupkit.cluster.network import run_of
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.global_state import Outside
-from groupkit.experiments.storm.script import CALM, Culprit
+from groupkit.experiments.storm.script import APP_SECONDS_AFTER_FAULTS, UserCodeFailure
 from groupkit.experiments.storm.trace import trace_of_error
 from groupkit.internal.arguments import check_function
 from groupkit.internal.bases import GroupkitError
@@ -54,7 +54,7 @@ IDLE: Final = 1000  # iterations of the event loop, after which a check that awa
 class CheckFailed(GroupkitError):
     """The function that ``setup`` returned does not hold, or an app has never read an exception."""
 
-    def __init__(self, text: str, culprit: Culprit) -> None:
+    def __init__(self, text: str, culprit: UserCodeFailure) -> None:
         super().__init__(text)
         self.culprit = culprit
 
@@ -92,7 +92,7 @@ class Apps:
         """Lets the apps go on without faults, checks the end, and stops what ``setup`` began, so that peers settle."""
         if self._setup is None or self._cluster.violations:
             return
-        await self._cluster.clock.advance(CALM)
+        await self._cluster.clock.advance(APP_SECONDS_AFTER_FAULTS)
         try:
             if self.check is not None:
                 await self._check_end(self.check)
@@ -114,14 +114,14 @@ class Apps:
         earlier = {raised for app in self._cluster.apps.values() for raised in unread_errors(app)}
         if not earlier:
             return
-        await self._cluster.clock.advance(CALM)
+        await self._cluster.clock.advance(APP_SECONDS_AFTER_FAULTS)
         for name, app in self._cluster.apps.items():
             if any(raised in earlier or not is_excusable(raised.error) for raised in unread_errors(app)):
                 try:
                     app.stop(strict=True)
                 except AppFailed as failure:
-                    lines = f"await c.clock.advance({CALM})\nc.apps[{name!r}].stop(strict=True)"
-                    culprit = culprit_of("app", first_error(failure.__cause__ or failure), lines)
+                    lines = f"await c.clock.advance({APP_SECONDS_AFTER_FAULTS})\nc.apps[{name!r}].stop(strict=True)"
+                    culprit = failure_of("app", first_error(failure.__cause__ or failure), lines)
                     raise CheckFailed(str(failure), culprit) from failure
 
     async def _check_end(self, check: Callable[[], Any]) -> None:
@@ -138,7 +138,7 @@ class Apps:
             error = first_error(raised)
             asserted = isinstance(error, AssertionError)
             why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
-            raise CheckFailed(f"{failed}{': ' if why else ''}{why}", culprit_of("check", error, call)) from raised
+            raise CheckFailed(f"{failed}{': ' if why else ''}{why}", failure_of("check", error, call)) from raised
         if result is None:
             if not self.doubt and not can_fail(check, self._setup, returned_none=True):
                 self.doubt = CANNOT_FAIL
@@ -149,7 +149,7 @@ class Apps:
         elif not result:
             none_passes = isfunction(check) and may_return_none(check.__code__)
             line = f"assert {call} is not False" if none_passes else f"assert {call}"
-            raise CheckFailed(failed, Culprit("check", "", line=line))
+            raise CheckFailed(failed, UserCodeFailure("check", "", line=line))
 
     async def _await_check(self, result: Awaitable[Any]) -> Any:
         """Returns the result of an async check. As in a cell, time passes only while it awaits the cluster."""
@@ -188,9 +188,9 @@ def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
     return clocks.outside_apps().call(setup, cluster, watched=False)
 
 
-def culprit_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> Culprit:
-    """Returns the ``Culprit`` of an exception. A smaller storm has the same failure if its culprit is equal."""
-    return Culprit(part, type(error).__name__, line=line, where=trace_of_error(error).where)
+def failure_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> UserCodeFailure:
+    """Returns the ``UserCodeFailure`` of an exception. A smaller storm has the same failure if its culprit is equal."""
+    return UserCodeFailure(part, type(error).__name__, line=line, where=trace_of_error(error).where)
 
 
 def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -> Storm:

@@ -29,7 +29,7 @@ from groupkit.internal.warning_types import SweepWarning as SweepWarning
 if TYPE_CHECKING:
     import pandas as pd
 
-LONG = 5.0  # seconds of wall time, after which the progress bar may suggest to use all cores
+SECONDS_BEFORE_HINT = 5.0  # seconds of wall time, after which the progress bar may suggest to use all cores
 
 plans: dict[str, SweepPlan] = {}  # the sweeps of this process: frame.attrs["sweep"] is the key
 
@@ -198,7 +198,7 @@ def _reporter(outcomes: dict[int, RunOutcome], bar: Any, suggest: bool) -> Calla
 def _is_long(bar: Any) -> bool:
     """Whether a sweep has taken a while, and is going to take longer than processes need to start."""
     elapsed = bar.format_dict["elapsed"]
-    return bool(elapsed > LONG and bar.n and elapsed / bar.n * (bar.total - bar.n) > LONG)
+    return bool(elapsed > SECONDS_BEFORE_HINT and bar.n and elapsed / bar.n * (bar.total - bar.n) > SECONDS_BEFORE_HINT)
 
 
 def _frame(plan: SweepPlan, outcomes: dict[int, RunOutcome], *, interrupted: bool) -> pd.DataFrame:

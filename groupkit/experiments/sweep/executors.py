@@ -159,16 +159,18 @@ def _ready() -> bool:
 # -- All runs on an executor ---------------------------------------------------------------------------------------
 
 POOL_SETTINGS = PrivateNameGuard("Python", "a process pool that breaks is replaced by one with the default settings")
-CHUNKS = 64  # about so many, so that any number of workers is busy until the end
+TARGET_CHUNK_COUNT = 64  # about so many, so that any number of workers is busy until the end
 LARGEST_CHUNK = 32  # runs: a lost worker loses little, and the progress bar moves
-QUIET = 30.0  # seconds of wall time without a result, after which Dask is asked whether it has workers
+IDLE_SECONDS = 30.0  # seconds of wall time without a result, after which Dask is asked whether it has workers
 INTERRUPT_WAIT = 1.0  # seconds of wall time that an interrupt waits for running chunks
 
 # Why a run has no outcome, as the column "error" says it:
-FAILED = "its worker failed: "
-INTERRUPTED = "its worker was interrupted in this run"
-KILLED = FAILED + "KilledWorker"  # Dask says this of every task on a worker that died, whichever of them was the cause
-DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
+WORKER_FAILED = "its worker failed: "
+WORKER_INTERRUPTED = "its worker was interrupted in this run"
+DASK_WORKER_KILLED = (
+    WORKER_FAILED + "KilledWorker"
+)  # Dask says this of every task on a worker that died, whichever of them was the cause
+WORKER_DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
 
 Running = dict[Future[bytes], Sequence[int]]  # chunks, with the numbers of their runs
 _tickets = itertools.count()
@@ -209,31 +211,33 @@ class ExecutorRuns:
 
     def _run_chunks(self) -> None:
         """Submits all runs in chunks, and then each run without an outcome as a task of its own."""
-        size = max(1, min(LARGEST_CHUNK, self._plan.runs // CHUNKS))
+        size = max(1, min(LARGEST_CHUNK, self._plan.runs // TARGET_CHUNK_COUNT))
         runs = range(self._plan.runs)
         failed = self._run_on(self._executor, [runs[first : first + size] for first in range(0, len(runs), size)])
-        again = [number for number in self._missing if not failed.get(number, "").startswith(KILLED)]
+        again = [number for number in self._missing if not failed.get(number, "").startswith(DASK_WORKER_KILLED)]
         if self._broken:
             return
         failed |= self._run_on(self._executor, [[number] for number in again])
-        for number in [number for number in self._missing if failed.get(number, "").startswith(KILLED)]:
+        for number in [number for number in self._missing if failed.get(number, "").startswith(DASK_WORKER_KILLED)]:
             failed |= self._run_on(self._executor, [[number]])  # alone: Dask blames all tasks on the worker that died
         if not self._broken:
             for number in list(self._missing):
                 self._give_up(number, failed[number])
 
-    def _run_on(self, executor: Executor, chunks: Sequence[Sequence[int]], most: int | None = None) -> dict[int, str]:
-        """Submits the chunks, ``most`` at a time or all at once, and reports their outcomes until the executor breaks.
+    def _run_on(
+        self, executor: Executor, chunks: Sequence[Sequence[int]], max_running: int | None = None
+    ) -> dict[int, str]:
+        """Submits the chunks, ``max_running`` at a time or all, and reports their outcomes until the executor breaks.
 
         Returns the runs that were submitted and have no outcome, each with the reason.
         """
-        waiting, most = iter(chunks), most or len(chunks)
+        waiting, max_running = iter(chunks), max_running or len(chunks)
         running: Running = {}
         failed: dict[int, str] = {}
         done: SimpleQueue[Future[bytes]] = SimpleQueue()
         try:
             while True:
-                for future in self._submit(executor, itertools.islice(waiting, most - len(running)), running):
+                for future in self._submit(executor, itertools.islice(waiting, max_running - len(running)), running):
                     future.add_done_callback(done.put)
                 if not running or (self._broken and done.empty()):  # a pool may forget a task that it got as it broke
                     break
@@ -243,20 +247,20 @@ class ExecutorRuns:
         except BaseException:
             self._stop(running)
             raise
-        failed |= {number: DIED for numbers in running.values() for number in numbers}
+        failed |= {number: WORKER_DIED for numbers in running.values() for number in numbers}
         return {number: why for number, why in failed.items() if number in self._missing}
 
     def _next_finished(self, done: SimpleQueue[Future[bytes]]) -> Future[bytes]:
         """Waits for the next finished chunk. Warns once if Dask has no workers, which Dask does not report itself."""
-        quiet = 0.0
+        idle_seconds = 0.0
         while True:
             self._interrupts.check()
             try:
                 return done.get(timeout=CHECK_EVERY)
             except Empty:
-                quiet += CHECK_EVERY
-                if quiet >= QUIET and not self._warned:
-                    quiet = 0.0
+                idle_seconds += CHECK_EVERY
+                if idle_seconds >= IDLE_SECONDS and not self._warned:
+                    idle_seconds = 0.0
                     if _has_no_workers(self._executor):
                         self._warned = True
                         self._warn(
@@ -284,18 +288,18 @@ class ExecutorRuns:
         error = future.exception()
         if isinstance(error, BrokenExecutor):
             self._broken = True
-            return DIED
+            return WORKER_DIED
         if isinstance(error, ImportError) and error.name == "groupkit":  # another version, or none
             raise RuntimeError(str(error)) from None
         if error is not None:
-            return f"{FAILED}{error_text(error)}"
+            return f"{WORKER_FAILED}{error_text(error)}"
         try:
             outcomes = cloudpickle.loads(future.result())
         except Exception as reason:
             return f"its result cannot be opened here ({error_text(reason)}): return numbers and text"
         for outcome in outcomes:
             self._finish(outcome)
-        return INTERRUPTED
+        return WORKER_INTERRUPTED
 
     def _stop(self, futures: Iterable[Future[bytes]]) -> None:
         """Cancels the chunks that have not started, and reports those that end within ``INTERRUPT_WAIT``."""
@@ -327,7 +331,9 @@ class ExecutorRuns:
             suspects = self._run_in_new_pool(list(self._missing), workers)
             for number in suspects or list(self._missing)[:1]:  # one at least, so that the loop ends
                 self._run_in_new_pool([number], 1)
-                self._give_up(number, f"{DIED}, and again when it ran alone")  # no effect if it has an outcome now
+                self._give_up(
+                    number, f"{WORKER_DIED}, and again when it ran alone"
+                )  # no effect if it has an outcome now
 
     def _new_pool(self, workers: int) -> ProcessPoolExecutor:
         # How the user's pool was made stands in private attributes. Where a later Python renames them, defaults do.
@@ -343,7 +349,7 @@ class ExecutorRuns:
                 self._check_start(pool)
             failed = self._run_on(pool, [[number] for number in numbers], workers)
         for number, why in failed.items():
-            if why != DIED:
+            if why != WORKER_DIED:
                 self._give_up(number, why)
         return [number for number in failed if number in self._missing]
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from groupkit.timeline.timeline import Timeline
 
-EXACT = 2**53  # a float holds every whole number up to here
+MAX_EXACT_FLOAT = 2**53  # a float holds every whole number up to here
 
 
 @interruptible()
@@ -130,7 +130,7 @@ def _plan_of(values: dict[str, Any], sweep: SweepPlan | None, scenario: Scenario
 def _seed(value: Any) -> int:
     if not is_number(value) or not math.isfinite(value) or value % 1:
         raise ValueError(f"a seed is a whole number, and this row's is {value!r}")
-    if isinstance(value, float) and abs(value) >= EXACT:
+    if isinstance(value, float) and abs(value) >= MAX_EXACT_FLOAT:
         raise ValueError(
             f"this row holds its seed as a float, {value!r}, and so not exactly: give a frame of one row, whose "
             "columns keep their types, rerun(frame.iloc[[3]])"

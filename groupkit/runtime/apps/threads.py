@@ -1,6 +1,9 @@
-"""The threads that an app with virtual time starts. What they plan on the event loop belongs to that app.
+"""Finds the app that has started a thread, so that the callbacks which the thread schedules belong to that app.
 
-A new thread inherits no context. So a thread counts as the app's if it appears during one of the app's steps."""
+An app is a user's coroutine that runs on a peer, and a *step* is one callback or one resumption of its tasks. A new
+thread inherits no context variables. So a thread counts as the app's if it appears during one of the app's steps.
+This is needed only for apps with virtual time.
+"""
 
 from __future__ import annotations
 
@@ -12,25 +15,34 @@ from typing import Any, Final
 
 from groupkit.runtime.apps.context import current_app
 
-_started: Final[weakref.WeakKeyDictionary[threading.Thread, Context]] = weakref.WeakKeyDictionary()
-_steps: Final[dict[object, tuple[list[threading.Thread], Context]]] = {}  # by loop: the threads before its running step
+_app_contexts: Final[weakref.WeakKeyDictionary[threading.Thread, Context]] = weakref.WeakKeyDictionary()
+# For each event loop that is in a step of an app: the threads that existed before the step, and the app's context.
+_running_steps: Final[dict[object, tuple[list[threading.Thread], Context]]] = {}
 
 
 def noting_threads(loop: object, function: Callable[..., Any], *arguments: Any) -> Any:
     """Calls ``function``, a step of an app on ``loop``, and notes the threads that it starts."""
-    older, context = _steps[loop] = threading.enumerate(), copy_context()
+    threads_before, context = threading.enumerate(), copy_context()
+    _running_steps[loop] = threads_before, context
     try:
         return function(*arguments)
     finally:
-        if (threads := threading.enumerate()) != older:
-            _started.update({thread: context for thread in threads if thread not in older})
-        _steps.pop(loop, None)
+        threads = threading.enumerate()
+        if threads != threads_before:
+            _app_contexts.update({thread: context for thread in threads if thread not in threads_before})
+        _running_steps.pop(loop, None)
 
 
 def context_of_thread(loop: object) -> Context | None:
-    """Returns the context of the app on ``loop`` that has started this thread. None after the end of that app."""
+    """Returns the context of the app on ``loop`` that has started this thread. None if there is none, or it ended."""
     thread = threading.current_thread()
-    older, context = _steps.get(loop, ([thread], None))  # the step may still be running
-    context = _started.get(thread) if thread in older else context
-    app = None if context is None else context.get(current_app)
-    return context.copy() if context is not None and app is not None and app.loop is loop and not app.ended else None
+    context: Context | None
+    threads_before, context = _running_steps.get(loop, ([thread], None))
+    if thread in threads_before:  # otherwise the step that has started it is still running
+        context = _app_contexts.get(thread)
+    if context is None:
+        return None
+    app = context.get(current_app)
+    if app is None or app.loop is not loop or app.ended:
+        return None
+    return context.copy()

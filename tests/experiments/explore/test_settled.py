@@ -123,7 +123,7 @@ def test_the_seconds_and_the_stop_button_end_it_and_it_can_go_on(monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(search, "time", type("Clock", (), {"monotonic": count().__next__}))
         late = explore(Counts, 1, timers=0, settled=far, seconds=4)
-        patch.setattr(settle, "way_back", press)
+        patch.setattr(settle, "steps_back", press)
         stopped = explore(Counts, 1, timers=0, settled=far)
     assert late.why == "not everything was tried within 4 seconds" and "it was stopped" in stopped.why
     assert explore(start=late) and explore(start=stopped)

@@ -14,7 +14,13 @@ from groupkit.cluster.errors import QueryError
 from groupkit.experiments.storm.hash_seeds import HashSeed
 from groupkit.experiments.storm.plan import TIMINGS, draw_plan
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.script import CALM, MAY_LACK, Code, node_code, raft_code
+from groupkit.experiments.storm.script import (
+    APP_SECONDS_AFTER_FAULTS,
+    MISSING_SETUP_COMMENT,
+    Code,
+    node_code,
+    raft_code,
+)
 from groupkit.sim.links import USUAL
 from tests.repository.cells import run_cell
 
@@ -159,7 +165,7 @@ def with_a_failing_check(cluster):
     with_an_app(cluster)
 
     def check_end():
-        assert cluster.clock.now < CALM, "too late"
+        assert cluster.clock.now < APP_SECONDS_AFTER_FAULTS, "too late"
 
     return check_end
 
@@ -167,7 +173,7 @@ def with_a_failing_check(cluster):
 def with_a_failing_app(cluster):
     @cluster.on_each_peer
     async def app(group):
-        await cluster.clock.sleep(CALM)
+        await cluster.clock.sleep(APP_SECONDS_AFTER_FAULTS)
         raise ValueError("too late")
 
 
@@ -213,9 +219,9 @@ def test_a_cell_waits_for_nodes_that_do_not_settle():
 @pytest.mark.parametrize("seed", [None, 0, 7])
 def test_a_script_names_each_hash_seed_that_it_may_need(seed):
     script = Code(["Cluster"], [Late], ["c = Late"]).script(HashSeed(seed=seed))
-    assert MAY_LACK in script and "subprocess" not in script
+    assert MISSING_SETUP_COMMENT in script and "subprocess" not in script
     assert re.findall(r"PYTHONHASHSEED=(\w+)", script) == ([] if seed is None else [str(seed)])
-    assert MAY_LACK not in Code(["Cluster"], [], ["pass"]).script(HashSeed(seed=seed))
+    assert MISSING_SETUP_COMMENT not in Code(["Cluster"], [], ["pass"]).script(HashSeed(seed=seed))
 
 
 def test_a_script_whose_failure_depends_on_the_hash_seed_starts_itself_with_it():

@@ -12,7 +12,7 @@ from groupkit.experiments.storm import shrink
 from groupkit.experiments.storm.actions import as_actions
 from groupkit.experiments.storm.apps import WrongSetup
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.script import Culprit
+from groupkit.experiments.storm.script import UserCodeFailure
 from groupkit.sim.links import USUAL
 
 
@@ -179,7 +179,7 @@ def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeyp
             raise KeyboardInterrupt
         if outcome == "unknown":
             return replace(first, plan=plan, unknown=True)
-        return replace(first, plan=plan, culprit=Culprit("app", "KeyError"))
+        return replace(first, plan=plan, culprit=UserCodeFailure("app", "KeyError"))
 
     best, note = shrink.smallest_run(first, play_it)
     assert first.plan.actions and best is first and ("interrupted" in note) == (outcome == "interrupt")

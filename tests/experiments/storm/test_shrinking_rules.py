@@ -16,7 +16,7 @@ from groupkit.experiments.storm import shrink
 from groupkit.experiments.storm.apps import WrongSetup
 from groupkit.experiments.storm.members import NEW_PEERS
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.script import Culprit
+from groupkit.experiments.storm.script import UserCodeFailure
 from groupkit.runtime.diagnostics import seed_run
 
 END = 100  # a time after all actions
@@ -206,7 +206,7 @@ def test_the_calls_of_clients_count_as_work(monkeypatch):
 
 @pytest.mark.parametrize(("time", "at_end"), [(0.5, False), (4, False), (4, True)])
 def test_a_try_with_apps_lasts_beyond_its_faults_and_the_failure_and_to_the_end_for_a_check(time, at_end):
-    culprit = Culprit("check", "", line="assert check_end()") if at_end else None
+    culprit = UserCodeFailure("check", "", line="assert check_end()") if at_end else None
     first, untils = failed(requests(2), time, setup=no_apps, length=1, fields={"culprit": culprit}), []
     shrink.smallest_run(first, lambda plan, until: untils.append(until) or ended(plan, False))
     assert untils[1] == (math.inf if at_end else max(time, 1) + shrink.LATER)  # the first try has no faults

@@ -87,7 +87,7 @@ class Waiting(Executor):
 
 
 def test_missing_workers_are_reported(monkeypatch):
-    monkeypatch.setattr(executors, "QUIET", 0.01)
+    monkeypatch.setattr(executors, "IDLE_SECONDS", 0.01)
     with pytest.warns(
         SweepWarning, match="Dask has no workers at the moment, and the sweep waits for some"
     ) as reported:

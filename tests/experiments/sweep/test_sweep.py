@@ -202,7 +202,7 @@ def test_the_bar_of_a_long_sweep_suggests_processes(capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "200")  # tqdm cuts its line to the width of the terminal
     sweep(sometimes, {}, 5)
     assert "processes" not in capsys.readouterr().err
-    monkeypatch.setattr("groupkit.experiments.sweep.LONG", 0.0)
+    monkeypatch.setattr("groupkit.experiments.sweep.SECONDS_BEFORE_HINT", 0.0)
     sweep(sometimes, {}, 5)
     assert "errors=1, executor='processes' uses 8 cores" in capsys.readouterr().err
 

@@ -127,7 +127,7 @@ async def test_a_merged_line_counts_each_command_of_a_batch_names_no_wrong_one_a
 @pytest.mark.parametrize("quorum, split_at", [("members", 4), ("bonded", 0)])
 @virtual
 async def test_the_past_is_true_after_logs_have_diverged_and_as_far_as_it_claims(quorum, split_at, monkeypatch):
-    monkeypatch.setattr(past_machines, "STEPS_AROUND", 3)
+    monkeypatch.setattr(past_machines, "STEPS_EACH_SIDE", 3)
     cluster, views = Cluster(4, machine=KeyValue, quorum=quorum, seed=1), []
     for name in "abcd":
         cluster.client(every=0.7, peer=name, timeout=1, command=KeyValue.Put("x", name) if name < "c" else None)

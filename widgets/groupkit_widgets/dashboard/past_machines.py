@@ -1,8 +1,10 @@
-"""The state of each peer's machine at earlier times, for the ring. A recording does not hold it.
+"""Reconstructs the state of each peer's machine at earlier times. A recording does not hold it.
 
-A ready-made machine is computed again from the recorded log entries. A user's machine is not: its ``apply`` may have
-effects, and to look at the past must cause none. Of such a machine, the past has the states that a widget has seen. In
-between, the ring shows the committed index.
+The dashboard writes that state beside each peer of its ring (the circle of peers), also when a user goes back in time.
+
+- One of groupkit's ready-made machines is replayed: ``MachineHistory`` applies the recorded log entries to a new one.
+- A user's machine is not replayed, since its ``apply`` may have side effects. Only the states that a widget has shown
+  are known, and ``note_machines`` caches them. For other times, the ring shows the committed index.
 """
 
 from __future__ import annotations
@@ -28,76 +30,91 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
     from groupkit.timeline.pictures.json_data import Frame
 
-STEPS_AROUND = 300  # of each peer, on either side of the time that is asked for
-MOST_SEEN = 5000  # states of each peer
+STEPS_EACH_SIDE = 300  # of each peer, on either side of the time that is asked for
+MAX_CACHED_STATES = 5000  # states of each peer
 
-Texts = tuple[tuple[str, str], ...]  # see ``machine_texts``
-Place = tuple[int, Any]  # index and term of a log entry. In Raft, they determine all entries up to it.
-START: Place = (0, 0)
+StateTexts = tuple[tuple[str, str], ...]  # the state of a machine as it is shown: pairs of name and value
+LogPosition = tuple[int, Any]  # index and term of a log entry. In Raft, they determine all entries up to it.
+LOG_START: LogPosition = (0, 0)
 
 
 class Applied(NamedTuple):
-    """A log entry, with the place of the one before it, and the state of a machine after it."""
+    """A log entry, with the position of the one before it, and the state of a machine after it."""
 
-    before: Place
+    before: LogPosition
     command: Any
-    texts: Texts
+    texts: StateTexts
 
 
 class MachineHistory:
-    """A reader for ``steps``: of each peer (time, committed index, the state then or None)."""
+    """Replays a ready-made machine from the rows of a recording, which it takes one by one.
+
+    ``steps[peer]`` lists each change of the peer's committed index: (time, index, state). The state is None if it
+    cannot be replayed.
+    """
 
     def __init__(self, recorder: Recorder) -> None:
-        self.steps: dict[str, list[tuple[float, int, Texts | None]]] = defaultdict(list)
+        self.steps: dict[str, list[tuple[float, int, StateTexts | None]]] = defaultdict(list)
         self._peers: dict[str, PeerState] = defaultdict(PeerState)
-        self._make = recorder.machine
-        self._applied: dict[Place, Applied] = {}
-        self._machines: dict[Place, StateMachine] = {}  # at the ends of the logs, which may have diverged
-        if any(self._make is kind for kind in MACHINES.values()):
-            self._applied[START] = Applied(START, BLANK, machine_texts(self._make()))
+        self._new_machine = recorder.machine
+        self._applied: dict[LogPosition, Applied] = {}
+        self._machines: dict[LogPosition, StateMachine] = {}  # at the ends of the logs, which may have diverged
+        self._can_replay = any(self._new_machine is kind for kind in MACHINES.values())
+        if self._can_replay:
+            self._applied[LOG_START] = Applied(LOG_START, BLANK, machine_texts(self._new_machine()))
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         kind = row[KIND]
-        if kind == "violation":  # from here on, one place may have different entries
+        if kind == "violation":  # from here on, one position may have different entries
+            self._can_replay = False
             self._applied.clear()
         if kind not in ("log", "applied", "committed", "state"):
             return
         peer, steps = self._peers[row[PEER]], self.steps[row[PEER]]
-        if kind == "log" and self._applied:
+        if kind == "log" and self._can_replay:
             _, _, _, first, entries, _, _ = row
-            before = _place(peer, first - 1)
+            before = _position_in_log(peer, first - 1)
             for index, (term, command, _) in enumerate(entries, first):
                 self._apply(before, (index, term), command)
                 before = index, term
         peer.take(row)
-        if kind == "committed" or (kind == "state" and (not steps or steps[-1][1] != peer.committed)):
-            applied = self._applied.get(_place(peer, peer.committed))
+        _, last_index, _ = steps[-1] if steps else (None, None, None)
+        if kind == "committed" or (kind == "state" and last_index != peer.committed):  # a restart resets the index
+            applied = self._applied.get(_position_in_log(peer, peer.committed))
             steps.append((row[TIME], peer.committed, applied and applied.texts))
 
-    def _apply(self, before: Place, place: Place, command: Any) -> None:
-        if place not in self._applied and before in self._applied:
+    def _apply(self, before: LogPosition, position: LogPosition, command: Any) -> None:
+        """Computes the state after the entry at ``position``, unless it is known from the log of another peer."""
+        if position not in self._applied and before in self._applied:
             machine = self._machines.pop(before, None) or self._machine_at(before)
             with suppress(Exception):  # such a command has stopped its peer
                 _run(machine, command)
-                self._applied[place], self._machines[place] = Applied(before, command, machine_texts(machine)), machine
+                self._applied[position] = Applied(before, command, machine_texts(machine))
+                self._machines[position] = machine
 
-    def _machine_at(self, place: Place) -> StateMachine:
-        machine: StateMachine = self._make()
+    def _machine_at(self, position: LogPosition) -> StateMachine:
+        """Returns a new machine that has applied all entries up to ``position``."""
+        machine: StateMachine = self._new_machine()
         commands = []
-        while place != START:
-            place, command, _ = self._applied[place]
+        while position != LOG_START:
+            position, command, _ = self._applied[position]
             commands.append(command)
         for command in reversed(commands):
             _run(machine, command)
         return machine
 
 
-def _place(peer: PeerState, index: int) -> Place:
-    """Returns the place of an index in the log of a peer. Its term is None if the log no longer has it."""
+def _position_in_log(peer: PeerState, index: int) -> LogPosition:
+    """Returns the position of an index in the log of a peer. Its term is None if the log no longer has it."""
     if (entry := peer.log.entry(index)) is not None:
-        return index, entry[0]
-    return (index, peer.log.term if index == peer.log.last else None) if index else START
+        term, _, _ = entry
+        return index, term
+    if index == 0:
+        return LOG_START
+    if index == peer.log.last:  # the entry is in a snapshot, but the log knows its last term
+        return index, peer.log.term
+    return index, None
 
 
 def _run(machine: StateMachine, command: Any) -> None:
@@ -106,39 +123,48 @@ def _run(machine: StateMachine, command: Any) -> None:
 
 
 _HISTORIES = ReaderCache(MachineHistory)
-_SEEN: WeakKeyDictionary[Recorder, dict[str, deque[tuple[float, int, Texts]]]] = WeakKeyDictionary()
+_CACHED_STATES: WeakKeyDictionary[Recorder, dict[str, deque[tuple[float, int, StateTexts]]]] = WeakKeyDictionary()
 _time = itemgetter(0)
 
 
 def note_machines(recorder: Recorder, view: Frame) -> None:
     """Remembers the states of the machines in a ``network.view()``."""
-    seen = _SEEN.setdefault(recorder, defaultdict(lambda: deque(maxlen=MOST_SEEN)))
+    cached = _CACHED_STATES.setdefault(recorder, defaultdict(lambda: deque(maxlen=MAX_CACHED_STATES)))
     for name, peer in view["peers"].items():
         state = peer["committed"], peer.get("machine", ())
-        if not seen[name] or seen[name][-1][1:] != state:
-            seen[name].append((view["now"], *state))
+        if not cached[name] or cached[name][-1][1:] != state:
+            cached[name].append((view["now"], *state))
 
 
 def machines_around(recorder: Recorder, time: float) -> Frame:
-    """Returns ``steps``: for each peer a list of ``[time, state]``. They are complete between ``from`` and ``to``."""
-    start, end, shown = 0.0, recorder.now(), {}
+    """Returns the message for the browser with the states near ``time``. As in all messages, "k" is its kind.
+
+    "steps" has a list of ``[time, state]`` for each peer. Between "from" and "to", the lists of all peers are complete.
+    """
+    complete_from, complete_to = 0.0, recorder.now()
+    shown: dict[str, list[list[Any]]] = {}
     for name, steps in _HISTORIES.of(recorder).steps.items():
         middle = bisect_right(steps, time + ROUNDING, key=_time)
-        first, last = max(0, middle - STEPS_AROUND), middle + STEPS_AROUND
-        start = max(start, _time(steps[first]) if first else 0.0)
-        end = min(end, _time(steps[last - 1]) if last < len(steps) else end)
-        seen = list(_SEEN.get(recorder, {}).get(name, ()))
-        ends = [*map(_time, steps[first + 1 : last + 1]), recorder.now()]
-        shown[name] = [
-            [round(since, 6), _seen_state(seen, index, since, until) if texts is None else texts]
-            for (since, index, texts), until in zip(steps[first:last], ends)
-        ]
-    return {"k": "machines", "from": min(time, start), "to": max(time, end), "steps": shown}
+        first, stop = max(0, middle - STEPS_EACH_SIDE), middle + STEPS_EACH_SIDE
+        if first > 0:  # earlier steps are left out
+            complete_from = max(complete_from, _time(steps[first]))
+        if stop < len(steps):  # later steps are left out
+            complete_to = min(complete_to, _time(steps[stop - 1]))
+        cached = list(_CACHED_STATES.get(recorder, {}).get(name, ()))
+        next_times = [*map(_time, steps[first + 1 : stop + 1]), recorder.now()]  # a step lasts until the next one
+        shown[name] = []
+        for (since, index, texts), until in zip(steps[first:stop], next_times):
+            state = _cached_state(cached, index, since, until) if texts is None else texts
+            shown[name].append([round(since, 6), state])
+    return {"k": "machines", "from": min(time, complete_from), "to": max(time, complete_to), "steps": shown}
 
 
-def _seen_state(seen: list[tuple[float, int, Texts]], index: int, since: float, until: float) -> Texts:
-    """Returns the state that was seen at this index between the two times, or else the index itself."""
-    for time, seen_index, texts in seen[bisect_left(seen, since, key=_time) : bisect_right(seen, until, key=_time)]:
-        if seen_index == index and (texts or time < until):
+def _cached_state(cached: list[tuple[float, int, StateTexts]], index: int, since: float, until: float) -> StateTexts:
+    """Returns the state that was cached at this index between the two times, or else the index itself."""
+    for time, cached_index, texts in cached[
+        bisect_left(cached, since, key=_time) : bisect_right(cached, until, key=_time)
+    ]:
+        # A peer that is down has no state. If it was cached at ``until``, the crash belongs to the next step.
+        if cached_index == index and (texts or time < until):
             return texts
     return (("committed", str(index)),)

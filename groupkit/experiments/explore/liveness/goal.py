@@ -1,4 +1,7 @@
-"""The goal of ``explore(settled=...)``: whether it is true, and who waits for it."""
+"""The goal of ``explore(settled=...)``: whether it is true, and who waits for it.
+
+The goal is a liveness condition, such as "all peers have decided". It must stay reachable from every state of a search.
+"""
 
 from __future__ import annotations
 

@@ -37,22 +37,29 @@ from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.liveness.goal import Goal
-from groupkit.experiments.explore.liveness.timed import AHEAD, FailedLater, TimedRun, TooManyStates, Trap, way_back
+from groupkit.experiments.explore.liveness.timed import (
+    MIN_EVENTS_FROM_START,
+    FailedLater,
+    TimedRun,
+    TooManyStates,
+    Trap,
+    steps_back,
+)
 from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
 
-SHOWN: Final = 6  # events of a trap that are named
+MAX_EVENTS_NAMED: Final = 6  # events of a trap that are named
 FEW: Final = 1_000  # states that are tried at least to reach the goal from one state
-OFTEN: Final = 256  # states between two looks at the clock
-RUNS: Final = 4  # timed runs from the beginning
-TRIES: Final = 8  # timed runs that must all miss the goal before a step by hand counts as the one that lost it
+STATES_PER_POLL: Final = 256  # states between two checks of the deadline
+TIMED_RUNS_FROM_START: Final = 4  # timed runs from the beginning
+RUNS_TO_CONFIRM: Final = 8  # timed runs that must all miss the goal before the stepper says that a step lost it
 Steps = dict[State, list[tuple[Action, State]]]  # what can happen in each state, and the state after it
 
 
 class Ending(NamedTuple):
-    """A violation, and the end of the way to it: from the state at ``place`` of a search, ``way`` leads there."""
+    """A violation, and the last steps to it: the actions in ``way`` lead there from a state of the search."""
 
-    place: int  # -1 if a peer fails at its start
+    place: int  # the index of a state of the search; -1 if a peer fails at its start
     way: list[Action]
     why: str = ""
     waiting: Mapping[str, int] = {}  # each peer that waits for the goal, with the number of its local state
@@ -64,7 +71,7 @@ class Calm:
 
     All messages and requests arrive. Timers run out without a limit, but only while no message is on its way, or where
     messages would keep them waiting for ever. This class has a ``Space`` of its own: its methods take states that
-    ``adopt`` has returned.
+    ``adopt`` has returned. They try at most ``most`` states, and call ``poll`` so that the caller can interrupt them.
     """
 
     def __init__(self, before: Judge, goal: Goal, down: Sequence[str] = ()) -> None:
@@ -77,7 +84,7 @@ class Calm:
         self._busy: set[State] = set()  # in which timers do not wait for messages
         self._random = Random(0)
         self._by_timer: set[State] = set()  # good ones whose way to the goal begins with a timer
-        self.unconfirmed: dict[State, int] = {}  # those of them that the search has found, with their places
+        self.unconfirmed: dict[State, int] = {}  # those of them that the search has found, with their indexes
         self.stops = [Action("stop", peer) for peer in down]  # the steps from the search to this system
         self.stuck: Steps = {}
         self.traps: dict[State, Sequence[State]] = {}  # for each state in a trap, all states of that trap
@@ -99,9 +106,9 @@ class Calm:
             return False
         while state not in self._good and state not in self.stuck:
             try:
-                steps = self._follow(state, most, poll, broad=False)
+                steps = self._follow(state, most, poll, breadth_first=False)
             except TooManyStates:  # one order of messages may go on for ever, though another one ends soon
-                if self._follow(state, most, poll, broad=True):
+                if self._follow(state, most, poll, breadth_first=True):
                     raise
                 return False
             traps = [trap for trap in _traps(steps) if trap[0] not in self.stuck] if steps else []
@@ -112,17 +119,17 @@ class Calm:
                 self.stuck.update({new: steps[new] for new in steps if new not in self.stuck})
         return state in self.stuck
 
-    def note_good(self, state: State, place: int) -> None:
-        """Notes a good state, at ``place`` of the search, for a timed run if its way to the goal begins with a timer.
+    def note_good(self, state: State, index: int) -> None:
+        """Notes a good state, at ``index`` of the search, for a timed run if its way to the goal begins with a timer.
 
         A state with a request still to come needs none: the search also has the state after that request.
         """
         if state in self._by_timer:
             if all(request.peer in self._space.down for request in self._space.left(state).requests):
-                self.unconfirmed.setdefault(state, place)
+                self.unconfirmed.setdefault(state, index)
             self._by_timer.remove(state)
 
-    def timed_trap(self, state: State, most: int, poll: Callable[[], None], ahead: int = 0) -> Trap | None:
+    def timed_trap(self, state: State, most: int, poll: Callable[[], None], min_events: int = 0) -> Trap | None:
         """Does one ``TimedRun`` from ``state``. Returns the trap in which it ends, or None if it reaches the goal.
 
         Raises ``FailedLater`` or ``TooManyStates``.
@@ -134,13 +141,13 @@ class Calm:
             return False
 
         run = TimedRun(self._space, state, self._random, stuck)
-        return run.trap(lambda later: self._judge.reached(later, self._goal), most, ahead, poll)
+        return run.trap(lambda later: self._judge.reached(later, self._goal), most, min_events, poll)
 
     def certain_trap(self, state: State, most: int, poll: Callable[[], None]) -> Trap | None:
-        """Returns a trap if ``TRIES`` timed runs all end in an endless one; else None. Earlier calls do not matter."""
-        self._random.seed(0)
+        """Returns a trap if ``RUNS_TO_CONFIRM`` timed runs all end in an endless one; else None."""
+        self._random.seed(0)  # so that earlier calls do not matter
         trap = None
-        for _ in range(TRIES if any(self._space.model.seconds.values()) else 0):
+        for _ in range(RUNS_TO_CONFIRM if any(self._space.model.seconds.values()) else 0):
             trap = self.timed_trap(state, most, poll)
             if trap is None or not trap.again:  # a deadlock is not certain: another order of events avoids it
                 return None
@@ -158,11 +165,11 @@ class Calm:
         always = set.intersection(*[{option.action for option in self._space.options(state)} for state in trap])
         return bool(always - {option.action for state in trap for option in self._options(state)})
 
-    def _follow(self, first: State, most: int, poll: Callable[[], None], broad: bool) -> Steps:
+    def _follow(self, first: State, most: int, poll: Callable[[], None], breadth_first: bool) -> Steps:
         """Follows the events from ``first``. If they lead to the goal, notes the way as good and returns nothing.
 
         Otherwise it returns all steps that can follow. It goes depth first, but tries the states after a timer last.
-        With ``broad`` it goes breadth first, and no timer waits for messages.
+        With ``breadth_first`` it goes breadth first, and no timer waits for messages.
         """
         space, good = self._space, self._good
         before: dict[State, tuple[State, Action] | None] = {first: None}
@@ -171,23 +178,23 @@ class Calm:
         while waiting:
             state = waiting.popleft()
             if state in good or self._judge.reached(state, self._goal):
-                back = dict(way_back(before, state))
+                back = dict(steps_back(before, state))
                 self._by_timer.update([earlier for earlier, action in back.items() if action.kind == "timer"])
                 good.update([state, *back])
                 return {}
             if len(before) > most:
                 raise TooManyStates
             steps[state] = []
-            if not len(steps) % OFTEN:
+            if not len(steps) % STATES_PER_POLL:
                 poll()
             if state in self.stuck:  # what follows it is known
                 continue
-            options = space.options(state) if broad else self._options(state)
+            options = space.options(state) if breadth_first else self._options(state)
             for option in (drawn for event in options for drawn in space.draws(state, event)):
                 try:
                     after = space.take(state, option)
                 except HandlerFailed as error:
-                    way = [error.action, *[action for _, action in way_back(before, state)]]
+                    way = [error.action, *[action for _, action in steps_back(before, state)]]
                     raise FailedLater(str(error), way[::-1]) from None
                 steps[state].append((option.action, after))
                 if after not in before:
@@ -195,7 +202,7 @@ class Calm:
                     if after in good:
                         waiting.appendleft(after)
                         break
-                    if broad or option.action.kind == "timer":
+                    if breadth_first or option.action.kind == "timer":
                         waiting.append(after)
                     else:
                         waiting.appendleft(after)
@@ -219,7 +226,9 @@ class Calm:
 def _listed(sentences: Iterable[str]) -> str:
     """Joins the first few different sentences, and counts the others."""
     different = list(dict.fromkeys(sentences))
-    return "; ".join(different[:SHOWN]) + (f"; and {len(different) - SHOWN} more" if len(different) > SHOWN else "")
+    return "; ".join(different[:MAX_EVENTS_NAMED]) + (
+        f"; and {len(different) - MAX_EVENTS_NAMED} more" if len(different) > MAX_EVENTS_NAMED else ""
+    )
 
 
 def _reachable(first: State, edges: Mapping[State, Iterable[State]], seen: set[State]) -> list[State]:
@@ -278,8 +287,8 @@ class Settling:
     def run(self, states: Sequence[State], levels: Sequence[range], poll: Callable[[], None]) -> Ending | None:
         """Returns the shortest way into a trap or to an exception in a handler, or None if it finds none.
 
-        ``levels`` has the places of the ``states`` that take no step, one step, and so on. In each round, the search of
-        each ``Calm`` goes one step further.
+        ``levels`` has the indexes of the ``states`` that take no step, one step, and so on. In each round, the search
+        of each ``Calm`` goes one step further.
         """
         self.undecided = None
         searches: list[Iterator[Ending | None]] = []
@@ -306,8 +315,8 @@ class Settling:
         ``firsts`` are the first states of the search. If the model does not have the seconds of its timers, ``live``
         says whether a live cluster reaches the goal.
         """
-        for calm, state, place, ahead in self._doubtful(firsts):
-            ending = Ending(place, calm.stops)
+        for calm, state, index, min_events in self._doubtful(firsts):
+            ending = Ending(index, calm.stops)
             try:
                 if not self._judge.space.model.seconds:
                     poll()
@@ -316,64 +325,64 @@ class Settling:
                 elif self._early:
                     if trap := calm.certain_trap(state, self.most, poll):
                         return calm.explain(state, ending, trap)
-                elif trap := calm.timed_trap(state, self.most, poll, ahead):
-                    return calm.explain(trap.state, Ending(place, [*calm.stops, *trap.way]), trap)
+                elif trap := calm.timed_trap(state, self.most, poll, min_events):
+                    return calm.explain(trap.state, Ending(index, [*calm.stops, *trap.way]), trap)
             except FailedLater as error:
-                return Ending(place, [*calm.stops, *error.way], str(error), failed=True)
+                return Ending(index, [*calm.stops, *error.way], str(error), failed=True)
             except TooManyStates:
                 self.undecided = ending
                 break
         return None
 
     def _doubtful(self, firsts: Sequence[State]) -> Iterator[tuple[Calm, State, int, int]]:
-        """Yields the states that need a timed run, each with its place and with the least events of that run."""
+        """Yields the states that need a timed run, each with its index and with the least events of that run."""
         for calm in self._calms.values():
-            for state, place in list(calm.unconfirmed.items()):
-                yield calm, state, place, 0
+            for state, index in list(calm.unconfirmed.items()):
+                yield calm, state, index, 0
                 del calm.unconfirmed[state]
         # The goal may be true only because the timers that start the protocol lie behind the limit.
         if not self._early and any(self._judge.space.model.seconds.values()):
-            places = [place for place, state in enumerate(firsts) if state >= 0]
-            for place in Random(0).choices(places, k=RUNS):
-                yield self._calms[()], self._calms[()].adopt(firsts[place]), place, AHEAD
+            indexes = [index for index, state in enumerate(firsts) if state >= 0]
+            for index in Random(0).choices(indexes, k=TIMED_RUNS_FROM_START):
+                yield self._calms[()], self._calms[()].adopt(firsts[index]), index, MIN_EVENTS_FROM_START
 
     def _search(
         self, calm: Calm, states: Sequence[State], levels: Sequence[range], poll: Callable[[], None]
     ) -> Iterator[Ending | None]:
         """Goes breadth first through the stuck states. Yields once for each number of steps: an ``Ending``, or None.
 
-        ``ways`` has the stuck states that take this number of steps: those of the search, and those behind earlier
+        ``endings`` has the stuck states that take this number of steps: those of the search, and those behind earlier
         ones.
         """
-        ways: dict[State, Ending] = {}
+        endings: dict[State, Ending] = {}
         seen: set[State] = set()
         waiting = deque(levels)
-        while waiting or ways:
-            for place in waiting.popleft() if waiting else ():
-                if place < calm.cleared:
+        while waiting or endings:
+            for index in waiting.popleft() if waiting else ():
+                if index < calm.cleared:
                     continue
                 most = FEW if self.undecided else self.most  # it cannot hold any more, but a small trap says more
                 try:
-                    state = calm.adopt(states[place]) if states[place] >= 0 else -1
+                    state = calm.adopt(states[index]) if states[index] >= 0 else -1
                     if state >= 0 and calm.is_stuck(state, most, poll):
-                        ways[state] = Ending(place, calm.stops)
-                    elif place == calm.cleared:
-                        calm.note_good(state, place)
+                        endings[state] = Ending(index, calm.stops)
+                    elif index == calm.cleared:
+                        calm.note_good(state, index)
                         calm.cleared += 1
                 except FailedLater as error:
-                    yield Ending(place, [*calm.stops, *error.way], str(error), failed=True)
+                    yield Ending(index, [*calm.stops, *error.way], str(error), failed=True)
                 except TooManyStates:  # most of the later states would take as long
-                    self.undecided = self.undecided or Ending(place, calm.stops)
+                    self.undecided = self.undecided or Ending(index, calm.stops)
                     waiting.clear()
                     break
-                if not place % OFTEN:
+                if not index % STATES_PER_POLL:
                     poll()
-            ends = [state for state in ways if self._early or state in calm.traps]
-            yield calm.explain(ends[0], ways[ends[0]]) if ends else None
-            seen.update(ways)
-            ways = {
+            ends = [state for state in endings if self._early or state in calm.traps]
+            yield calm.explain(ends[0], endings[ends[0]]) if ends else None
+            seen.update(endings)
+            endings = {
                 after: Ending(ending.place, [*ending.way, action])
-                for state, ending in ways.items()
+                for state, ending in endings.items()
                 for action, after in calm.stuck[state]
                 if after not in seen
             }

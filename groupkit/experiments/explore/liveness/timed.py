@@ -20,12 +20,12 @@ from groupkit.experiments.explore.models.model import Action, Link
 from groupkit.experiments.explore.space import Space, State
 from groupkit.internal.bases import GroupkitError
 
-LATENCY: Final = 0.0125  # the most seconds that a message takes; less if timers are short
-STRETCH: Final = 50  # events without anything new, after which the run skips ahead to a long timer
-ENDLESS: Final = 2_000  # events without anything new, after which the run counts as one that repeats for ever
-GIVE_UP: Final = 50_000  # events without anything new, after which the run stops waiting for a lucky draw
-AHEAD: Final = 300  # events for which a run from the beginning goes on though the goal is reached
-Before = Mapping[State, tuple[State, Action] | None]  # the step that first led to each state
+MAX_LATENCY: Final = 0.0125  # the most seconds that a message takes; less if timers are short
+EVENTS_BEFORE_SKIP: Final = 50  # events without anything new, after which the run skips ahead to a long timer
+EVENTS_IN_A_TRAP: Final = 2_000  # events without anything new, after which the run counts as one that repeats for ever
+EVENTS_BEFORE_GIVING_UP: Final = 50_000  # without anything new, after which the run stops waiting for a lucky draw
+MIN_EVENTS_FROM_START: Final = 300  # events for which a run from the beginning goes on though the goal is reached
+Predecessors = Mapping[State, tuple[State, Action] | None]  # the step that first led to each state
 
 
 class TooManyStates(GroupkitError):
@@ -52,7 +52,7 @@ class Trap(NamedTuple):
     put_off: Sequence[Action] = ()
 
 
-def way_back(before: Before, state: State) -> Iterator[tuple[State, Action]]:
+def steps_back(before: Predecessors, state: State) -> Iterator[tuple[State, Action]]:
     """Yields the steps that led to ``state``, the last one first, each with the state before it."""
     while (step := before[state]) is not None:
         yield step
@@ -74,7 +74,7 @@ class TimedRun:
         self._stuck = stuck
         self._space, self._model, self._state, self._random = space, space.model, state, random
         self._locals = space.locals(state)
-        self._now, self._latency = 0.0, LATENCY
+        self._now, self._latency = 0.0, MAX_LATENCY
         self._steps: list[tuple[Action, State]] = []
         self._before: dict[State, tuple[State, Action] | None] = {state: None}
         self._timers: dict[Action, _RunningTimer] = {}
@@ -86,54 +86,57 @@ class TimedRun:
         self._send(Action("deliver", to, message, sender) for (sender, to), message in space.messages(state))
         self._send(space.left(state).requests)
 
-    def trap(self, reached: Callable[[State], bool], most: int, ahead: int, poll: Callable[[], None]) -> Trap | None:
+    def trap(
+        self, reached: Callable[[State], bool], max_states: int, min_events: int, poll: Callable[[], None]
+    ) -> Trap | None:
         """Runs until the goal is ``reached`` and returns None, or returns the trap in which the run ends.
 
-        It takes at least ``ahead`` events, as long as something new happens. Raises ``FailedLater``, or
-        ``TooManyStates`` after about ``most`` new events.
+        It takes at least ``min_events`` events, as long as something new happens. Raises ``FailedLater``, or
+        ``TooManyStates`` after about ``max_states`` new events.
         """
         seen: set[tuple[Action, int]] = set()  # events, each with the state that its peer had afterwards
         last_new = last_good = 0  # the count of events when something was last new, and when the goal was last true
-        stretch_start = 0.0
-        for events in range(10 * most + ENDLESS):
-            over = not (self._timers or self._arrivals)
+        repeating_since = 0.0
+        for events in range(10 * max_states + EVENTS_IN_A_TRAP):
+            nothing_left = not (self._timers or self._arrivals)
             if reached(self._state):
-                if over or events >= min(ahead, last_new + 3 * STRETCH):
+                if nothing_left or events >= min(min_events, last_new + 3 * EVENTS_BEFORE_SKIP):
                     return None
                 last_good = events
-            elif over:
-                return Trap(self._state, self._way_to(self._state))
-            if events > last_new and not (events - last_new) % STRETCH:
+            elif nothing_left:
+                return Trap(self._state, self._path_to(self._state))
+            if events > last_new and (events - last_new) % EVENTS_BEFORE_SKIP == 0:  # it only repeats itself
                 if trap := self._endless_trap(max(last_new, last_good)):
                     return trap
-                self._skip_ahead(self._now - stretch_start)
-                stretch_start = self._now
+                self._skip_ahead(self._now - repeating_since)
+                repeating_since = self._now
             action = self._step()
             if (step := (action, self._locals[action.peer])) not in seen:
                 seen.add(step)
-                last_new, stretch_start = events + 1, self._now
-            if len(seen) > most or events - last_new > GIVE_UP:
+                last_new, repeating_since = events + 1, self._now
+            if len(seen) > max_states or events - last_new > EVENTS_BEFORE_GIVING_UP:
                 break
-            if not events % STRETCH:
+            if not events % EVENTS_BEFORE_SKIP:
                 poll()
         raise TooManyStates
 
     def _endless_trap(self, first: int) -> Trap | None:
         """Returns the events since ``first`` as a trap; None if a timer is still to come or a draw may end them."""
-        if len(self._steps) - first < ENDLESS or any(timer.event <= first for timer in self._timers.values()):
+        if len(self._steps) - first < EVENTS_IN_A_TRAP or any(timer.event <= first for timer in self._timers.values()):
             return None
-        steps = self._steps[-ENDLESS // 2 :]
+        steps = self._steps[-EVENTS_IN_A_TRAP // 2 :]
         if any(action.draws for action, _ in steps) and not self._stuck(self._state):
             return None
         states, actions = {state for _, state in steps}, {action for action, _ in steps}
         entry = next(state for state in self._before if state in states)
         again = [action for action in dict(self._steps) if action in actions]
-        return Trap(entry, self._way_to(entry), again, sorted(self._timers.keys() - dict(self._steps[first:]).keys()))
+        never_run_out = sorted(self._timers.keys() - dict(self._steps[first:]).keys())
+        return Trap(entry, self._path_to(entry), again, never_run_out)
 
-    def _skip_ahead(self, stretch: float) -> None:
-        """Brings long timers forward: the events of the last ``stretch`` seconds would only repeat until then."""
-        long = {action: timer for action, timer in self._timers.items() if timer.seconds > stretch}
-        skipped = min((timer.due for timer in long.values()), default=0) - self._now - stretch
+    def _skip_ahead(self, interval: float) -> None:
+        """Brings long timers forward: the events of the last ``interval`` seconds would only repeat until then."""
+        long = {action: timer for action, timer in self._timers.items() if timer.seconds > interval}
+        skipped = min((timer.due for timer in long.values()), default=0) - self._now - interval
         if skipped > 0:
             self._timers |= {action: timer._replace(due=timer.due - skipped) for action, timer in long.items()}
 
@@ -148,7 +151,7 @@ class TimedRun:
         peer = event.peer
         action, outcome = self._random.choice(list(self._model.outcomes(self._locals[peer], event).items()))
         if outcome.error:
-            raise FailedLater(outcome.error, [*self._way_to(before), action])
+            raise FailedLater(outcome.error, [*self._path_to(before), action])
         self._state = self._space.step(before, action)
         self._steps.append((action, self._state))
         self._before.setdefault(self._state, (before, action))
@@ -165,7 +168,7 @@ class TimedRun:
             share = min(1.0, max(0.0, self._random.uniform(-0.1, 1.1)))  # the bounds themselves are drawn, too
             seconds = least + share * (most - least)
             self._timers[action] = _RunningTimer(self._now + seconds, seconds, len(self._steps))
-            self._latency = min(self._latency, most / 4 or LATENCY)
+            self._latency = min(self._latency, most / 4 or MAX_LATENCY)
 
     def _send(self, events: Iterable[Action]) -> None:
         """Gives these messages or requests a random time of arrival. Those to a peer that is down are lost."""
@@ -176,5 +179,5 @@ class TimedRun:
                     arrival = self._last[link] = max(arrival, self._last.get(link, 0.0))
                 heappush(self._arrivals, (arrival, next(self._numbers), event))
 
-    def _way_to(self, state: State) -> list[Action]:
-        return [action for _, action in way_back(self._before, state)][::-1]
+    def _path_to(self, state: State) -> list[Action]:
+        return [action for _, action in steps_back(self._before, state)][::-1]

@@ -21,14 +21,14 @@ from groupkit.plain import short_repr, stable_repr
 
 SharedObjects = Mapping[int, Any]  # objects that several nodes can reach, by their ids: they are not copied
 PLAIN: Final = frozenset({int, str, type(None), bytes})  # values that are their own content
-ATOMS: Final = frozenset(  # values that need no copy
+IMMUTABLE_TYPES: Final = frozenset(  # values that need no copy
     {
         int, str, type(None), bytes, bool, float, complex, range, type, object, BuiltinFunctionType, ModuleType,
         CodeType,
     }
 )  # fmt: skip
-SETS: Final = "sets"  # a key in ``seen``: the number of elements of the largest set
-DICTS: Final = "dicts"  # a key in ``seen``: there is a dict with several items
+LARGEST_SET: Final = "sets"  # a key in ``seen``: the number of elements of the largest set
+HAS_ORDERED_DICT: Final = "dicts"  # a key in ``seen``: there is a dict with several items
 
 
 class AnyOrder(set[Any]):
@@ -89,7 +89,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
 
     The order in a dict counts (unless ``ordered`` is False), that in a set does not. A list that stands in two places
     is not the same as two equal lists. So ``seen`` collects each object that can change, as ``id -> (number, object)``.
-    It also gets the keys ``SETS`` and ``DICTS``. Of an object in ``shared`` only its identity counts.
+    It also gets the keys ``LARGEST_SET`` and ``HAS_ORDERED_DICT``. Of an object in ``shared`` only its identity counts.
     """
     kind = type(value)
     if kind in PLAIN:
@@ -99,7 +99,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
     if kind is tuple:
         return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
     if kind not in _CONTAINERS:
-        if (kind in ATOMS and not _is_bound(value)) or isinstance(value, type):
+        if (kind in IMMUTABLE_TYPES and not _is_bound(value)) or isinstance(value, type):
             return value
         if kind is Dice:  # the search decides what it draws
             return kind
@@ -117,11 +117,11 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
         return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
     if kind is dict:
         if len(value) > 1:
-            seen[DICTS] = True
+            seen[HAS_ORDERED_DICT] = True
         items = [(content(k, seen, shared, ordered), content(v, seen, shared, ordered)) for k, v in value.items()]
         return (kind, *items) if ordered else (kind, frozenset(items))
     if kind in _SETS:
-        seen[SETS] = max(len(value), seen.get(SETS, 0))
+        seen[LARGEST_SET] = max(len(value), seen.get(LARGEST_SET, 0))
         parts = [part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
         return _USUAL.get(kind, kind), frozenset(parts)
     return kind, *[content(part, seen, shared, ordered) for part in _parts(value)]
@@ -129,7 +129,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
 
 def seen_objects(seen: Mapping[Any, Any]) -> dict[int, Any]:
     """Returns the objects that ``content`` has collected in ``seen``, by their ids."""
-    entries = [seen[key] for key in seen if key not in (SETS, DICTS)]
+    entries = [seen[key] for key in seen if key not in (LARGEST_SET, HAS_ORDERED_DICT)]
     return {id(value): value for _, value in entries}
 
 
@@ -199,7 +199,7 @@ class Copier:
     def copy(self, value: Any, memo: dict[int, Any]) -> Any:
         """Returns a copy of ``value``. ``memo`` has the copies made so far, by the ids of their originals."""
         kind = type(value)
-        if kind in ATOMS:
+        if kind in IMMUTABLE_TYPES:
             return getattr(self.copy(value.__self__, memo), value.__name__) if _is_bound(value) else value
         if id(value) in memo:
             return memo[id(value)]

@@ -1,7 +1,8 @@
 """Notices when users' code changes global variables, class attributes, or variables of outer functions.
 
 All branches of a search share these, and so do all runs of a storm. ``Outside`` follows the names in the bytecode of
-the user's functions, and notes the content of each place that it finds. ``changed`` compares that later.
+the user's functions, and notes the value of each variable or attribute (``Place``) that it finds. ``changed`` compares
+these values later.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from groupkit.experiments.explore.models.copies import content, in_cell, seen_ob
 from groupkit.internal.bytecode import global_paths, names_set
 from groupkit.plain.user_code import UserCode, module_of
 
-FEW: Final = 2_000  # objects that are compared after every event; more are compared only at the end
+MAX_OBJECTS_PER_EVENT: Final = 2_000  # objects that are compared after every event; more are compared only at the end
 
 
 class Place(NamedTuple):
@@ -54,7 +55,7 @@ class Outside:
         seen: dict[Any, Any] = {}
         self._before = [_content(place, seen) for place in self._places]
         self.shared.update(seen_objects(seen))
-        self.many = len(seen) > FEW
+        self.many = len(seen) > MAX_OBJECTS_PER_EVENT
 
     def _may_change(self, name: str, place: Place) -> bool:
         """Whether some function assigns to ``name``, or the value at ``place`` is an object that can change."""

@@ -37,7 +37,7 @@ Link = tuple[str, str]
 # not matter to a check, so a group is sorted. The first group also has what nodes did with the requests, since the time
 # of that does not matter at all: a number for each copy that a node holds, and one for each request that was refused.
 NumberedHistory = tuple[tuple[int, ...], ...]
-REQUEST: Final = 0  # the turn of a call: the place of its group in a history, modulo 2
+REQUEST: Final = 0  # the *turn* of a call: requests are in the even groups of a history, and replies in the odd ones
 REPLY: Final = 1
 HELD: Final = 2  # in place of a turn: a node has received a copy of a request
 RELEASED: Final = 3  # it has refused or forwarded that copy; the number is the same as for ``HELD``

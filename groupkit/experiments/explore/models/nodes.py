@@ -37,7 +37,14 @@ from groupkit.cluster.network import nodes_of, run_of
 from groupkit.cluster.protocols.given_logs import GivenLogs
 from groupkit.cluster.protocols.nodes import classes_of
 from groupkit.experiments.explore.live_run import STEP, pass_message
-from groupkit.experiments.explore.models.copies import DICTS, PLAIN, SETS, Copier, content, seen_objects
+from groupkit.experiments.explore.models.copies import (
+    HAS_ORDERED_DICT,
+    LARGEST_SET,
+    PLAIN,
+    Copier,
+    content,
+    seen_objects,
+)
 from groupkit.experiments.explore.models.global_state import Outside, code_of, takes_elements
 from groupkit.experiments.explore.models.model import (
     HELD,
@@ -53,7 +60,7 @@ from groupkit.experiments.explore.models.model import (
     StepOutcome,
     with_call,
 )
-from groupkit.experiments.explore.randomness.draws import SMALL, ScriptedEvent
+from groupkit.experiments.explore.randomness.draws import MAX_ENUMERATED, ScriptedEvent
 from groupkit.experiments.explore.randomness.outcomes import all_outcomes
 from groupkit.experiments.explore.randomness.samples import EventRun, Samples
 from groupkit.internal.bytecode import attributes_read
@@ -70,9 +77,9 @@ from groupkit.sim.world import World
 CLIENT: Final = "client"  # code outside of the simulation
 _Call = tuple[str, Any, str, Any]  # (client, key, "request", "answer", "held" or "refusal", value)
 
-SAMPLE: Final = 5_000  # the newest states and messages, in which ``growing`` looks
-STARTS: Final = 4_096  # the most combinations of what the peers draw at their start
-MANY: Final = 100  # different values of an attribute or a field, from which on ``growing`` may name it
+GROWTH_SAMPLE_SIZE: Final = 5_000  # the newest states and messages, in which ``growing`` looks
+MAX_START_COMBINATIONS: Final = 4_096  # the most combinations of what the peers draw at their start
+MIN_GROWING_VALUES: Final = 100  # different values of an attribute or a field, from which on ``growing`` may name it
 
 
 class _NodeState(NamedTuple):
@@ -178,7 +185,7 @@ class NodeModel(ProtocolModel):
         """Returns the starts of each peer. If all peers together have too many, a peer keeps only its first."""
         for peer in self.peers[len(self._begun) :]:
             starts = self._outcomes(-1, Action("start", peer), self._start)
-            if math.prod(map(len, [starts, *self._begun.values()])) > STARTS:
+            if math.prod(map(len, [starts, *self._begun.values()])) > MAX_START_COMBINATIONS:
                 self._samples[self._hosts[peer].protocol].add("the draws at the start")
                 starts = dict(list(starts.items())[:1])
             self._begun[peer] = starts
@@ -290,7 +297,7 @@ class NodeModel(ProtocolModel):
         self._requests[number] = value
         seen: dict[Any, Any] = {}
         content(value, seen)
-        if seen.get(SETS, -1) >= self._least:
+        if seen.get(LARGEST_SET, -1) >= self._least:
             self._unordered.add(("request", number))
         self._attempts[number] = Attempt(
             peer, lambda kind, result: self._replies.append((CLIENT, number, kind, result))
@@ -396,7 +403,9 @@ class NodeModel(ProtocolModel):
         ways_out = dict.fromkeys(self._clock_notes(), "Use timers, or try storms")
         for samples in self._samples.values():
             readers = code_of([*checks, *[host.node for host in self._hosts.values()]])
-            ways_out |= dict.fromkeys(samples.warnings(readers), f"Draw from at most {SMALL} results, or try storms")
+            ways_out |= dict.fromkeys(
+                samples.warnings(readers), f"Draw from at most {MAX_ENUMERATED} results, or try storms"
+            )
         return ways_out
 
     def _clock_notes(self) -> Iterator[str]:
@@ -421,28 +430,28 @@ class NodeModel(ProtocolModel):
         yield from self._growing_fields()
 
     def _growing_attributes(self, checked: set[str]) -> Iterator[str]:
-        states = list(self.states.keys())[-SAMPLE:]
+        states = list(self.states.keys())[-GROWTH_SAMPLE_SIZE:]
         for name in dict.fromkeys(name for _, attributes, *_ in states for name, _ in attributes):
             values = {dict(attributes).get(name) for _, attributes, *_ in states}
             states_without_it = {
                 (peer, tuple([(other, value) for other, value in attributes if other != name]), *rest)
                 for peer, attributes, *rest in states
             }
-            if len(values) >= MANY and len(values) + 3 * len(states_without_it) < 2 * len(states):
+            if len(values) >= MIN_GROWING_VALUES and len(values) + 3 * len(states_without_it) < 2 * len(states):
                 way_out = f"if nothing depends on it, leave it out with ignore={name!r}"
                 if name in checked:
                     way_out = "an invariant or the goal reads it, so give smaller limits"
                 yield f"self.{name} has {len(values):,} different values, so most states are new: {way_out}"
 
     def _growing_fields(self) -> Iterator[str]:
-        messages = list(self._messages.keys())[-SAMPLE:]
+        messages = list(self._messages.keys())[-GROWTH_SAMPLE_SIZE:]
         values_of: dict[tuple[str, str], set[Any]] = {}  # by the kind of message and the name of the field
         counts = Counter(kind for kind, _ in messages)
         for kind, (_, *fields) in messages:
             for name, value in fields:
                 values_of.setdefault((kind, name), set()).add(value)
         for (kind, name), values in values_of.items():
-            if len(values) >= MANY and 2 * len(values) > counts[kind]:
+            if len(values) >= MIN_GROWING_VALUES and 2 * len(values) > counts[kind]:
                 yield f"the field {name!r} of {kind!r} has {len(values):,} different values: a run may never end"
 
     def describe(self, action: Action) -> str:
@@ -530,7 +539,7 @@ class NodeModel(ProtocolModel):
             if self._checking:  # a stored message has usual sets
                 message = NodeMessage(message.kind, self._copier.copy(message.fields, {}))
             number = self._messages.number_of(key, message)
-            if seen.get(SETS, -1) >= self._least:
+            if seen.get(LARGEST_SET, -1) >= self._least:
                 self._unordered.add(("deliver", number))
         self._sent.append((receiver, number))
 
@@ -541,7 +550,7 @@ class NodeModel(ProtocolModel):
         if number is not None:
             return number
         due = [(self._timer_action(host, key), 1) for key in sorted(host.timers, key=str)]
-        unordered = seen.get(SETS, -1) >= self._least or (self._other_order.dicts and DICTS in seen)
+        unordered = seen.get(LARGEST_SET, -1) >= self._least or (self._other_order.dicts and HAS_ORDERED_DICT in seen)
         return self.states.number_of(key, _NodeState(host.node, host.timers, host.keys, unordered, due))
 
     def _key(self, node: Node, timers: dict[Any, Any], keys: int, ordered: bool = True) -> tuple[Any, dict[Any, Any]]:

@@ -1,7 +1,9 @@
-"""``RaftModel``: groupkit's own Raft as a search sees it.
+"""``RaftModel``: adapts groupkit's own Raft to the model checker, ``explore``.
 
-An event runs on a copy of the protocol's state, the class ``Raft``, without a host. ``_settle`` then does the host's
-part. A change in ``raft/host.py`` may therefore need one here.
+The search asks what one peer does in one event (``act``). The event runs on a copy of the protocol's state, the class
+``Raft``, without a host. ``_settle`` then does the host's part: it collects the messages and resets the effects. A
+change in ``raft/host.py`` may therefore need one here. Equal states and equal messages are interned: the search sees
+only their numbers. To show a counterexample, ``repeat`` does the same events in a live cluster.
 """
 
 from __future__ import annotations
@@ -28,13 +30,15 @@ from groupkit.experiments.explore.models.model import (
     Wanted,
 )
 from groupkit.invariants import RAFT_SAFETY
-from groupkit.invariants import committed_entries_equal as committed_entries_equal  # these three: in pickles of 0.5.0
+
+# Pickles of 0.5.0 refer to the next three functions in this module, so it exports them.
+from groupkit.invariants import committed_entries_equal as committed_entries_equal
 from groupkit.invariants import leader_has_committed_entries as leader_has_committed_entries
 from groupkit.invariants import one_leader_a_term as one_leader_a_term
 from groupkit.plain import checked, opened, short_repr
 from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.raft.messages import ChangeVoters, Forward
-from groupkit.raft.protocol import HEARD, LEADER, SPREAD, Raft
+from groupkit.raft.protocol import ELECTION_TIMER, FLUSH, LEADER, Raft
 from groupkit.sim import faults, links
 
 
@@ -43,11 +47,11 @@ class _RaftState(NamedTuple):
 
     peer: Raft
     node: ReadOnly  # what invariants see of it
-    due: Sequence[tuple[Action, int]]  # its timers, as ``ProtocolModel.timers`` returns them
+    due: Sequence[tuple[Action, int]]  # its timers, each with 1 if it counts towards ``explore(timers=...)``, or 0
 
 
-ELECTION: Final = 0  # the number of a timer: the election timeout
-LEASE: Final = 1  # the other timer: after a whole election timeout without the leader, others can get a vote
+ELECTION_TIMEOUT: Final = 0  # the number of a timer: the election timeout
+LEASE_TIMEOUT: Final = 1  # the other timer: after a whole election timeout without the leader, others can get a vote
 
 
 class RaftModel(ProtocolModel):
@@ -59,24 +63,24 @@ class RaftModel(ProtocolModel):
 
     name = "Raft"
     hint = "allow timers=1, so that a peer stands for election"
-    shared: Mapping[int, Any] = {}
+    shared: Mapping[int, Any] = {}  # the peers share no objects
     invariants: Sequence[Callable[..., Any]] = RAFT_SAFETY
 
     def __init__(self, peers: Sequence[str], rules: Rules) -> None:
         self.peers = peers
         self._rules = rules
         self._config = ConsensusConfig(voters=tuple(peers))
-        self.states = Numbers()
+        self.states = Numbers()  # an intern table: equal states get the same number
         self._messages = Numbers()
-        self._commands: list[Any] = []
-        self.known = {}
-        self._begun = {name: {Action("start", name): self._settle(self._make(name))} for name in peers}
+        self._commands: list[Any] = []  # by the number of the request
+        self.known = {}  # the cache of ``act``
+        self._begun = {name: {Action("start", name): self._settle(self._new_peer(name))} for name in peers}
 
     def begin(self) -> Mapping[str, Mapping[Action, StepOutcome]]:
-        """Returns the one start of each peer: Raft draws nothing in a search."""
+        """Returns the one start of each peer: Raft uses no random numbers in a search."""
         return self._begun
 
-    def _make(self, name: str) -> Raft:
+    def _new_peer(self, name: str) -> Raft:
         """Returns a new peer that is connected to all others."""
         peer = Raft(name, self._config, self._rules)
         for other in self.peers:
@@ -88,7 +92,7 @@ class RaftModel(ProtocolModel):
         """Lets ``action`` happen to a copy of the peer, and returns its one outcome."""
         before: Raft = self.states.values[state].peer
         if action.kind == "restart":  # with what is on its disk
-            peer = self._make(before.id)
+            peer = self._new_peer(before.id)
             peer.term, peer.vote = before.term, before.vote if self._rules.votes_persisted else None
             peer.log.extend(before.log.entries)
             peer.log.find_voters(1)
@@ -98,65 +102,66 @@ class RaftModel(ProtocolModel):
         if action.kind == "deliver":
             peer.receive(action.sender, self._messages.values[action.number])
         else:
-            self._happen(peer, action)
+            self._run_timer_or_request(peer, action)
         return {action: self._settle(peer)}
 
-    def _happen(self, peer: Raft, action: Action) -> None:
+    def _run_timer_or_request(self, peer: Raft, action: Action) -> None:
         """Lets a timer of ``peer`` run out, or a client's request arrive there."""
         if action.kind == "request":
             command = self._commands[action.number]
             if isinstance(command, Wanted):
-                self._change(peer, command, action.number)
+                self._request_voters(peer, command, action.number)
             elif peer.role == LEADER:
                 peer.propose(((peer.entry_term, command, None),))
             elif peer.leader is not None:
-                peer.out.append((peer.leader, Forward(peer.term, [(0, command, (peer.id, action.number))])))
+                entry = 0, command, (peer.id, action.number)  # term, command, identity; the leader sets the term
+                peer.out.append((peer.leader, Forward(peer.term, [entry])))
         elif peer.role == LEADER:
             peer.quorum_timeout()
         else:
             peer.leader_timeout()
-            if action.number == ELECTION:
+            if action.number == ELECTION_TIMEOUT:
                 peer.election_timeout()
 
-    def _change(self, peer: Raft, wanted: Wanted, number: int) -> None:
+    def _request_voters(self, peer: Raft, wanted: Wanted, number: int) -> None:
         """Asks for the change from the voters that ``peer`` has now to the ``wanted`` ones."""
         voters = peer.voters or ()
         add, remove = set(wanted).difference(voters), set(voters).difference(wanted)
-        message = ChangeVoters(peer.term, (peer.id, number + 1), tuple(sorted(add)), tuple(sorted(remove)))
+        ident = peer.id, number + 1  # a live client counts its requests from 1
+        message = ChangeVoters(peer.term, ident, tuple(sorted(add)), tuple(sorted(remove)))
         if peer.role == LEADER:
             peer.receive(peer.id, message)
         elif peer.leader is not None:
             peer.out.append((peer.leader, message))
 
     def _settle(self, peer: Raft) -> StepOutcome:
-        """Does what a host does after an event: collects the messages, and clears the news. Returns the outcome."""
+        """Does what a host does after an event: takes the messages and notes out of ``peer``. Returns the outcome."""
+        restarted_timer = peer.news & ELECTION_TIMER  # ``news`` has the dirty flags of this event
         sent: list[tuple[str, int]] = []
-        timer = [("timer",)] if peer.news & HEARD else []
-        while peer.out or peer.news & SPREAD:
-            sent += [(receiver, self._number(message)) for receiver, message in peer.out]
+        while peer.out or peer.news & FLUSH:
+            sent += [(receiver, self._intern_message(message)) for receiver, message in peer.out]
             peer.out = []
-            if peer.news & SPREAD:
+            if peer.news & FLUSH:  # a leader sends its new entries only then
                 peer.news = 0
-                peer.end_moment()
-        notes, peer.notes = (*(peer.notes or ()), *timer), []
-        peer.news, peer.lowest, peer.cut_log = 0, -1, False
-        peer.changes, peer.steps, peer.placed, peer.reads = [], [], [], []
-        pickled: Any = peer.__getstate__()
-        _, attributes = pickled  # a class with slots has them in second place
-        for name in ("config", "rules", "last_append"):  # the same for all, and a cache
-            del attributes[name]
-        attributes["log"] = peer.log.entries  # without its caches
-        due = []
-        if peer.role != LEADER or self._rules.check_quorum:
-            due.append((Action("timer", peer.id, ELECTION), 1))
-        if peer.fresh and (self._rules.check_quorum or self._rules.pre_vote):
-            due.append((Action("timer", peer.id, LEASE), 0))
-        log = [(int(term), opened(command)) for term, command, _ in peer.log.entries]
-        shown = {"id": peer.id, "role": peer.role, "term": peer.term, "leader": peer.leader, "log": log}
-        view = ReadOnly(peer.id, {**shown, "committed": peer.commit})
-        return StepOutcome(self.states.number_of(content(attributes), _RaftState(peer, view, due)), sent, notes=notes)
+                peer.flush()
+        notes = tuple(peer.notes or ())
+        if restarted_timer:
+            notes += (("timer",),)  # the stepper shows it, see ``manual/raft_effects.py``
+        _reset_effects(peer)
+        state = _RaftState(peer, _view_of(peer), self._timers_of(peer))
+        return StepOutcome(self.states.number_of(_key_of(peer), state), sent, notes=notes)
 
-    def _number(self, message: Any) -> int:
+    def _timers_of(self, peer: Raft) -> list[tuple[Action, int]]:
+        """Returns the timers that can run out. Only an election timeout counts towards the limit of the search."""
+        timers = []
+        if peer.role != LEADER or self._rules.check_quorum:
+            timers.append((Action("timer", peer.id, ELECTION_TIMEOUT), 1))
+        hears_from_leader = peer.fresh
+        if hears_from_leader and (self._rules.check_quorum or self._rules.pre_vote):
+            timers.append((Action("timer", peer.id, LEASE_TIMEOUT), 0))
+        return timers
+
+    def _intern_message(self, message: Any) -> int:
         return self._messages.number_of((message.kind, int(message.term), content(message.payload)), message)
 
     def request(self, peer: str, value: Any) -> Action:
@@ -188,7 +193,7 @@ class RaftModel(ProtocolModel):
     def describe(self, action: Action) -> str:
         """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
         if action.kind == "timer":
-            timer = "the election timeout" if action.number == ELECTION else "the lease of the leader"
+            timer = "the election timeout" if action.number == ELECTION_TIMEOUT else "the lease of the leader"
             return f"{timer} runs out at {action.peer}"
         if action.kind == "request":
             command = self._commands[action.number]
@@ -228,9 +233,32 @@ class RaftModel(ProtocolModel):
                 host.record("bond", name, True, ("cluster",))
         else:
             if action.kind == "request" and not isinstance(command := self._commands[action.number], Wanted):
-                host.record("call", action.number + 1, "submitted", (1, (command,)))
-            self._happen(host.node, action)
+                host.record("call", action.number + 1, "submitted", (1, (command,)))  # recorded calls count from 1
+            self._run_timer_or_request(host.node, action)
             host.settle()
-        for other in raft_of(cluster).election_hosts():
-            if other.ending:
-                other.end_moment()
+        for other in raft_of(cluster).election_hosts():  # as in ``_settle``, batched messages leave in this step
+            if other.flush_scheduled:
+                other.flush()
+
+
+def _reset_effects(peer: Raft) -> None:
+    """Empties what ``peer`` has left for its host to do. Otherwise equal states would differ by their last event."""
+    peer.news, peer.lowest, peer.cut_log = 0, -1, False
+    peer.notes, peer.changes, peer.steps, peer.placed, peer.reads = [], [], [], [], []
+
+
+def _key_of(peer: Raft) -> Any:
+    """Returns a key that is equal for peers in the same state."""
+    pickled: Any = peer.__getstate__()
+    _, attributes = pickled  # a class with slots has them in second place
+    for name in ("config", "rules", "last_append"):  # the same for all, and a cache
+        del attributes[name]
+    attributes["log"] = peer.log.entries  # without its caches
+    return content(attributes)
+
+
+def _view_of(peer: Raft) -> ReadOnly:
+    """Returns the attributes of ``peer`` that invariants see."""
+    log = [(int(term), opened(command)) for term, command, _ in peer.log.entries]
+    shown = {"id": peer.id, "role": peer.role, "term": peer.term, "leader": peer.leader, "log": log}
+    return ReadOnly(peer.id, {**shown, "committed": peer.commit})

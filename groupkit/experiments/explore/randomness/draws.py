@@ -1,4 +1,4 @@
-"""``self.random`` in a search: the search decides the result of each draw.
+"""``self.random`` in a search: the search decides the result of each *draw*, a call such as ``self.random.choice``.
 
 A handler runs inside a ``ScriptedEvent``, and its ``self.random`` is then a ``Dice``. Each method of that comes down to
 one question, "a whole number below n", which the peer's ``Script`` answers. ``outcomes.py`` runs the handler again with
@@ -17,11 +17,11 @@ from groupkit.nodes.node import Node, searching
 from groupkit.plain import short_repr
 from groupkit.sim.world import PeerRandom
 
-SMALL: Final = 12  # results of a draw that are all tried
-HUGE: Final = 1_000_000  # from so many results on, each peer gets other samples, so that drawn ids differ
-MOST: Final = 256  # combinations of results in one event; further draws get only one result
-PROBES: Final = 16  # equal parts into which ``Samples`` divides a large draw
-CALLS: Final = (  # the methods of ``random.Random`` that draw
+MAX_ENUMERATED: Final = 12  # results of a draw that are all tried
+MIN_ID_RANGE: Final = 1_000_000  # from so many results on, each peer gets other samples, so that random ids differ
+MAX_COMBINATIONS: Final = 256  # combinations of results in one event; further draws get only one result
+PROBE_COUNT: Final = 16  # equal parts into which ``Samples`` divides a large draw
+RANDOM_METHODS: Final = (  # the methods of ``random.Random`` that draw
     "random", "getrandbits", "randbytes", "randrange", "randint", "choice", "choices", "sample", "shuffle", "uniform",
     "triangular", *(name for name in vars(Random) if name.endswith("variate")), "gauss",
 )  # fmt: skip
@@ -30,7 +30,7 @@ CALLS: Final = (  # the methods of ``random.Random`` that draw
 class Draw(NamedTuple):
     """One draw of a handler."""
 
-    tried: int  # how many of its results the search tries
+    result_count: int  # how many of its results the search tries
     sampled: str  # if these are not all: the method that drew, such as "uniform()"; else ""
     line: Any  # the place in the user's code that drew
 
@@ -38,17 +38,17 @@ class Draw(NamedTuple):
 class Script:
     """The results of the draws of one peer in one event.
 
-    ``chosen`` has for each draw the place of its result among those that are tried. Further draws get the first result.
-    A negative place is a probe: -3 stands for 3/16 of the way through all results. ``place`` is that of the peer.
+    ``choices`` has for each draw the index of its result among those that are tried. Further draws get index 0.
+    A negative index probes a large range between its two samples: -3 stands for 3/16 of the range.
     """
 
-    def __init__(self, chosen: Sequence[int], place: int) -> None:
-        self._chosen = chosen
-        self._place = place  # of the peer
+    def __init__(self, choices: Sequence[int], peer_index: int) -> None:
+        self._choices = choices
+        self._peer_index = peer_index
         self._combinations = 1
-        self._rest = Random(place)  # for the draws after ``MOST`` combinations
+        self._fallback = Random(peer_index)  # for the draws after ``MAX_COMBINATIONS`` combinations
         self.draws: list[Draw] = []  # so far
-        self.shown: list[str] = []  # what the node's calls have returned, in words
+        self.result_texts: list[str] = []  # what the node's calls have returned, in words
         self.method = ""  # of ``Dice``, while a node calls it
         self.line: Any = None  # of that call
         self.harmless: list[Any] = []  # the timeouts of the event, and the numbers in ignored attributes
@@ -56,26 +56,29 @@ class Script:
 
     def below(self, count: int) -> int:
         """Returns the result of the next draw, from 0 to ``count - 1``."""
-        margin = 0 if count < HUGE else count // HUGE * (self._place + 1)
-        results: Sequence[int] = range(count) if count <= SMALL else (margin, count - 1 - margin)
-        if self._combinations * len(results) > MOST:  # it also ends a loop that draws until the result fits
-            results = [self._rest.randrange(count)]
+        # A large range is sampled near both of its ends.
+        margin = 0 if count < MIN_ID_RANGE else count // MIN_ID_RANGE * (self._peer_index + 1)
+        results: Sequence[int] = range(count) if count <= MAX_ENUMERATED else (margin, count - 1 - margin)
+        if self._combinations * len(results) > MAX_COMBINATIONS:  # it also ends a loop that draws until the result fits
+            results = [self._fallback.randrange(count)]
         self._combinations *= len(results)
-        place = len(self.draws)
+        position = len(self.draws)
         self.draws.append(Draw(len(results), "" if len(results) == count else f"{self.method}()", self.line))
-        chosen = self._chosen[place] if place < len(self._chosen) else 0
-        return results[chosen % len(results)] if chosen >= 0 else count * -chosen // PROBES
+        choice = self._choices[position] if position < len(self._choices) else 0
+        if choice < 0:
+            return count * -choice // PROBE_COUNT
+        return results[choice % len(results)]
 
 
 class ScriptedEvent:
     """A context manager that scripts the draws of the handlers inside it, and notes how they use timers and the clock.
 
-    It is the ``Searcher`` of ``nodes/node.py``. ``chosen`` has the results for the ``Script`` of each peer.
+    It is the ``Searcher`` of ``nodes/node.py``. ``choices`` has the results for the ``Script`` of each peer.
     """
 
-    def __init__(self, peers: Sequence[str], chosen: Mapping[str, Sequence[int]]) -> None:
+    def __init__(self, peers: Sequence[str], choices: Mapping[str, Sequence[int]]) -> None:
         self._peers = peers
-        self._chosen = chosen
+        self._choices = choices
         self.scripts: dict[str, Script] = {}  # of the peers that have drawn
         self.clock_readers: set[str] = set()  # names of classes
         self.timers: dict[Any, tuple[float, float]] = {}  # that were set, by key: the least and the most seconds
@@ -91,7 +94,7 @@ class ScriptedEvent:
     def script_of(self, peer: str) -> Script:
         """Returns the script of this peer."""
         if peer not in self.scripts:
-            self.scripts[peer] = Script(self._chosen.get(peer, ()), self._peers.index(peer))
+            self.scripts[peer] = Script(self._choices.get(peer, ()), self._peers.index(peer))
         return self.scripts[peer]
 
     def random_of(self, peer: str) -> PeerRandom:
@@ -172,12 +175,12 @@ def _following_the_script(name: str) -> Callable[..., Any]:
         script.method, script.line = name, (caller.f_code, caller.f_lasti)
         result = getattr(_Scripted(script), name)(*arguments, **named)
         shown = [*arguments, *named.values()][0] if name == "shuffle" and result is None else result
-        script.shown.append(f"{shown:.6g}" if type(shown) is float else short_repr(shown))
+        script.result_texts.append(f"{shown:.6g}" if type(shown) is float else short_repr(shown))
         return result
 
     draw.__name__ = name
     return draw
 
 
-for _name in CALLS:
+for _name in RANDOM_METHODS:
     setattr(Dice, _name, _following_the_script(_name))

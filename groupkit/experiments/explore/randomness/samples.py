@@ -1,7 +1,9 @@
-"""Draws of which the search tries only samples, and a guess whether they decide more than a timeout.
+"""Tracks the random calls (*draws*) of which a search tries only samples, and guesses which of them need a warning.
 
-A timer may run out at any moment of a search, so a drawn timeout hides nothing. Any other sampled draw may hide a
-violation. The result names all sampled draws, and warns only of those that seem to decide more.
+A draw such as ``self.random.uniform(1, 2)`` has too many results, so the search tries a low and a high one. That hides
+nothing if the number is only a timeout, since a timer may run out at any moment of a search. A draw that *decides* more
+(a message, or an attribute that other code reads) may hide a violation. The result of the search names all sampled
+draws, and warns only of those that seem to decide more. The *kind* of a draw is its method, such as "uniform()".
 """
 
 from __future__ import annotations
@@ -11,7 +13,7 @@ from types import CodeType
 from typing import Any
 
 from groupkit.experiments.explore.models.model import Action, StepOutcome
-from groupkit.experiments.explore.randomness.draws import PROBES, Draw, Script
+from groupkit.experiments.explore.randomness.draws import PROBE_COUNT, Draw, Script
 from groupkit.internal.bytecode import attributes_read, names_used
 
 EventRun = tuple[StepOutcome, Script | None]  # one run of an event, and its draws if it had any
@@ -39,16 +41,18 @@ class Samples:
         """Whether two runs of an event with different results of ``draw`` differ only in a timeout. Notes that."""
         (first, script), (second, other_script) = run, other_run
         names = self._differences(first, second)
-        used = script is not None and other_script is not None and script.harmless != other_script.harmless
-        self.add(draw.sampled, names is None or not (used or names))
-        self._kept.update((draw.sampled, name, used) for name in names or ())
+        # ``harmless`` has the timeouts that a run has set, and the numbers in attributes that the search ignores.
+        in_timeout = script is not None and other_script is not None and script.harmless != other_script.harmless
+        no_visible_effect = not (in_timeout or names)  # such as ``if random() == 0.5``: other results may have one
+        self.add(draw.sampled, decides=names is None or no_visible_effect)
+        self._kept.update((draw.sampled, name, in_timeout) for name in names or ())
         return names is not None and first.timers != second.timers
 
     def probe(self, draw: Draw, first: StepOutcome, action: Action, run: Callable[[Action], EventRun]) -> None:
         """Tries results between the two samples, once for each line that draws. ``action`` has the earlier draws."""
         if not self._decides[draw.sampled] and draw.line not in self._probed:
-            for number in range(1, PROBES):
-                probed, _ = run(action._replace(draws=(*action.draws, -number)))
+            for number in range(1, PROBE_COUNT):
+                probed, _ = run(action._replace(draws=(*action.draws, -number)))  # negative: see ``Script``
                 names = self._differences(first, probed)
                 self.add(draw.sampled, names is None)
                 self._kept.update((draw.sampled, name, True) for name in names or ())
@@ -70,10 +74,15 @@ class Samples:
         """
         codes = list(readers) if self._kept else []
         read = {name for code in codes for name in attributes_read(code)}
+        # Each name that is read outside the arguments of ``after``, with the function if that only returns it.
         uses = [(name, returned and code.co_name) for code in codes for name, returned in names_used(code, "after")]
         used_names = {name for name, _ in uses}
+        # A value that is only returned decides something if the function's result is read outside ``after``, too.
         deciding = {name for name, returned_by in uses if not returned_by or returned_by in used_names}
-        kept = {kind for kind, name, used in self._kept if name in deciding or not (used or name in read)}
+        kept = set()  # the kinds of draws whose number is kept for more than a timeout
+        for kind, name, in_timeout in self._kept:
+            if name in deciding or not (in_timeout or name in read):
+                kept.add(kind)
         return (self._sentence(kind) for kind in sorted(self._decides) if self._decides[kind] or kind in kept)
 
     def _sentence(self, kind: str) -> str:
