@@ -16,10 +16,11 @@ from typing import Any
 from groupkit.internal.borrowed import PrivateNameGuard
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-CLEARED = PrivateNameGuard("ipywidgets", "a binding, plot or client goes on after its Output was cleared")
+# In ``with``, it turns any exception into one warning. The text says what users lose then.
+IPYWIDGETS_GUARD = PrivateNameGuard("ipywidgets", "a binding, plot or client goes on after its Output was cleared")
 VIEW = "application/vnd.jupyter.widget-view+json"
 _shown: weakref.WeakKeyDictionary[Any, list[str]] = weakref.WeakKeyDictionary()  # Output -> the ids of its widgets
-_listeners: dict[Callable[[Cleared], None], None] = {}
+_listeners: dict[Callable[[Cleared], None], None] = {}  # an ordered set
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +50,7 @@ def capturing() -> list[Any]:
 def listen(listener: Callable[[Cleared], None]) -> None:
     """Calls ``listener`` from now on whenever an Output is cleared."""
     _listeners[listener] = None
-    with CLEARED:
+    with IPYWIDGETS_GUARD:
         _wrap_publisher(jupyter_shell().display_pub)
 
 
@@ -66,18 +67,18 @@ def _wrap_publisher(publisher: Any) -> None:
     usual_publish, usual_clear = publisher.publish, publisher.clear_output
 
     def publish(*arguments: Any, **options: Any) -> Any:
-        with CLEARED:
+        with IPYWIDGETS_GUARD:
             if _listeners and VIEW in (data := arguments[0] if arguments else options["data"]):
                 for output in capturing():
                     _shown.setdefault(output, []).append(data[VIEW]["model_id"])
         return usual_publish(*arguments, **options)
 
     def clear_output(*arguments: Any, **options: Any) -> Any:
-        with CLEARED:
+        with IPYWIDGETS_GUARD:
             if _listeners and (outputs := capturing()):
                 # The innermost Output is cleared. Its widgets are those that all capturing Outputs contain.
                 widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))
-                if len(outputs) == 1:
+                if len(outputs) == 1:  # of nested Outputs it is not known which is the innermost
                     _shown.pop(outputs[0], None)
                 caller = sys._getframe(2)  # of IPython's function ``clear_output``
                 by_interact = caller.f_globals.get("__name__") == ipywidgets.interactive.__module__
@@ -104,7 +105,7 @@ def _open_widgets() -> dict[str, Any]:
     import ipywidgets
 
     widgets: dict[str, Any] = {}
-    with CLEARED:
+    with IPYWIDGETS_GUARD:
         module = sys.modules[ipywidgets.Widget.__module__]
         widgets = module._instances if hasattr(module, "_instances") else ipywidgets.Widget.widgets
     return widgets

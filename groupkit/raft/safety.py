@@ -29,7 +29,7 @@ CHARS_PER_INDEX: Final = 128  # characters of fingerprint text for each index; l
 COMPARE_ALL_UP_TO: Final = 256  # up to this index every one is compared, after that one in STRIDE
 STRIDE: Final = 16
 MAX_FINGERPRINTS: Final = 4096  # the most indexes whose fingerprint is remembered
-Hard = tuple[int, str | None]  # term and vote
+HardState = tuple[int, str | None]  # term and vote
 Appended = tuple[int, list[Entry]]  # by the leader of a term: the first index, and all entries from there
 
 
@@ -59,12 +59,13 @@ class Watchdog:
     def __init__(self, report: Callable[[BrokenProperty], None]) -> None:
         self.report = report
         self.every = 1  # at its multiples machines are compared, see ``applied``
-        self._stride = 1
-        self._fingerprints: dict[
-            int, tuple[str, MachineFingerprint]
-        ] = {}  # index -> (the first peer there, its machine's)
+        self._stride = 1  # grows with the size of the machine, since large ones are compared less often
+        # index -> (the first peer that applied it, the fingerprint of that peer's machine)
+        self._fingerprints: dict[int, tuple[str, MachineFingerprint]] = {}
         self._idents: set[Ident] = set()  # of the forwarded commands among those committed
-        self._hard: dict[str, tuple[Hard, ...]] = {}  # peer -> what its disk holds; several after a write that failed
+        self._hard: dict[
+            str, tuple[HardState, ...]
+        ] = {}  # peer -> what its disk holds; several after a write that failed
         self._leaders: dict[int, str] = {}  # term -> its leader
         self._highest = 0  # the highest term that had a leader
         self._led: list[Watched] = []  # the last eight hosts that have led
@@ -120,10 +121,10 @@ class Watchdog:
                 peers = (host.id, self._leaders.get(node.term, "nobody"))
                 self._violated(host, "Log Matching", peers, first, "entry_before_leaders_first", node.term, first)
             return
-        place = first - leaders_first
-        if len(entries) == 1 and place < len(leaders_entries) and leaders_entries[place] is entries[0]:
+        offset = first - leaders_first
+        if len(entries) == 1 and offset < len(leaders_entries) and leaders_entries[offset] is entries[0]:
             return  # the usual case: the very same entry
-        theirs = leaders_entries[place : place + len(entries)]
+        theirs = leaders_entries[offset : offset + len(entries)]
         if len(theirs) < len(entries) or _first_difference(entries, theirs) < len(entries):
             leader = self._leaders.get(node.term, "nobody")
             peers = (host.id, leader)
@@ -148,8 +149,8 @@ class Watchdog:
             history += [UNSEEN_ENTRY] * (start - len(history))
         mine = log.entries[start - log.base : new - log.base]
         both = history[start : start + len(mine)]
-        if both and (place := _first_difference(both, mine)) < len(both):
-            index = start + 1 + place
+        if both and (offset := _first_difference(both, mine)) < len(both):
+            index = start + 1 + offset
             self._violated(host, "State Machine Safety", (host.id,), index, "committed_other_entry", index)
         if len(both) < len(mine):
             for entry in mine[len(both) :]:
@@ -174,9 +175,9 @@ class Watchdog:
     def applied(self, host: Watched) -> None:
         """Check that the machine of ``host`` is equal to the machines of the others at the same index."""
         index = host.replica.applied
-        _, first_print = self._fingerprints.get(index, ("", None))
-        ours = fingerprint_of(host.replica, first_print)
-        if first_print is None:
+        _, first_fingerprint = self._fingerprints.get(index, ("", None))
+        ours = fingerprint_of(host.replica, first_fingerprint)
+        if first_fingerprint is None:
             ours = with_data(ours, host.replica)  # this machine will have moved on when another one differs
         while ours.size > CHARS_PER_INDEX * self._stride:
             self._stride *= 2
@@ -235,14 +236,14 @@ class Watchdog:
 
 
 def _first_difference(wanted: Sequence[Entry], actual: Sequence[Entry]) -> int:
-    """Returns the first place at which two lists of entries differ, or the shorter length if there is none."""
+    """Returns the first offset at which two lists of entries differ, or the shorter length if there is none."""
     if not all(map(is_, wanted, actual)):  # as a rule they are the very same
-        for place, (entry, other) in enumerate(zip(wanted, actual)):
+        for offset, (entry, other) in enumerate(zip(wanted, actual)):
             if entry is other or entry is UNSEEN_ENTRY:
                 continue
             (term, command, ident), (other_term, other_command, other_ident) = entry, other
             if not (term == other_term and ident == other_ident and same(command, other_command)):
-                return place
+                return offset
     return min(len(wanted), len(actual))
 
 

@@ -2,6 +2,8 @@
 
 The plain reading takes each row as a peer, and each number as an entry. No list of words can know all headings of all
 slides. So each function here looks for one sign in the form of the rows, and returns the readings that it suggests.
+A *reading* is a ``Table``: one ``Row`` for each peer, whose ``cells`` are the terms of its entries. Each function's
+docstring begins with an example of its sign. ``Situation`` shows the readings in a warning or an error.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ from typing import Final
 
 from groupkit.runtime.asyncio_internals import raise_in_thread
 
-SLACK: Final = 0.5  # seconds that a search may take longer, since it looks at the clock itself
+GRACE_SECONDS: Final = 0.5  # that a search may take longer, since it polls the clock itself
 
 
 class TooLate(BaseException):
@@ -22,7 +22,7 @@ class Deadline:
 
     def __init__(self, seconds: float) -> None:
         self._thread = threading.get_ident()
-        self._timer = threading.Timer(min(seconds + SLACK, threading.TIMEOUT_MAX), self._raise)
+        self._timer = threading.Timer(min(seconds + GRACE_SECONDS, threading.TIMEOUT_MAX), self._raise)
         self._timer.daemon = True
         self._lock = threading.Lock()
         self._over = False

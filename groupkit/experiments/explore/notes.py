@@ -12,7 +12,7 @@ from groupkit.check.doubts import kind_of_call, unread_writes
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.search import Search
-from groupkit.experiments.explore.walks import LONGEST
+from groupkit.experiments.explore.walks import MAX_STEPS
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.sim.links import USUAL
 from groupkit.timeline.sentences import counted
@@ -51,7 +51,7 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
     if walks is not None:
         tried = f"{search.states:,} states were tried completely up to step {search.depth}"
         success = "found this" if walks.why else "found nothing"
-        yield f"{walks.count:,} walks of up to {LONGEST} steps {success}; {tried}"
+        yield f"{walks.count:,} walks of up to {MAX_STEPS} steps {success}; {tried}"
     if verdict == "broken":
         for peer, state in search.waiting.items():
             shown = ", ".join(f"{name}={value}" for name, value in model.attributes(state).items())

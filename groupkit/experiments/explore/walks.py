@@ -1,8 +1,8 @@
 """Random walks through the states, for a search that cannot try all of them.
 
-A breadth-first search that gives up has seen only short ways. A walk goes deep instead. It gives each link a random
-rank, and delivers the messages of the highest one first. So some links are slow for a long time while others go on. A
-walk that finds a violation is then shortened.
+A breadth-first search that gives up has seen only short paths (*ways*). A walk goes deep instead. It gives each link a
+random rank, and delivers the messages of the highest one first. So some links are slow for a long time while others go
+on. A walk that finds a violation is then shortened.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from typing import Final
 from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Option, Space, State
 
-LONGEST: Final = 120  # steps of a walk
-CHANGES: Final = 4  # how often the links get new ranks in one walk
-RATES: Final = (0.02, 0.1, 0.3)  # each walk has one of these chances of an event that is no delivery
+MAX_STEPS: Final = 120  # steps of a walk
+RANK_CHANGES: Final = 4  # how often the links get new ranks in one walk
+NON_DELIVERY_CHANCES: Final = (0.02, 0.1, 0.3)  # each walk has one of these chances of an event that is no delivery
 SHORTENING_STATES: Final = 20_000  # states that are tried to find a shorter way
-RARELY: Final = 0.1  # the chance that a message is lost or repeated, and that a client asks a follower
+RARE_CHANCE: Final = 0.1  # the chance that a message is lost or repeated, and that a client asks a follower
 
 
 class Walks:
@@ -32,7 +32,7 @@ class Walks:
     def __init__(self, space: Space, firsts: Sequence[State], check: Callable[[State], tuple[str, State]]) -> None:
         self._space = space
         self._firsts = firsts
-        self._first, self.origin = firsts[0], 0  # where the latest walk began, and its place in ``firsts``
+        self._first, self.origin = firsts[0], 0  # where the latest walk began, and its index in ``firsts``
         self._check = check
         self._random = Random(0)
         self.count = self.steps = 0  # the walks so far, and their steps
@@ -40,12 +40,12 @@ class Walks:
         self.failed = False  # an exception in a handler is the violation
         self.way: list[Action] = []  # the steps to the violation
 
-    def run(self, most: int, until: float, poll: Callable[[], None]) -> None:
-        """Walks until something is broken, ``most`` steps were taken, or ``time.monotonic()`` reaches ``until``.
+    def run(self, max_steps: int, until: float, poll: Callable[[], None]) -> None:
+        """Walks until something is broken, ``max_steps`` steps were taken, or ``time.monotonic()`` reaches ``until``.
 
         ``poll`` is called after each walk.
         """
-        while not self.why and self.steps < most and time.monotonic() < until:
+        while not self.why and self.steps < max_steps and time.monotonic() < until:
             self.origin = self.count % len(self._firsts)
             self._first = self._firsts[self.origin]
             self._walk()
@@ -56,10 +56,10 @@ class Walks:
 
     def _walk(self) -> None:
         random, space, state, way = self._random, self._space, self._first, list[Action]()
-        changes = sorted(random.randrange(LONGEST) for _ in range(CHANGES))
+        changes = sorted(random.randrange(MAX_STEPS) for _ in range(RANK_CHANGES))
         ranks: dict[tuple[str, str], float] = {}
-        rate = random.choice(RATES)
-        for step in range(LONGEST):
+        rate = random.choice(NON_DELIVERY_CHANCES)
+        for step in range(MAX_STEPS):
             if step in changes:
                 ranks = {}
             options = self._choose(state, space.options(state), ranks, rate)
@@ -86,7 +86,7 @@ class Walks:
             ]
             if others:
                 return others
-        kind = random.choice(["lose", "repeat"]) if random.random() < RARELY else "deliver"
+        kind = random.choice(["lose", "repeat"]) if random.random() < RARE_CHANCE else "deliver"
         messages = [option for option in messages if option.action.kind == kind] or messages
         for option in messages:
             ranks.setdefault((option.action.sender, option.action.peer), random.random())
@@ -95,7 +95,7 @@ class Walks:
 
     def _is_useful(self, state: State, action: Action) -> bool:
         """Whether a walk considers this event. If nodes have roles, clients mostly ask a leader."""
-        if action.kind != "request" or self._random.random() < RARELY:
+        if action.kind != "request" or self._random.random() < RARE_CHANCE:
             return True
         model = self._space.model
         node = model.view(self._space.locals(state)[action.peer])
@@ -119,9 +119,9 @@ class Walks:
         """Leaves out steps as long as something is still broken, and then searches with the events that are left."""
         while True:
             before = len(self.way)
-            for place in reversed(range(len(self.way))):
-                if place < len(self.way):
-                    self._try([*self.way[:place], *self.way[place + 1 :]])
+            for index in reversed(range(len(self.way))):
+                if index < len(self.way):
+                    self._try([*self.way[:index], *self.way[index + 1 :]])
             if len(self.way) == before:
                 break
         self._search_shorter()

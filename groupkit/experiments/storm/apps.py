@@ -48,7 +48,9 @@ DIFFERS: Final = (
 )
 RANDOM_WORDS: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
 LONGEST_CHECK: Final = 600  # virtual seconds
-IDLE: Final = 1000  # iterations of the event loop, after which a check that awaits nothing of the cluster is stuck
+MAX_IDLE_ITERATIONS: Final = (
+    1000  # iterations of the event loop, after which a check that awaits nothing of the cluster is stuck
+)
 
 
 class CheckFailed(GroupkitError):
@@ -162,7 +164,7 @@ class Apps:
 
         check, pump, idle = asyncio.create_task(awaited()), run_of(self._cluster).pump, 0
         pump.world.alarm(pump.world.now + LONGEST_CHECK, partial(pump.call, check.cancel))
-        while not check.done() and idle < IDLE:
+        while not check.done() and idle < MAX_IDLE_ITERATIONS:
             idle += 1
             await asyncio.sleep(0)
             if pump.waiters.awaited:

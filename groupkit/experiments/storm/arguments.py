@@ -1,4 +1,4 @@
-"""Checks of the arguments of ``storm``."""
+"""Checks of the arguments of ``storm``, the test with random faults."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ def check_arguments(given: Mapping[str, Any], with_nodes: bool) -> None:
     """
     if with_nodes:
         misplaced = ["machine", "commands", "queries", "quorum", "rules"]
-        owner = "groupkit's own Raft: leave it out with node="
+        advice = "groupkit's own Raft: leave it out with node="
     else:
         misplaced = ["requests", "settled"]
-        owner = "protocols of your own: give node="
+        advice = "protocols of your own: give node="
     for name in misplaced:
         if (value := given[name]) is not None:
-            raise TypeError(f"{name}={short_repr(value)} belongs to {owner}")
+            raise TypeError(f"{name}={short_repr(value)} belongs to {advice}")
     for name in ("requests", "commands", "queries"):
         if (value := given[name]) is not None and not callable(value):
             raise TypeError(f"{name} takes a function of a random.Random that makes one, not {short_repr(value)}")

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm
 
 # Seconds between the making of a command and its sending. Readings take time, and no timestamp may lie in the future.
-EARLIER: Final = 0.001
+SECONDS_BEFORE_SENDING: Final = 0.001
 
 
 class StormClocks:
@@ -46,7 +46,7 @@ class StormClocks:
             return None
 
         def at_time(random: Random, time: float) -> Any:
-            self._drawing.world.now = time - EARLIER
+            self._drawing.world.now = time - SECONDS_BEFORE_SENDING
             with self.calls.watching():
                 return self._clients.call(function, random)
 

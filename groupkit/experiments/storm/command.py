@@ -45,7 +45,7 @@ from groupkit.runtime.notebook.interrupts import catch_interrupts
 
 FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")  # of ``storm``, from the file
 READY_MADE: Final = (Counter, KeyValue, NoOp, Register)
-SHOWN: Final = 20  # failed storms in the table
+MAX_FAILURES_SHOWN: Final = 20  # failed storms in the table
 HELD, FAILED, WRONG_USE = 0, 1, 2  # exit statuses
 
 
@@ -325,9 +325,12 @@ def _table(
     if not failed:
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
     failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)  # with the time and the peer of its report
-    lines = [" seed  what broke", *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:SHOWN]]]
-    if len(failed) > SHOWN:
-        lines.append(f"       and {len(failed) - SHOWN} more; --json FILE has all of them")
+    lines = [
+        " seed  what broke",
+        *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:MAX_FAILURES_SHOWN]],
+    ]
+    if len(failed) > MAX_FAILURES_SHOWN:
+        lines.append(f"       and {len(failed) - MAX_FAILURES_SHOWN} more; --json FILE has all of them")
     lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {subject} failed, in {seconds:.1f} s.")
     return "\n".join([*lines, f"The failure of seed {failed[0].seed}, as short as was found:\n", failure.report])
 

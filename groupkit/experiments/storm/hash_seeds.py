@@ -34,8 +34,8 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm
 
 AT_ONCE: Final = 3  # hash seeds that are tried together
-MOST: Final = 12  # hash seeds that are tried
-LONGEST: Final = 300  # seconds of wall time that a new process may take
+MAX_HASH_SEEDS: Final = 12  # hash seeds that are tried
+PROCESS_TIMEOUT: Final = 300  # seconds of wall time that a new process may take
 _VARIABLE: Final = os.environ.get("PYTHONHASHSEED", "")  # a later change has no effect on this process
 _is_new_process = False  # it may import a module that prints a storm, and must not start further processes
 
@@ -91,11 +91,11 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
         return unchecked
     outcomes: dict[int, tuple[str, ...]] = {}
     try:
-        for first in range(0, MOST, AT_ONCE):
+        for first in range(0, MAX_HASH_SEEDS, AT_ONCE):
             with ExitStack() as stack:
                 call = partial(_outcome, again, None if failed.shown is None else failed.smallest)
                 runs = {seed: start(call, seed, stack) for seed in range(first, first + AT_ONCE)}
-                outcomes |= {seed: pickle.loads(run.result(LONGEST)) for seed, run in runs.items()}
+                outcomes |= {seed: pickle.loads(run.result(PROCESS_TIMEOUT)) for seed, run in runs.items()}
             if own is not None or any(map(all, outcomes.values())):
                 break
     except KeyboardInterrupt:
@@ -108,7 +108,9 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     failing = [seed for seed, verdicts in outcomes.items() if all(verdicts)]
     holding = [seed for seed, verdicts in outcomes.items() if not all(verdicts)]
     if not failing:
-        return HashSeed(None, f"none of {MOST} new processes has repeated the failure: it needs something of this one")
+        return HashSeed(
+            None, f"none of {MAX_HASH_SEEDS} new processes has repeated the failure: it needs something of this one"
+        )
     if ours in outcomes.values() and len(set(outcomes.values())) == 1:
         return HashSeed(failing[0])
     how = f"holds with {holding[0]}" if holding else "fails in another way with others"

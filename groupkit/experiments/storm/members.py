@@ -1,7 +1,8 @@
 """The fault kind "members" of storms: peers join and leave, the voters change, and the leadership is handed over.
 
 Everything is drawn before the run, so the plan cannot know which changes will succeed. It assumes that all do. A
-change that turns out to be impossible is skipped when the storm runs.
+change that turns out to be impossible is skipped when the storm runs. A *storm* is a test with random faults, and
+``wait(20, 60)`` is a random pause of 20 to 60 times the longest latency.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ class _MemberChanges(ActionSequence):
         self._not_joined, self._voters, self._non_voters = list(new), list(voters), list[str]()
 
     def change_voters(self) -> None:
-        """Draws changes of the voters and the leader until the span ends. Half of the time a scene comes first."""
+        """Draws changes of the voters and the leader until the span ends. Half of the time a scenario comes first."""
         changes = (
             self._add,
             self._add,
@@ -44,9 +45,9 @@ class _MemberChanges(ActionSequence):
             self._hand_over,
         )
         pause = self._span.end / self._random.choice((3, 6, 12))
-        scene = self._random.choice((None, None, None, self._two_leaders, self._many_clients, self._leader_alone))
-        if scene is not None:
-            scene()
+        scenario = self._random.choice((None, None, None, self._two_leaders, self._many_clients, self._leader_alone))
+        if scenario is not None:
+            scenario()
         while self.now < self._span.end:
             self._random.choice(changes)()
             self.now = round(self.now + self._random.expovariate(1.0) * pause, 3)
@@ -146,7 +147,7 @@ class _MemberChanges(ActionSequence):
             self._disturb([target])
 
     def _two_leaders(self) -> None:
-        """Two leaders change an even number of voters, each without the other (the bug found in 2015)."""
+        """Two leaders change an even number of voters, each without the other (a bug in diss. 4.1, found in 2015)."""
         if len(self._voters) < 4:
             return
         if len(self._voters) % 2:

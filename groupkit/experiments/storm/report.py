@@ -31,7 +31,7 @@ LAST_EVENTS: Final = 12  # that a report shows, and as many printed lines
 LAST_FAULTS: Final = 30  # a storm that was not shrunk has hundreds
 BAR_TITLE: Final = "shrinking storm"  # of the progress bar, which a report replaces
 INTERRUPTED: Final = "shrinking was interrupted, so some of these actions may not be needed"
-SEARCHED: Final = 1000  # messages that were sent last, among which those are that arrived last
+MESSAGES_SEARCHED: Final = 1000  # messages that were sent last, among which those are that arrived last
 MOST_STATES: Final = 5  # different states of peers that a report shows
 
 
@@ -136,7 +136,7 @@ def last_arrivals(cluster: Cluster) -> list[tuple[float, str]]:
         if verb == "request":
             peer, value, *_ = arguments
             events.append((time, f"a client asks {peer} for {short_repr(value)}"))
-    for number, _, arrival, src, dst, message in recorder.sent[-SEARCHED:]:
+    for number, _, arrival, src, dst, message in recorder.sent[-MESSAGES_SEARCHED:]:
         fate, time = recorder.fates.get(number, ("", arrival))
         time, how = (arrival, f"arrives at {dst}") if fate in ("", "duplicate") else (time, f"misses {dst}: {fate}")
         if time is not None and time <= now:

@@ -1,4 +1,7 @@
-"""Which app the running code belongs to. Tasks and callbacks inherit it with their context."""
+"""Context variables that say which app (a user's coroutine on a peer) the running code belongs to.
+
+Tasks and callbacks inherit them with their context.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ current_app: ContextVar[AppTasks | None] = ContextVar("groupkit_app", default=No
 
 
 class ClockWatcher(Protocol):
-    """A context manager that each step of simulated code runs in. It notices calls of the real clock."""
+    """A context manager that each step of simulated code runs in. It notices calls of the real clock.
+
+    For that it installs a hook with ``sys.setprofile``.
+    """
 
     def __enter__(self) -> None: ...
 
@@ -33,7 +39,7 @@ clock_watcher: ContextVar[ClockWatcher] = ContextVar("groupkit_clock_watcher")  
 
 def unwatched(function: Callable[P, T]) -> Callable[P, T]:
     """Decorates a function that apps call often. The ``clock_watcher`` is slow, and has nothing to find in it."""
-    if sys.version_info >= (3, 12):  # there it takes even longer to change the profile function
+    if sys.version_info >= (3, 12):  # there, switching the hook off costs more than it saves
         return function
 
     @wraps(function)

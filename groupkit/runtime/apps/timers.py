@@ -3,8 +3,9 @@
 Every sleep and timeout of asyncio uses ``time``, ``call_at`` or ``call_later`` of the event loop. A loop that runs such
 apps gets stand-ins for these methods. They pass every caller but such an app on to the loop's own method.
 
-For such an app, a timer is an alarm of the simulated world. When it rings, the timer's callback runs as a step of the
-app. A freeze holds timers back, and after a drift or a thaw all their alarms are set again.
+For such an app, a timer is an alarm of the simulated world. When it rings, the timer's callback runs as a *step* of the
+app, like each resumption of its tasks.
+A freeze holds timers back, and after a drift or a thaw all their alarms are set again.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from groupkit.runtime.apps.tasks import AppTasks
     from groupkit.sim.world import World
 
-SHORTEST: Final = 1e-6  # seconds of a timer: code that waits for the rest of a rounded time must get ahead
+MIN_DELAY: Final = 1e-6  # seconds: a loop that sleeps for a tiny remainder must still advance the time
 THREAD_WAIT: Final = 1.0  # seconds of wall time for a thread; not for ever, since the thread may wait for the cluster
 # Methods of the event loop that ``AppTimers`` replaces for an app.
 SIMULATED: Final = ("time", "call_at", "call_later", "run_in_executor", "run_until_complete")
@@ -103,12 +104,12 @@ class AppTimers:
         if delay <= 0 and pyodide.IN_BROWSER:  # there every call_soon arrives here
             context = copy_context() if context is None else context
             return outside_apps(self.loop.call_soon, callback, *arguments, context=context)
-        delay = max(delay, SHORTEST) if delay > 0 else 0
+        delay = max(delay, MIN_DELAY) if delay > 0 else 0
         return self._add_timer(self.time() + delay, callback, arguments, context)
 
     def call_at(self, when: float, callback: Any, *arguments: Any, context: Context | None = None) -> Timer:
         """Calls ``callback`` when the peer's clock shows ``when``."""
-        return self._add_timer(max(when, self.time() + SHORTEST), callback, arguments, context)
+        return self._add_timer(max(when, self.time() + MIN_DELAY), callback, arguments, context)
 
     def run_in_executor(self, executor: Any, func: Any, *arguments: Any) -> Any:
         """Runs ``func`` on a thread, and blocks meanwhile. If virtual time passed, every timeout could end first."""

@@ -15,15 +15,16 @@ from groupkit.runtime.apps.timers import PeerClock
 if TYPE_CHECKING:
     from groupkit.sim.world import World
 
-# ``time.time()`` begins at this fraction of a second. Not 0: str(datetime) leaves that out, and parsers expect it.
+# ``time.time()`` begins at this fraction of a second. At 0, str(datetime) would omit the microseconds.
 FRACTION: Final = 0.123457
 
 
 @dataclass(frozen=True)
 class VirtualTime:
-    """A value for ``Cluster(app_time=...)``: as ``"virtual"``, and also for ``query``, invariants and conditions.
+    """A value for ``Cluster(app_time=...)``: like ``"virtual"``, but not only for apps.
 
-    They all see the simulated ``time`` and ``random``, as in a storm. ``apply`` and the handlers of nodes never do.
+    ``query``, invariants and conditions also see the simulated ``time`` and ``random``, as in a storm.
+    ``apply`` and the handlers of nodes never do.
 
     Parameters
     ----------
@@ -37,7 +38,7 @@ class VirtualTime:
     these notes also holds for ``app_time="virtual"``.
 
     ``loop.time()`` begins at 0. Logging, threads and code outside apps keep the real clock, and so does
-    ``time.strftime(format)``. An object that stands for another server sees the clock of the app that calls it, so read
+    ``time.strftime(format)``. A mock of an external service sees the clock of the app that calls it, so read
     ``cluster.clock.now`` there.
 
     Virtual time stands still while your code runs, so ``while time.time() < end: pass`` would never end. Therefore each
@@ -92,7 +93,7 @@ class Clocks:
         }
 
     def outside_apps(self, peer: str = TRUE_CLOCK) -> TimeAndRandom:
-        """Returns the functions for the queries of ``peer``. Without a peer: those for invariants and checks."""
+        """Returns ``time`` and ``random`` for the queries of ``peer``, or without a peer for invariants and checks."""
         if peer not in self._outside_apps:
             world = self.world
             now = (lambda: world.now) if peer == TRUE_CLOCK else PeerClock(world, peer).now

@@ -18,7 +18,7 @@ IN_BROWSER: Final = sys.platform == "emscripten"
 def suspend_running_loop() -> Iterator[None]:
     """Lets another event loop run in this thread, although one runs already. Its tasks wait meanwhile.
 
-    Pyodide's own ``time.sleep`` lets them run, which asyncio does not expect, so the plain one takes its place."""
+    Pyodide patches ``time.sleep`` so that it runs the outer loop's tasks. So the unpatched one is used meanwhile."""
     sleep, time.sleep = time.sleep, unwrap(time.sleep)
     try:
         with asyncio_internals.no_running_loop():

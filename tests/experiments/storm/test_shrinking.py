@@ -84,7 +84,7 @@ def with_an_app(cluster):
 @pytest.mark.parametrize("setup", [None, with_an_app])
 def test_only_a_try_with_apps_is_given_up_soon_after_the_failure(setup, shrunk):
     _, tries = shrunk(lambda received: 3 in received, 6, setup=setup)
-    assert min(until for _, until in tries) == (2 + shrink.LATER if setup else math.inf)
+    assert min(until for _, until in tries) == (2 + shrink.MAX_LATER_SECONDS if setup else math.inf)
 
 
 def test_the_bar_of_a_long_search_rises_and_is_full_when_it_closes(shrunk, monkeypatch):

@@ -100,7 +100,7 @@ def test_at_any_limit_the_result_is_a_run_without_actions_after_its_failure(setu
     monkeypatch.setattr(shrink, "LEAST_WORK", 0)
     fault = (0.001, "freeze", "a")
     for seed, runs in product(range(30), range(1, 9)):
-        monkeypatch.setattr(shrink, "RUNS", runs)
+        monkeypatch.setattr(shrink, "WORK_IN_RUNS", runs)
         best, _ = shrunk(*by_chance(seed, [fault, *requests(6)], needed=[fault], setup=setup))
         assert all(action.time <= best.time for action in best.plan.actions), (seed, runs)
 
@@ -185,7 +185,9 @@ def test_the_tries_for_one_needed_action_grow_with_the_logarithm_of_the_plan(nee
     assert best.plan.actions == (actions[needed],) and len(tried) <= 2 * math.log2(len(actions)) + 3
 
 
-@pytest.mark.parametrize("count", [shrink.LONG - 1, shrink.LONG, shrink.LONG + 1])
+@pytest.mark.parametrize(
+    "count", [shrink.LONG_PLAN_ACTIONS - 1, shrink.LONG_PLAN_ACTIONS, shrink.LONG_PLAN_ACTIONS + 1]
+)
 @pytest.mark.parametrize("tries_are", ["as long", "longer", "refused"])
 def test_the_limit_is_a_number_of_the_longest_runs_and_is_higher_for_a_long_plan(count, tries_are, monkeypatch):
     def fails_at(plan):
@@ -193,14 +195,14 @@ def test_the_limit_is_a_number_of_the_longest_runs_and_is_higher_for_a_long_plan
             raise WrongSetup
 
     monkeypatch.setattr(shrink, "LEAST_WORK", 0)
-    monkeypatch.setattr(shrink, "RUNS", 3)
+    monkeypatch.setattr(shrink, "WORK_IN_RUNS", 3)
     _, tried = shrunk(failed(requests(count)), fails_at, calls=50 if tries_are == "longer" else 0)
-    assert len(tried) == 3 * (shrink.PATIENCE if count > shrink.LONG else 1)
+    assert len(tried) == 3 * (shrink.LONG_PLAN_WORK_FACTOR if count > shrink.LONG_PLAN_ACTIONS else 1)
 
 
 def test_the_calls_of_clients_count_as_work(monkeypatch):
-    monkeypatch.setattr(shrink, "LEAST_WORK", 5 * 50 * shrink.CALL)
-    monkeypatch.setattr(shrink, "RUNS", 0)
+    monkeypatch.setattr(shrink, "LEAST_WORK", 5 * 50 * shrink.WORK_PER_CALL)
+    monkeypatch.setattr(shrink, "WORK_IN_RUNS", 0)
     assert len(shrunk(failed(requests(10)), lambda plan: False, calls=50)[1]) <= 5
 
 
@@ -209,7 +211,7 @@ def test_a_try_with_apps_lasts_beyond_its_faults_and_the_failure_and_to_the_end_
     culprit = UserCodeFailure("check", "", line="assert check_end()") if at_end else None
     first, untils = failed(requests(2), time, setup=no_apps, length=1, fields={"culprit": culprit}), []
     shrink.smallest_run(first, lambda plan, until: untils.append(until) or ended(plan, False))
-    assert untils[1] == (math.inf if at_end else max(time, 1) + shrink.LATER)  # the first try has no faults
+    assert untils[1] == (math.inf if at_end else max(time, 1) + shrink.MAX_LATER_SECONDS)  # the first try has no faults
 
 
 def test_an_interrupt_ends_the_search_after_the_running_try():

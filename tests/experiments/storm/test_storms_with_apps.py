@@ -18,7 +18,7 @@ import pytest
 import tenacity
 
 from groupkit import AppFailed, Counter, KeyValue, StateMachine, check, run, storm, textbook
-from groupkit.experiments.storm.apps import culprit_of
+from groupkit.experiments.storm.apps import failure_of
 from groupkit.experiments.storm.command import main
 from tests.experiments.storm import jobs
 from tests.repository.cells import run_cell
@@ -271,7 +271,7 @@ def test_two_asserts_of_one_function_are_two_failures():
     def culprit(number):
         with pytest.raises(AssertionError) as caught:
             check(number)
-        return culprit_of("check", caught.value)
+        return failure_of("check", caught.value)
 
     assert culprit(0) == culprit(0) != culprit(1)
 

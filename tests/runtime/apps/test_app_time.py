@@ -185,7 +185,7 @@ async def test_a_very_short_sleep_takes_some_time(delay):
             times.append(cluster.clock.now)
 
     await cluster.clock.sleep(2)
-    assert len(set(times)) == 10 and times[-1] == pytest.approx(1 + 10 * timers.SHORTEST, abs=1e-9)
+    assert len(set(times)) == 10 and times[-1] == pytest.approx(1 + 10 * timers.MIN_DELAY, abs=1e-9)
 
 
 def in_an_app(body, seed=0, peers=1):

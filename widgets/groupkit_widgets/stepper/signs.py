@@ -1,4 +1,4 @@
-"""Chooses what a ``Stepper`` draws of a peer: role, term and log as signs, and its other attributes as text."""
+"""Chooses what a ``Stepper`` draws of a peer: role, term and log as graphics (*signs*), other attributes as text."""
 
 from __future__ import annotations
 
@@ -32,6 +32,7 @@ def signs(position: Position, peer: str) -> PeerSigns:
         with_sign["role"] = role
     if _is_count(term):
         with_sign["term"] = term
+    # An empty list counts as a Raft log only if the node also has a term.
     if type(log) is list and all(map(_is_entry, log)) and (log or "term" in with_sign):
         with_sign["log"] = [term_and_text(entry) for entry in log]
         if _is_count(committed) and committed <= len(log):
