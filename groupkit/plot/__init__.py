@@ -11,12 +11,14 @@ The files of this package; start with ``over_time.py``:
 
 - ``over_time.py``: ``committed``, ``leadership`` and ``roles``. ``closeups.py`` chooses their close-ups, and
   ``panes.py`` makes axes for them. ``lanes.py`` paints their shapes, along the scales of ``scales.py``.
+- ``state_bars.py``: the bars of peers without a role, which name what their class ``shows``.
 - ``spacetime_diagram.py``: ``spacetime``. ``lifelines.py`` draws its peers, ``fault_marks.py`` its cuts, and
   ``free_labels.py`` places its texts.
 - ``call_marks.py``: the calls of clients and their answers, in ``spacetime``.
 - ``log_chart.py``, ``election_chart.py``: ``logs`` and ``elections``.
 - ``scene.py``: axes with a lane for each peer, for ``spacetime``, ``logs`` and ``elections``.
 - ``distributions.py``: ``cdf`` and ``heatmap``.
+- ``drawing.py``: paints a drawing of a fixed size, such as the sequence diagram of ``explore``.
 - ``alternative.py``: the text alternative of a figure, in a notebook and in an SVG.
 - ``checks.py``, ``axes.py``: the checks of arguments, and the theme and title of any axes.
 """

@@ -11,9 +11,11 @@ from groupkit.internal import progress
 from groupkit.internal.arguments import require, seconds
 from groupkit.internal.bases import GroupkitWarning
 from groupkit.internal.interruptible import interruptible
+from groupkit.internal.warning_types import NodeWarning
 from groupkit.internal.whole_files import replacing
 from groupkit.timeline import files, wrong_calls
 from groupkit.timeline.analysis import excerpts
+from groupkit.timeline.analysis.outages import needs_leader
 from groupkit.timeline.compare import Difference, difference, digest
 from groupkit.timeline.pictures import still
 from groupkit.timeline.recording import Recording, note_on_rows, rules_off
@@ -142,22 +144,27 @@ class Timeline(Recording):
 
         Above: who led in which term. A leader without a majority is pale. In the middle: the committed index of the
         group. A peer has a thin line while it is behind, which is dashed below the axis, and a ring where it restarts.
-        An index that falls is a red arrow. The rows below appear if they have something to show:
+        Where writes are lost, it falls with a red arrow, and a sentence above the figure says how many and why.
+        The rows below appear if they have something to show:
 
-        - *outage* (red): the rows of ``outages()``. Close ones share a label, which has the longest duration.
+        - *outage* (red): the rows of ``outages()``, except for a short transfer in which no write failed. Close ones
+          share a label, which has the longest duration.
         - *client* (amber): the parts of ``outages(clients=True)`` in which the group works. A rest of less than an
           election timeout beside an outage of the group is left out.
         - *faults* (amber): peers share a bar if they share its times. It is red during the outage that it began, and
           while it is one of the faults that leave no majority. If labels lack room, four or more short faults in a
           row are one bar. Each is shorter than a tenth of the picture, and no pause is longer than a twelfth.
-        - *logs* (grey): peers discard entries, see ``entries()``. Four or more such marks in a row are one bar.
-        - Writes that were reverted, changes of the members, violations, and the original of a fork.
+        - *logs* (grey): peers discard entries that were never committed. Four or more such marks in a row are one bar.
+        - Lost writes, the first violation, wipes, transfers, changes of the members, and the original of a fork.
 
         All axes are linear. What is too narrow to read gets a numbered close-up below the whole run, the worst first:
-        a violation or reverted writes, then what lasts, then the longest outages. Labels that do not fit are shortened
-        or left out. In a notebook and as SVG, the figure has a text alternative.
+        lost writes or a violation, then what lasts, then the longest outages. One that would show only a flat line
+        is left out, unless you give ``closeups``. Labels that do not fit are shortened or left out. In a notebook and
+        as SVG, the figure has a text alternative.
 
-        Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer.
+        Of a protocol without a committed index it draws ``plot.leadership``, or else a row for each peer. Without
+        ``role``, its bars name what the class ``shows``, except for attributes that change all the time. Equal states
+        have equal colours.
 
         Parameters
         ----------
@@ -298,8 +305,8 @@ class Timeline(Recording):
         from the last message on. Other stops show only with ``clients=True``: a short one, a transfer that fails, and
         the time in which all voters wait for their disks, since no timer runs out then.
 
-        A protocol without leaders has no rows. In one of your own, the election timeout is taken to be 1 s, and the
-        outage of a silent leader begins only when its voters give up.
+        A protocol without leaders has no rows, and gives a ``NodeWarning``: use ``clients=True``. In one of your own,
+        the election timeout is taken to be 1 s, and the outage of a silent leader begins only when its voters give up.
 
         Parameters
         ----------
@@ -333,7 +340,14 @@ class Timeline(Recording):
         >>> cluster.timeline.outages()["why"].tolist()
         ['the leader a was killed']
         """
-        return self._frame("outages", clients)
+        frame = self._frame("outages", clients)
+        if not clients and not needs_leader(self):
+            text = (
+                "outages() finds no outage of these nodes, even if all are down: they show no leader in `role` or "
+                "`leader`. outages(clients=True) has the stretches in which a client did not succeed"
+            )
+            warnings.warn(text, NodeWarning, stacklevel=2)
+        return frame
 
     def leadership(self) -> pd.DataFrame:
         """Returns a frame with a row for each time that a peer led a term.
@@ -448,10 +462,11 @@ class Timeline(Recording):
         """
         return self._frame("faults")
 
-    def commands(self) -> pd.DataFrame:
+    def commands(self, details: bool = False) -> pd.DataFrame:
         """Returns a frame with a row for each call that writes, whatever its outcome.
 
         These are ``execute``, ``feed``, the writes of ``client()``, and each ``request`` to a node of your own.
+        A call of which only the first commands are committed is ``unknown``, with the ``reason`` partly_committed.
 
         Its columns are:
 
@@ -466,8 +481,21 @@ class Timeline(Recording):
         - ``waited`` (s, from submitted to any outcome; while it is pending, to the end of the run). Take percentiles
           from this column: ``latency`` leaves out the writes that have failed.
         - ``client``: the name of a client of ``cluster.client()``, such as "client 1". Other calls have "".
+
+        A write is ``reverted`` if it was acknowledged and is lost now: see ``entries()``. It keeps its time of
+        ``committed``, and ``cluster.history()`` has it as its client saw it.
+
+        For a node of your own, every ``answer`` is an acknowledgement, so report a failure with ``refuse``. Its lost
+        writes are found if it has a ``leader``, ``committed``, and a ``log`` that begins at index 1.
+
+        Parameters
+        ----------
+        details : bool, default False
+            Whether to add the column ``applied``: how many of the call's commands are in the group's committed log
+            now, whatever the caller was answered. It is missing where the rows do not show that, as for a request
+            that no entry matches. Then they cannot show its loss, either.
         """
-        return self._frame("commands")
+        return self._frame("commands", details)
 
     def entries(self) -> pd.DataFrame:
         """Returns a frame with a row for each entry that any log has held, and what became of it.
@@ -484,8 +512,13 @@ class Timeline(Recording):
         - ``copies``: the most peers that held it at once.
         - ``discarded_by``: the peers that dropped it for another entry, with spaces between. A peer whose disk has lost
           it is not named.
-        - ``outcome``: pending, committed, discarded, or reverted (committed, and then its last copy went). An entry
-          that one peer drops and the group commits is committed.
+        - ``outcome``: pending, committed, discarded, or reverted. An entry that one peer drops and the group commits is
+          committed.
+
+        An entry is reverted if it was committed or acknowledged, and then its last copy went. With named voters it is
+        also reverted when another entry is committed at its index, or at an earlier one of its log. If two leaders
+        commit different entries, those of the one that was elected last count. Under bonded quorum an entry is also
+        reverted when the peer that acknowledged it takes another log, or the last running peer with a copy does.
 
         A protocol of your own has rows if its nodes have a ``log`` of (term, command), as ``textbook.Raft`` does.
 
