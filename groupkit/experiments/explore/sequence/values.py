@@ -8,7 +8,7 @@ from typing import Final
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.nodes.mistakes import attribute_names
-from groupkit.nodes.recording import STANDARD
+from groupkit.nodes.recording import STANDARD_ATTRIBUTES
 from groupkit.plain import short_repr
 
 Values = dict[str, str]  # the attributes of one peer, as text
@@ -27,7 +27,7 @@ def values_along(
     """
     values = {peer: _all_values(model, own, ignore) for peer, own in states.items()}
     # ``shows`` may leave out what explains the violation. The last step has changed that, or a crash has erased it.
-    needed = set(STANDARD)
+    needed = set(STANDARD_ATTRIBUTES)
     for step, action in enumerate(actions, 1):
         if action.kind == "restart" or step == len(actions):
             needed.update(changed(*values[action.peer][step - 1 : step + 1]))
@@ -48,7 +48,7 @@ def _all_values(model: ProtocolModel, states: States, ignore: Collection[str]) -
     started = [state for state in dict.fromkeys(states) if state is not None]
     names: list[str] = []
     for state in started:
-        names += [name for name in STANDARD if not callable(getattr(model.view(state), name, None))]
+        names += [name for name in STANDARD_ATTRIBUTES if not callable(getattr(model.view(state), name, None))]
         names += [*_shows(model, state), *model.attributes(state)]
     names = [name for name in dict.fromkeys(names) if name not in ignore]
     texts = {state: _texts(model, state, names) for state in started}
