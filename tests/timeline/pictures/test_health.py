@@ -1,6 +1,7 @@
 """The health line, compared with ``outages()`` and with what a running group can do."""
 
 import random
+from itertools import permutations
 
 import pytest
 
@@ -161,6 +162,16 @@ def test_every_former_voter_is_no_fault_after_several_changes(seed):
         health = health_of(story.timeline)
         assert set(health.removed) == set(names) - set(voters)
         assert (health.level, set(health.signs)) == ("hurt" if down_voters else "well", set(down_voters))
+
+
+def test_it_names_the_first_violation_whatever_follows():
+    properties = ["Election Safety", "Log Matching", "State Machine Safety"]
+    for order in permutations(properties):
+        story = Story("abc", voters=list("abc")).everybody(1, "a")
+        for time, name in enumerate(order, 1):
+            story.at(time).row("violation", "b", name, ("two_leaders", "b", 1, "a"), ("a", "b"), 0, 1).at(time + 0.5)
+            assert health_of(story.timeline).head == f"{order[0]} was violated"
+        assert health_of(story.timeline.last(0.1)).head == f"{order[0]} was violated"
 
 
 def test_both_sides_of_a_bonded_group_lead():
