@@ -25,7 +25,7 @@ class CommittedEntries:
         self._host_of = host_of
         # Both by peer:
         self._kept: dict[str, tuple[tuple[int, int], list[Any]]] = {}  # the period in which they count, and the copies
-        self._handled: dict[str, tuple[float, int]] = {}  # ``NodeHost.handled`` at the last look
+        self._handled: dict[str, tuple[float, int]] = {}  # ``NodeHost.handled`` at the last poll
 
     def changes(self, nodes: Nodes) -> Iterator[ChangedEntry]:
         """Yields the first entry of each node that has changed since the last call, and keeps the present ones."""

@@ -673,7 +673,7 @@ class Network(HelpfulHandle):
         """
         check_switch(weak, "weak")
         check_switch(failed, "failed")
-        self._pump.reactions.look()
+        self._pump.reactions.note_read()
         with interruptible():
             history = self._protocol.history(weak=weak)
         lacks = getattr(history, "incomplete", "")

@@ -40,13 +40,13 @@ class Peer(HelpfulHandle):
     @property
     def alive(self) -> bool:
         """Whether the peer is up. A frozen peer is alive. False after the network was closed."""
-        self._run.pump.reactions.look()
+        self._run.pump.reactions.note_read()
         return not self._run.ended and self._run.world.processes[self.id].alive
 
     @property
     def frozen(self) -> bool:
         """Whether the peer is frozen, see ``Network.freeze``."""
-        self._run.pump.reactions.look()
+        self._run.pump.reactions.note_read()
         return self._run.world.processes[self.id].frozen
 
     @property
@@ -56,7 +56,7 @@ class Peer(HelpfulHandle):
         With groupkit's Raft it has ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``. With a
         protocol of your own it has the attributes of your node.
         """
-        self._run.pump.reactions.look()
+        self._run.pump.reactions.note_read()
         text, attributes, cls = self._protocol.node(self.id)
         return ReadOnly(text, attributes, cls)
 

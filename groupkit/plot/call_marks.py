@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from groupkit.plain import opened, short_repr
 from groupkit.plain.text import cut
 from groupkit.plot.axes import literal
-from groupkit.plot.scene import LegendEntry, Look, Scene, draw_marks
+from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_marks
 from groupkit.sim.recorder import Row
 from groupkit.timeline.schema import TIME
 from groupkit.timeline.short_texts import command_text
@@ -94,9 +94,9 @@ def _label(scene: Scene, marks: Iterable[CallMark], lane_of: dict[str, int]) -> 
         if not text or left < free_from.get(y, -inf):
             continue
         free_from[y], is_above = left + width, mark.kind == CALL
-        look: Look = {"ha": "center", "va": "bottom" if is_above else "top", "fontweight": "bold", "zorder": 7}
-        look["bbox"] = {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.75, "pad": 0.5}
+        style: StyleOptions = {"ha": "center", "va": "bottom" if is_above else "top", "fontweight": "bold", "zorder": 7}
+        style["bbox"] = {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.75, "pad": 0.5}
         scene.ax.annotate(
             literal(text), (left + width / 2, y), (0, 7 if is_above else -5), textcoords="offset points",
-            fontsize=FONT_SIZE, color=scene.theme.red if mark.kind == FAILURE else scene.theme.ink, **look,
+            fontsize=FONT_SIZE, color=scene.theme.red if mark.kind == FAILURE else scene.theme.ink, **style,
         )  # fmt: skip

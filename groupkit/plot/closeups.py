@@ -17,16 +17,16 @@ from groupkit.timeline.figure.harm import rank_of
 from groupkit.timeline.figure.shapes import SMALL, Label, Ring, Scale, Shape
 
 # Pixels
-READABLE: Final = 60.0  # a narrower outage has no room for the labels of its faults
-LABELLED: Final = 30.0  # it has none for its duration
-NARROWEST: Final = 230.0  # of a close-up, with the names of its lanes
-BESIDE: Final = 70.0  # what these names take
-MARKS: Final = 19.0  # the height of the row of numbers
-BADGE: Final = 7.5  # the radius of the circle around a number
+MIN_READABLE_WIDTH: Final = 60.0  # a narrower outage has no room for the labels of its faults
+MIN_LABELLED_WIDTH: Final = 30.0  # it has none for its duration
+MIN_CLOSEUP_WIDTH: Final = 230.0  # of a close-up, with the names of its lanes
+NAMES_WIDTH: Final = 70.0  # what these names take
+NUMBERS_HEIGHT: Final = 19.0  # the height of the row of numbers
+BADGE_RADIUS: Final = 7.5  # the radius of the circle around a number
 
-MOST: Final = 3
+MAX_CLOSEUPS: Final = 3
 LEAST_SPAN: Final = 2.5  # election timeouts in a close-up
-MARGIN: Final = 1.4  # the length of a close-up, divided by that of the longest outage
+SPAN_FACTOR: Final = 1.4  # the length of a close-up, divided by that of the longest outage
 
 
 class CloseUp(NamedTuple):
@@ -38,43 +38,52 @@ class CloseUp(NamedTuple):
 
 
 def choose(
-    bars: Sequence[Bar], whole: Scale, election: float, most: int, now: float = math.inf, commits: Commits | None = None
+    bars: Sequence[Bar],
+    whole: Scale,
+    election_time: float,
+    limit: int,
+    now: float = math.inf,
+    commits: Commits | None = None,
 ) -> list[CloseUp]:
-    """Returns at most ``most`` close-ups, the worst first. A client gets one only if it is still stuck ``now``.
+    """Returns at most ``limit`` close-ups, the worst first. A client gets one only if it is still stuck ``now``.
 
     ``whole`` is the scale of the whole run. It needs none while an election, or each outage, has room for a duration.
     With ``commits``, those that would be flat are left out.
     """
-    outages = [bar for bar in bars if bar.look in (OUTAGE, VIOLATION) or (bar.look == STUCK and bar.end >= now)]
-    outages += [bar._replace(start=bar.end) for bar in bars if bar.look == REVERTED]  # when the writes were lost
-    if all(max(election, one.end - one.start) / whole.unit >= LABELLED for one in outages):
+    outages = [bar for bar in bars if bar.style in (OUTAGE, VIOLATION) or (bar.style == STUCK and bar.end >= now)]
+    outages += [bar._replace(start=bar.end) for bar in bars if bar.style == REVERTED]  # when the writes were lost
+    if all(max(election_time, one.end - one.start) / whole.unit >= MIN_LABELLED_WIDTH for one in outages):
         return []
-    narrow = [one for one in outages if whole.apart(one.start, one.end) < READABLE]
+    narrow = [one for one in outages if whole.apart(one.start, one.end) < MIN_READABLE_WIDTH]
     if commits is not None:
-        narrow = [one for one in narrow if not _is_flat(one, commits, whole, election)]
+        narrow = [one for one in narrow if not _is_flat(one, commits, whole, election_time)]
     chosen: list[CloseUp] = []
-    for outage in sorted(narrow, key=lambda one: rank_of(one.look, one.start, one.end, now)):
-        if len(chosen) < most and not any(near.start <= outage.start and outage.end <= near.end for near in chosen):
-            chosen = _on_one_scale([*(near.outage for near in chosen), outage], whole, election) or chosen
+    for outage in sorted(narrow, key=lambda one: rank_of(one.style, one.start, one.end, now)):
+        if len(chosen) < limit and not any(
+            closeup.start <= outage.start and outage.end <= closeup.end for closeup in chosen
+        ):
+            chosen = _on_one_scale([*(closeup.outage for closeup in chosen), outage], whole, election_time) or chosen
     return chosen
 
 
-def _is_flat(outage: Bar, commits: Commits, whole: Scale, election: float) -> bool:
+def _is_flat(outage: Bar, commits: Commits, whole: Scale, election_time: float) -> bool:
     """Whether a close-up would add only a flat line: the outage can be read as it is, or no index changes around it."""
-    if outage.look not in (OUTAGE, STUCK):
+    if outage.style not in (OUTAGE, STUCK):
         return False
-    if outage.look == OUTAGE and whole.apart(outage.start, outage.end) >= LABELLED:
+    if outage.style == OUTAGE and whole.apart(outage.start, outage.end) >= MIN_LABELLED_WIDTH:
         return True
-    [(start, end, _)] = _on_one_scale([outage], whole, election)
+    [(start, end, _)] = _on_one_scale([outage], whole, election_time)
     return all(len(line.between(start, end).values) == 1 for line in (commits.group, *commits.peers.values()))
 
 
-def _on_one_scale(outages: Sequence[Bar], whole: Scale, election: float) -> list[CloseUp]:
+def _on_one_scale(outages: Sequence[Bar], whole: Scale, election_time: float) -> list[CloseUp]:
     """Returns a close-up of each outage; or none, if one of them would be too narrow."""
-    lengths = [max(election, one.end - one.start) for one in outages]  # a shorter one is read with its surroundings
-    span = min(whole.high - whole.low, max(LEAST_SPAN * election, MARGIN * max(lengths)))
-    width = (whole.last - whole.first + BESIDE) / len(outages) - BESIDE
-    if len(outages) > 1 and min(lengths) / span * width < LABELLED:
+    lengths = [
+        max(election_time, one.end - one.start) for one in outages
+    ]  # a shorter one is read with its surroundings
+    span = min(whole.high - whole.low, max(LEAST_SPAN * election_time, SPAN_FACTOR * max(lengths)))
+    width = (whole.last - whole.first + NAMES_WIDTH) / len(outages) - NAMES_WIDTH
+    if len(outages) > 1 and min(lengths) / span * width < MIN_LABELLED_WIDTH:
         return []
     starts = [min(max(whole.low, (one.start + one.end - span) / 2), whole.high - span) for one in outages]
     return [CloseUp(start, start + span, one) for start, one in zip(starts, outages)]
@@ -85,10 +94,10 @@ def numbers(closeups: Sequence[CloseUp], time: Scale) -> Iterator[Shape]:
     x = -math.inf
     for number, (_, _, outage) in sorted(enumerate(closeups, 1), key=lambda one: one[1].start):
         if outage.end >= time.low and outage.start <= time.high:
-            x = max((time.clipped(outage.start) + time.clipped(outage.end)) / 2, x + 2 * BADGE + 2)
-            yield from badge(number, x, -MARKS / 2 - 1)
+            x = max((time.clipped(outage.start) + time.clipped(outage.end)) / 2, x + 2 * BADGE_RADIUS + 2)
+            yield from badge(number, x, -NUMBERS_HEIGHT / 2 - 1)
 
 
 def badge(number: int, x: float, y: float) -> list[Shape]:
     """Returns a number in a circle. Few fonts have such characters."""
-    return [Ring(x, y, BADGE, "quiet"), Label(str(number), x, y, "ink", size=SMALL, bold=True)]
+    return [Ring(x, y, BADGE_RADIUS, "quiet"), Label(str(number), x, y, "ink", size=SMALL, bold=True)]

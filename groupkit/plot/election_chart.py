@@ -10,7 +10,16 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from groupkit.plot.checks import check_run, window
-from groupkit.plot.scene import LegendEntry, Look, Scene, add_lanes, add_legend, add_title, height_of, make_scene
+from groupkit.plot.scene import (
+    LegendEntry,
+    Scene,
+    StyleOptions,
+    add_lanes,
+    add_legend,
+    add_title,
+    height_of,
+    make_scene,
+)
 from groupkit.timeline.analysis.periods import DOWN, Band, Election, periods_of
 from groupkit.timeline.pictures.colours import term_colour
 
@@ -111,17 +120,17 @@ def _draw_column(scene: Scene, x: int, column: ElectionColumn, lane_of: dict[str
     top, height = -0.5, len(lane_of)
     scene.ax.bar(x, height, 0.8, top, color=colour, alpha=0.1 if election.pre else 0.3, linewidth=0, zorder=0)
     if failed:
-        look: Look = {"facecolor": "none", "edgecolor": scene.theme.amber, "hatch": HATCH_FAILED, "alpha": 0.5}
-        scene.ax.bar(x, height, 0.8, top, linewidth=0, zorder=0.5, **look)
+        style: StyleOptions = {"facecolor": "none", "edgecolor": scene.theme.amber, "hatch": HATCH_FAILED, "alpha": 0.5}
+        scene.ax.bar(x, height, 0.8, top, linewidth=0, zorder=0.5, **style)
     yes = [lane_of[peer] for peer, granted in column.answers.items() if granted and peer in lane_of]
     no = [lane_of[peer] for peer, granted in column.answers.items() if not granted and peer in lane_of]
     size = max(12.0, min(60.0, 900.0 / len(lane_of)))
-    look = {"s": size, "linewidths": 0.9, "zorder": 3, "edgecolors": ink}
-    scene.ax.scatter([x] * len(yes), yes, c=[colour], **look)
-    scene.ax.scatter([x] * len(no), no, c=[scene.theme.paper], **look)
+    style = {"s": size, "linewidths": 0.9, "zorder": 3, "edgecolors": ink}
+    scene.ax.scatter([x] * len(yes), yes, c=[colour], **style)
+    scene.ax.scatter([x] * len(no), no, c=[scene.theme.paper], **style)
     if election.peer in lane_of:
-        look = {**look, "s": size * 2.6, "edgecolors": scene.theme.gold if election.outcome == "won" else ink}
-        scene.ax.scatter([x], [lane_of[election.peer]], marker="*", c=[colour], **{**look, "linewidths": 1.3})
+        style = {**style, "s": size * 2.6, "edgecolors": scene.theme.gold if election.outcome == "won" else ink}
+        scene.ax.scatter([x], [lane_of[election.peer]], marker="*", c=[colour], **{**style, "linewidths": 1.3})
 
 
 def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], down: Sequence[Band], lane_of: dict[str, int]) -> None:
@@ -133,8 +142,8 @@ def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], down: Sequence[
         if band.label in lane_of and band.start <= column.election.start < band.end
     ]
     if cells:
-        look: Look = {"marker": "x", "c": scene.theme.red, "s": 24, "linewidths": 1.4, "zorder": 3}
-        scene.ax.scatter([x for x, _ in cells], [y for _, y in cells], **look)
+        style: StyleOptions = {"marker": "x", "c": scene.theme.red, "s": 24, "linewidths": 1.4, "zorder": 3}
+        scene.ax.scatter([x for x, _ in cells], [y for _, y in cells], **style)
 
 
 def _label_columns(scene: Scene, shown: Sequence[ElectionColumn]) -> None:

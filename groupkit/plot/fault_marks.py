@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from matplotlib.patches import Patch
 
 from groupkit.plot.axes import literal
-from groupkit.plot.scene import LegendEntry, Look, Scene, draw_bars
+from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.figure.bars import short_names
@@ -67,5 +67,7 @@ def _write_fitting(scene: Scene, start: float, end: float, choices: Sequence[str
     """Writes the first of ``choices`` that fits between two times, above the bar of the cuts."""
     left, right = scene.clip(start, end)
     if text := scene.fitting(choices, 8, scene.pixels(right - left)):
-        look: Look = {"ha": "left", "va": "bottom", "color": scene.theme.ink, "fontsize": 8}
-        scene.ax.text(left + scene.seconds(3), LABEL_Y, literal(text), transform=scene.ax.get_xaxis_transform(), **look)
+        style: StyleOptions = {"ha": "left", "va": "bottom", "color": scene.theme.ink, "fontsize": 8}
+        scene.ax.text(
+            left + scene.seconds(3), LABEL_Y, literal(text), transform=scene.ax.get_xaxis_transform(), **style
+        )

@@ -23,14 +23,14 @@ class FreeLabels:
             layout.execute(figure.figure)
         self._taken = [text.get_window_extent() for text in ax.texts]
 
-    def write(self, text: str, points: Sequence[Point], offsets: Sequence[Point], **look: Any) -> bool:
+    def write(self, text: str, points: Sequence[Point], offsets: Sequence[Point], **style: Any) -> bool:
         """Writes ``text`` at the first free place. Returns False if there is none.
 
         The places are ``points``, in data units, each moved by one of ``offsets``, in points. With an offset to the
         left the text ends there; otherwise it begins there.
         """
         label = self._ax.annotate(
-            literal(text), (0, 0), (0, 0), textcoords="offset points", va="center", zorder=6, in_layout=False, **look
+            literal(text), (0, 0), (0, 0), textcoords="offset points", va="center", zorder=6, in_layout=False, **style
         )
         label.set_annotation_clip(False)  # or it has no size
         width, height = label.get_window_extent().size

@@ -33,13 +33,13 @@ from matplotlib.ticker import FuncFormatter, Locator
 from matplotlib.transforms import Affine2D, Bbox, ScaledTranslation, Transform
 
 from groupkit.plot.axes import literal, theme_of, title_support
-from groupkit.plot.closeups import BADGE, MARKS, CloseUp, badge, numbers
+from groupkit.plot.closeups import BADGE_RADIUS, NUMBERS_HEIGHT, CloseUp, badge, numbers
 from groupkit.plot.scales import AxisScale, TickedScale
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.bars import FAULT, LEADS, MINORITY
 from groupkit.timeline.figure.commit_lane import GROUP_LINE
 from groupkit.timeline.figure.content import Content
-from groupkit.timeline.figure.layout import LOOKS, NAMES, STOPS, Layout
+from groupkit.timeline.figure.layout import NAMES_WIDTH, STOPS, STYLES, Layout
 from groupkit.timeline.figure.reverts import LossSentence
 from groupkit.timeline.figure.shapes import (
     BOLD,
@@ -59,7 +59,7 @@ from groupkit.timeline.figure.shapes import (
 
 PIXELS = 96  # to an inch
 CAPTION = 20.0  # pixels above the lanes, if there is one
-LEGEND = {"leads": LOOKS[LEADS], "has no majority": LOOKS[MINORITY], "outage": STOPS, "fault": LOOKS[FAULT]}
+LEGEND = {"leads": STYLES[LEADS], "has no majority": STYLES[MINORITY], "outage": STOPS, "fault": STYLES[FAULT]}
 
 
 class Middle(Protocol):
@@ -311,7 +311,7 @@ class Lanes(Artist):
     def get_window_extent(self, renderer: RendererBase | None = None) -> Bbox:
         """Returns the box of the lanes, with their names on the left and the last index on the right."""
         right, box = self.measure(self.middle.beside, FONT) * BOLD + 7, self.room.box
-        return Bbox.from_extents(box.x0 - NAMES * self.dots, box.y0, box.x1 + right * self.dots, box.y1)
+        return Bbox.from_extents(box.x0 - NAMES_WIDTH * self.dots, box.y0, box.x1 + right * self.dots, box.y1)
 
     def get_children(self) -> list[Artist]:
         """Returns the artists that were drawn last."""
@@ -349,12 +349,12 @@ class Lanes(Artist):
             shapes = [_mirrored(shape, width) for shape in shapes]
         captions = [fitting(lanes.pane.captions, width / len(self.room.runs), self.measure) for lanes in self.room.runs]
         if outermost and any(captions):
-            x, above = (2 * BADGE + 5) * bool(number), -CAPTION / 2 - 1 - MARKS * bool(closeups)
-            shapes += badge(number, BADGE, above) if number else []
+            x, above = (2 * BADGE_RADIUS + 5) * bool(number), -CAPTION / 2 - 1 - NUMBERS_HEIGHT * bool(closeups)
+            shapes += badge(number, BADGE_RADIUS, above) if number else []
             shapes.append(Label(" | ".join(filter(None, captions)), x, above, "ink", "left"))
         if outermost and self.pane.loss is not None:
             lead, why, _ = self.pane.loss
-            above = -CAPTION / 2 - 1 - MARKS * bool(closeups) - CAPTION * any(captions)
+            above = -CAPTION / 2 - 1 - NUMBERS_HEIGHT * bool(closeups) - CAPTION * any(captions)
             reason = fitting([self.pane.loss.reason, why], width, self.measure)
             size = FONT if reason else FONT * width / self.measure(why, FONT)  # the cause is never left out
             shapes.append(Label(f"{lead}:", 0, above - CAPTION, "red", "left", bold=True))
@@ -383,8 +383,8 @@ class Lanes(Artist):
                 )
             elif kind is Ring:
                 for x, y, radius, colour in alike:
-                    look = {"facecolor": colours["paper"], "edgecolor": colours[colour], "linewidth": self.points(1.5)}
-                    yield Circle((x, y), radius, transform=transform, **look)
+                    style = {"facecolor": colours["paper"], "edgecolor": colours[colour], "linewidth": self.points(1.5)}
+                    yield Circle((x, y), radius, transform=transform, **style)
             else:
                 yield from (self._text(label, transform) for label in alike)
 
@@ -437,7 +437,7 @@ class _Ticks(Locator):
 def headroom(panes: Sequence[Pane]) -> float:
     """Returns the pixels above the lanes of panes that stand side by side."""
     lines = any(pane.captions for pane in panes) + 2 * any(pane.loss for pane in panes)
-    return CAPTION * lines + MARKS * any(pane.closeups for pane in panes)
+    return CAPTION * lines + NUMBERS_HEIGHT * any(pane.closeups for pane in panes)
 
 
 def pixel_size() -> float:

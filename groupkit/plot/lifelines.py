@@ -6,13 +6,13 @@ from matplotlib.patches import Patch
 
 from groupkit.plot.axes import literal
 from groupkit.plot.free_labels import FreeLabels
-from groupkit.plot.scene import LegendEntry, Look, Scene, draw_bars, draw_marks
+from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars, draw_marks
 from groupkit.timeline.analysis.periods import DOWN, Band, periods_of
 from groupkit.timeline.analysis.spans import RoleSpan
 from groupkit.timeline.figure.bars import short_names
 from groupkit.timeline.pictures.colours import ink_on_term, term_colour
 
-# The thickness of a line, in lanes. Raft's roles have a look of their own, and "peer" stands for no role.
+# The thickness of a line, in lanes. Raft's roles have a style of their own, and "peer" stands for no role.
 THICKNESS = {"leader": 0.2, "candidate": 0.12, "follower": 0.06, "observer": 0.06, "peer": 0.06}
 OWN_ROLE = 0.15  # of any other role: there is room for its name
 FAULT = 0.38  # of the hatching behind a line
@@ -27,12 +27,15 @@ def draw_lifelines(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     spans = _visible_roles(scene, lane_of)
     for span in spans:
         thickness = THICKNESS.get(span.role, OWN_ROLE)
-        look: Look = {"facecolor": term_colour(colours.get(span.role, span.term), scene.theme.dark), "linewidth": 0.0}
+        style: StyleOptions = {
+            "facecolor": term_colour(colours.get(span.role, span.term), scene.theme.dark),
+            "linewidth": 0.0,
+        }
         if span.role == "leader":
-            look |= {"edgecolor": scene.theme.gold, "linewidth": 1.6}
+            style |= {"edgecolor": scene.theme.gold, "linewidth": 1.6}
         elif span.role == "candidate":
-            look |= {"edgecolor": scene.theme.ink, "linewidth": 0.8, "linestyle": (0, (2, 1.5))}
-        draw_bars(scene, [(span.start, span.end)], (lane_of[span.peer] - thickness / 2, thickness), zorder=1, **look)
+            style |= {"edgecolor": scene.theme.ink, "linewidth": 0.8, "linestyle": (0, (2, 1.5))}
+        draw_bars(scene, [(span.start, span.end)], (lane_of[span.peer] - thickness / 2, thickness), zorder=1, **style)
     legend: list[LegendEntry] = []
     for role, colour in colours.items():
         if any(span.role == role for span in spans):
@@ -82,8 +85,8 @@ def _colours_of_own_roles(scene: Scene) -> dict[str, int]:
 def _draw_crashes(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     down = [band for band in scene.bands(DOWN) if band.label in lane_of]
     for band in down:
-        look: Look = {"facecolor": scene.theme.red, "linewidth": 0.0, "alpha": 0.35}
-        draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - 0.015, 0.03), zorder=0.9, **look)
+        style: StyleOptions = {"facecolor": scene.theme.red, "linewidth": 0.0, "alpha": 0.35}
+        draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - 0.015, 0.03), zorder=0.9, **style)
     crashes = [(band.start, lane_of[band.label]) for band in down]
     restarts = [(band.end, lane_of[band.label]) for band in down if band.end < scene.timeline.end]
     legend = draw_marks(scene, crashes, "crash", color=scene.theme.red, marker="X", markersize=8)
@@ -100,9 +103,9 @@ def _draw_faults(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     legend: list[LegendEntry] = []
     for number, (verb, bands) in enumerate(sorted(by_verb.items())):
         hatch = HATCHES[number % len(HATCHES)]
-        look: Look = {"facecolor": "none", "edgecolor": scene.theme.amber, "linewidth": 0.0, "hatch": hatch}
+        style: StyleOptions = {"facecolor": "none", "edgecolor": scene.theme.amber, "linewidth": 0.0, "hatch": hatch}
         for band in bands:
-            draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - FAULT / 2, FAULT), zorder=0.8, **look)
+            draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - FAULT / 2, FAULT), zorder=0.8, **style)
         peers = short_names(sorted({band.label for band in bands}))
-        legend.append(Patch(label=literal(f"{verb.replace('_', ' ')}: {peers}"), **look))
+        legend.append(Patch(label=literal(f"{verb.replace('_', ' ')}: {peers}"), **style))
     return legend

@@ -13,7 +13,7 @@ from matplotlib.ticker import MaxNLocator
 from groupkit.plain import cut
 from groupkit.plot.axes import literal
 from groupkit.plot.checks import check_run
-from groupkit.plot.scene import Look, Scene, add_lanes, add_legend, add_title, height_of, make_scene
+from groupkit.plot.scene import Scene, StyleOptions, add_lanes, add_legend, add_title, height_of, make_scene
 from groupkit.timeline.analysis.state import committed_steps, entries_at
 from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.protocols import attributes_of
@@ -155,13 +155,13 @@ def _index_range(
 
 
 def _draw_boxes(scene: Scene, cells: Sequence[LogCell]) -> None:
-    for style in ("solid", UNCOMMITTED, MISSING):
-        alike = [cell for cell in cells if _border(cell) == style]
+    for line_style in ("solid", UNCOMMITTED, MISSING):
+        alike = [cell for cell in cells if _border(cell) == line_style]
         boxes = [_box(cell.column, cell.lane) for cell in alike]
         faces = [_face(scene, cell) for cell in alike]
-        edge, width = (scene.theme.faint, 0.9) if style == MISSING else (scene.theme.ink, 1.3)
+        edge, width = (scene.theme.faint, 0.9) if line_style == MISSING else (scene.theme.ink, 1.3)
         scene.ax.add_collection(
-            PolyCollection(boxes, facecolors=faces, edgecolors=edge, linewidths=width, linestyles=style, zorder=2)
+            PolyCollection(boxes, facecolors=faces, edgecolors=edge, linewidths=width, linestyles=line_style, zorder=2)
         )
 
 
@@ -174,7 +174,7 @@ def _write_texts(scene: Scene, cells: Sequence[LogCell], commands: bool) -> None
     size = min(9.0, min(size_for_width, size_for_height) * 72 / scene.dpi)
     if size < 4:
         return
-    look: Look = {"ha": "center", "va": "center", "fontsize": size, "zorder": 3}
+    style: StyleOptions = {"ha": "center", "va": "center", "fontsize": size, "zorder": 3}
     for cell in cells:
         if not cell.in_log:
             continue
@@ -183,7 +183,7 @@ def _write_texts(scene: Scene, cells: Sequence[LogCell], commands: bool) -> None
         else:
             term, command = cell.entry[:2]
             text, colour = _command(command, cell_width, size) if commands else str(term), scene.theme.on_term
-        scene.ax.text(cell.column, cell.lane, literal(text), color=colour, **look)
+        scene.ax.text(cell.column, cell.lane, literal(text), color=colour, **style)
 
 
 def _border(cell: LogCell) -> Any:
@@ -226,7 +226,7 @@ def _legend(scene: Scene, cells: Sequence[LogCell]) -> list[Patch]:
     labels: dict[Any, str] = {"solid": solid, UNCOMMITTED: "not committed there yet", MISSING: "missing"}
     used = {_border(cell) for cell in cells}
     return [
-        Patch(facecolor="none", edgecolor=scene.theme.ink, linestyle=style, linewidth=1.2, label=label)
-        for style, label in labels.items()
-        if style in used
+        Patch(facecolor="none", edgecolor=scene.theme.ink, linestyle=line_style, linewidth=1.2, label=label)
+        for line_style, label in labels.items()
+        if line_style in used
     ]

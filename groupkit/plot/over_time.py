@@ -13,15 +13,15 @@ from matplotlib.figure import FigureBase
 
 from groupkit.plot.alternative import describe
 from groupkit.plot.lanes import Middle, Pane
-from groupkit.plot.panes import Size, checked, draw
+from groupkit.plot.panes import Size, draw, parse_request
 from groupkit.plot.scene import lane_names, peers_by_place, roles_of
 from groupkit.plot.state_bars import NO_ROLE, STATE, ShownStates
 from groupkit.timeline.analysis import spans
 from groupkit.timeline.analysis.periods import FAILED, periods_of
-from groupkit.timeline.figure.bars import DOWN, DURATION, GAP, Bar, leader_of, short_name
+from groupkit.timeline.figure.bars import DOWN, DURATION, LEADERLESS, Bar, leader_of, short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import Commits, Content, content_of
-from groupkit.timeline.figure.layout import Layout, Look, bar_shapes
+from groupkit.timeline.figure.layout import Layout, Style, bar_shapes
 from groupkit.timeline.figure.shapes import (
     FONT,
     Area,
@@ -46,12 +46,12 @@ CLOSE_COMMITS = 110  # the same in a close-up
 ROW = 30  # the height of the row of a peer
 ALL_ROWS = 760  # the height of the rows of all peers, at most
 
-CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # more looks of bars
-LOOKS = {
-    CANDIDATE: Look(None, 0.3, "ink"),
-    FOLLOWER: Look(None, 1.0, "on_term"),
-    NO_WINNER: Look("amber", 1, "on_term"),
-    STATE: Look(None, 1.0, "on_term"),
+CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # more styles of bars
+STYLES = {
+    CANDIDATE: Style(None, 0.3, "ink"),
+    FOLLOWER: Style(None, 1.0, "on_term"),
+    NO_WINNER: Style("amber", 1, "on_term"),
+    STATE: Style(None, 1.0, "on_term"),
 }
 INDEX_NAMES = ("committed index", "committed", "index")
 NO_LEADER = "no leader"  # the name of a row
@@ -94,7 +94,7 @@ def committed(
     Axes
         The middle lane. Its x is the time and its y the index.
     """
-    request = checked(timeline, "committed", ax, start, end, around, figsize, closeups, fold)
+    request = parse_request(timeline, "committed", ax, start, end, around, figsize, closeups, fold)
     return draw(timeline, partial(_index_pane, timeline), request)
 
 
@@ -143,7 +143,7 @@ def leadership(
     -------
     Axes
     """
-    request = checked(timeline, "leader", ax, start, end, around, figsize, closeups, fold)
+    request = parse_request(timeline, "leader", ax, start, end, around, figsize, closeups, fold)
     return draw(timeline, partial(_leaders_pane, timeline), request)
 
 
@@ -151,8 +151,8 @@ def _leaders_pane(timeline: Timeline, start: float, end: float, close: bool) -> 
     content = content_of(timeline, start, end)
     bars_of = _bars_by_leader(content)
     rows = [(name, bars_of[peer]) for peer, name in lane_names(timeline).items() if peer in bars_of]
-    gaps = [bar for bar in content.leaders or () if bar.look == GAP]
-    rows.append((NO_LEADER, gaps))
+    leaderless = [bar for bar in content.leaders or () if bar.style == LEADERLESS]
+    rows.append((NO_LEADER, leaderless))
     if failed := spans.union(periods_of(timeline.recorder).bands(FAILED, content.now, start)):
         labels = ("election without a winner", "no winner")
         rows.append((NO_WINNER, [Bar("", band.start, band.end, NO_WINNER, None, labels) for band in failed]))
@@ -202,7 +202,7 @@ def roles(
     -------
     Axes
     """
-    request = checked(timeline, "role", ax, start, end, around, figsize, closeups, fold)
+    request = parse_request(timeline, "role", ax, start, end, around, figsize, closeups, fold)
     return draw(timeline, partial(_roles_pane, timeline), request)
 
 
@@ -217,12 +217,12 @@ def _roles_pane(
         elif span.role not in ("leader", "down"):
             bars[span.peer].append(_role_bar(span))
     for bar in content.faults:
-        for peer in bar.members if bar.look == DOWN else ():
+        for peer in bar.members if bar.style == DOWN else ():
             timed = [f"down {DURATION}"] if DURATION in bar.labels[0] else []  # else it may have begun earlier
             bars[peer].append(bar._replace(labels=(*timed, "down")))
     leader_bars = _bars_by_leader(content)
     rows = [(name, bars[peer] + leader_bars.get(peer, [])) for peer, name in lane_names(timeline).items()]
-    content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.look != DOWN])
+    content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.style != DOWN])
     captions = _captions(timeline, states.caption if states else "")
     return Pane(start, end, content, Rows(rows), captions), _height(rows, close)
 
@@ -230,7 +230,7 @@ def _roles_pane(
 def figure_of(timeline: Timeline, **options: Any) -> Axes:
     """Draws ``Timeline.plot``: the index if the protocol has one, or else its leaders, or else a row for each peer."""
     has = attributes_of(timeline.recorder)
-    request = checked(timeline, "", **options)
+    request = parse_request(timeline, "", **options)
     if "committed" in has or "leader" in has:
         return draw(timeline, partial(_index_pane if "committed" in has else _leaders_pane, timeline), request)
     states = ShownStates(timeline, request.start, request.end)
@@ -307,19 +307,19 @@ class Rows:
             if not y.low < number < y.high:
                 continue
             middle = y.pixel(number)
-            if all(bar.look != GAP for bar in bars):
+            if all(bar.style != LEADERLESS for bar in bars):
                 yield Line([(time.first, middle), (time.last, middle)], "grid", 1.0)
             for bar in (bar for bar in bars if bar.start <= time.high and bar.end >= time.low):
-                reach = half * LOW if bar.look in (CANDIDATE, FOLLOWER, NO_WINNER, DOWN) else half
+                reach = half * LOW if bar.style in (CANDIDATE, FOLLOWER, NO_WINNER, DOWN) else half
                 yield from _bar(bar, time, middle - reach, middle + reach, measure)
 
 
 def _bar(bar: Bar, time: Scale, top: float, bottom: float, measure: Measure) -> Iterator[Shape]:
-    blank = Look("paper", 1.0, "ink")  # hides the line of the row, which would show through a pale bar
+    blank = Style("paper", 1.0, "ink")  # hides the line of the row, which would show through a pale bar
     yield from bar_shapes(bar._replace(labels=()), time, top, bottom, measure, blank)
-    look = Look("faint", 0.45, "ink") if bar.look == GAP else LOOKS.get(bar.look)
-    yield from bar_shapes(bar, time, top, bottom, measure, look)
-    if bar.look == CANDIDATE:
+    style = Style("faint", 0.45, "ink") if bar.style == LEADERLESS else STYLES.get(bar.style)
+    yield from bar_shapes(bar, time, top, bottom, measure, style)
+    if bar.style == CANDIDATE:
         corners = rectangle(time.clipped(bar.start), top, time.clipped(bar.end), bottom)
         yield Line([*corners, corners[0]], "ink", 1.0, dashed=True)
 
@@ -335,7 +335,7 @@ def _bars_by_leader(content: Content) -> Mapping[str, list[Bar]]:
     """Returns the bars of each peer's leaderships. The row names the peer, so the term replaces that as a label."""
     bars: dict[str, list[Bar]] = {}
     for bar in content.leaders or ():
-        if bar.look != GAP:
+        if bar.style != LEADERLESS:
             leader = leader_of(bar)
             labels = [label for label in bar.labels if label != short_name(leader)]
             if bar.term:

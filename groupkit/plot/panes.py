@@ -1,4 +1,8 @@
-"""Puts a plot over time into a figure: the whole run above, and its close-ups in axes of their own below."""
+"""Checks the arguments of a plot over time, and lays it out: the whole run above, and its close-ups below.
+
+A *pane* is what one matplotlib axes shows: rows of bars for leaders and faults, and between them the *middle lane* with
+the plot itself, such as the committed index. A *close-up* is a further pane that zooms in on a short outage.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +20,10 @@ from matplotlib.gridspec import SubplotSpec
 from groupkit.internal.arguments import is_number
 from groupkit.plot.alternative import describe
 from groupkit.plot.checks import check_run, limits, window
-from groupkit.plot.closeups import MARKS, MOST, NARROWEST, CloseUp, choose
+from groupkit.plot.closeups import MAX_CLOSEUPS, MIN_CLOSEUP_WIDTH, NUMBERS_HEIGHT, CloseUp, choose
 from groupkit.plot.lanes import Lanes, Pane, headroom, pixel_size, twins_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.layout import HIGH, Layout
+from groupkit.timeline.figure.layout import TALL_FIGURE_HEIGHT, Layout
 from groupkit.timeline.figure.shapes import Scale, time_text
 from groupkit.timeline.figure.words import in_words
 
@@ -27,16 +31,16 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 Size = tuple[float, float]
-# Gets the first and the last time, and whether it is a close-up. Returns the pane, and the pixels of its middle lane.
+# Gets the first and the last time, and whether it is a close-up. Returns the pane, and its middle lane's height.
 PaneMaker = Callable[[float, float, bool], tuple[Pane, float]]
 
-# Pixels
-WIDTH = 768  # of a figure that is made here
-BESIDE = 100  # left and right of the lanes, together
-TICKS = 20  # below the time axis
-BELOW = TICKS + 8
+# All sizes in this file are pixels.
+FIGURE_WIDTH = 768  # of a figure that is made here
+SIDE_MARGINS = 100  # left and right of the lanes, together
+TICKS_HEIGHT = 20  # below the time axis
+BOTTOM_MARGIN = TICKS_HEIGHT + 8
 
-SQUEEZED = 0.65  # panes stay readable down to this share of their height
+MIN_HEIGHT_SHARE = 0.65  # panes stay readable down to this share of their height
 
 
 class Request(NamedTuple):
@@ -49,10 +53,13 @@ class Request(NamedTuple):
     closeups: bool | int | None
 
 
-def checked(
+def parse_request(
     timeline: Timeline, needs: str, ax: Any, start: Any, end: Any, around: Any, figsize: Any, closeups: Any, fold: Any
 ) -> Request:
-    """Raises an error for wrong arguments, or if the run lacks the attribute that the plot ``needs``."""
+    """Returns the arguments of a plot as a ``Request``. Close-ups are off by default if axes or times are given.
+
+    Raises an error for wrong arguments, or if the run lacks the attribute that the plot ``needs``.
+    """
     check_run(timeline, None if isinstance(ax, FigureBase) else ax, needs, start=start, end=end, around=around)
     if fold not in (None, True, False):
         raise TypeError(f"fold is the old name of closeups, and is True, False, or None, not {fold!r}")
@@ -82,54 +89,66 @@ def checked(
 def draw(timeline: Timeline, make_pane: PaneMaker, request: Request) -> Axes:
     """Draws the whole run and its close-ups. Returns the axes of the whole run, which become the current ones."""
     start, end, ax, figsize, asked = request
+    is_automatic = asked is None  # then close-ups are left out where they would show little, or do not fit
     width, height = _size(ax, figsize)
     whole, middle_height = make_pane(start, end, False)
-    heights = [_height(whole, middle_height, width - BESIDE)]
-    bars = whole.content.bars() if asked != 0 else []
-    most = min(MOST, max(1, int(width / NARROWEST))) if asked is None or asked is True else asked
-    commits = whole.content.commits if asked is None and whole.middle.line is not None else None
-    time = Scale(start, end, 0, width - BESIDE)
-    chosen = choose(bars, time, election_time(timeline.meta), most, timeline.end, commits)
-    made = [_close_up(make_pane, near, number) for number, near in enumerate(chosen, 1)]
-    if made:
-        heights[0] += MARKS
-        heights.append(max(_height(*pane, width / len(made) - BESIDE / 2) for pane in made))
-        if asked is None and height < SQUEEZED * (sum(heights) + 2 * BELOW):
-            chosen, made, heights = [], [], heights[:1]
-        whole = whole._replace(closeups=chosen)
+    heights = [_height(whole, middle_height, width - SIDE_MARGINS)]  # of the whole run, and of the row of close-ups
+    limit = _closeup_limit(asked, width)
+    bars = whole.content.bars() if limit else []
+    commits = whole.content.commits if is_automatic and whole.middle.line is not None else None
+    time = Scale(start, end, 0, width - SIDE_MARGINS)
+    closeups = choose(bars, time, election_time(timeline.meta), limit, timeline.end, commits)
+    closeup_panes = [_close_up(make_pane, closeup, number) for number, closeup in enumerate(closeups, 1)]
+    if closeups:
+        closeup_width = width / len(closeups) - SIDE_MARGINS / 2
+        heights[0] += NUMBERS_HEIGHT
+        heights.append(max(_height(pane, middle, closeup_width) for pane, middle in closeup_panes))
+        if is_automatic and height < MIN_HEIGHT_SHARE * (sum(heights) + 2 * BOTTOM_MARGIN):
+            closeups, closeup_panes, heights = [], [], heights[:1]
+        whole = whole._replace(closeups=closeups)
     if ax is None:
-        inches = WIDTH * pixel_size(), (sum(heights) + BELOW * len(heights)) * pixel_size()
+        inches = FIGURE_WIDTH * pixel_size(), (sum(heights) + BOTTOM_MARGIN * len(heights)) * pixel_size()
         ax = plt.figure(figsize=figsize or inches, layout="constrained")
-    axes, *below = _axes(ax, len(made), heights)
-    Lanes(axes, whole)
-    for near, (pane, _) in zip(below, made):
-        Lanes(near, pane)
+    axes, *below = _axes(ax, len(closeups), heights)
+    Lanes(axes, whole)  # an artist, which adds itself to the axes
+    for closeup_ax, (pane, _) in zip(below, closeup_panes):
+        Lanes(closeup_ax, pane)
     describe(axes, in_words(timeline, start, end))
     return axes
+
+
+def _closeup_limit(asked: bool | int | None, width: float) -> int:
+    """Returns how many close-ups a plot may have: the number that was asked for, or else as many as fit its width."""
+    if asked is None or asked is True:
+        return min(MAX_CLOSEUPS, max(1, int(width / MIN_CLOSEUP_WIDTH)))
+    return int(asked)
 
 
 def _size(ax: Axes | FigureBase | None, figsize: Size | None) -> Size:
     """Returns the room for the plot in pixels. A new figure can have any height."""
     if ax is None:
-        return (figsize[0] / pixel_size(), figsize[1] / pixel_size()) if figsize else (WIDTH, math.inf)
+        return (figsize[0] / pixel_size(), figsize[1] / pixel_size()) if figsize else (FIGURE_WIDTH, math.inf)
     box: Any = getattr(ax, "bbox", None)
-    dots = ax.figure.dpi * pixel_size()
-    return box.width / dots + BESIDE * isinstance(ax, Axes), box.height / dots
+    dots_per_pixel = ax.figure.dpi * pixel_size()
+    margins = SIDE_MARGINS if isinstance(ax, Axes) else 0  # the box of a figure includes them, that of axes does not
+    return box.width / dots_per_pixel + margins, box.height / dots_per_pixel
 
 
-def _height(pane: Pane, middle: float, width: float) -> float:
+def _height(pane: Pane, middle_height: float, width: float) -> float:
     """Returns the pixels that a pane needs above its time axis."""
     time = Scale(pane.start, pane.end, 0, max(1.0, width))
-    bars = Layout(pane.content, time, math.inf).wanted
-    height = max(middle, bars * 0.75) + bars
-    if not pane.number and Layout(pane.content, time, height).wanted < bars:  # only a high one has rows for all labels
-        height = max(height, HIGH + TICKS)
+    bars_height = Layout(pane.content, time, math.inf).wanted
+    height = max(middle_height, bars_height * 0.75) + bars_height  # many rows of bars must not dwarf the plot
+    is_whole_run = pane.number == 0
+    # Only a tall pane gives the faults extra rows for their labels. If these rows would be missing, make it tall.
+    if is_whole_run and Layout(pane.content, time, height).wanted < bars_height:
+        height = max(height, TALL_FIGURE_HEIGHT + TICKS_HEIGHT)
     return height + headroom([pane])
 
 
-def _close_up(make_pane: PaneMaker, near: CloseUp, number: int) -> tuple[Pane, float]:
-    pane, height = make_pane(near.start, near.end, True)
-    when = time_text(round(near.outage.start, 1))
+def _close_up(make_pane: PaneMaker, closeup: CloseUp, number: int) -> tuple[Pane, float]:
+    pane, height = make_pane(closeup.start, closeup.end, True)
+    when = time_text(round(closeup.outage.start, 1))
     return pane._replace(captions=(f"close-up at {when}", f"at {when}", when), number=number), height
 
 

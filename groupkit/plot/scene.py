@@ -27,7 +27,7 @@ from groupkit.timeline.timeline import Timeline
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-Look = dict[str, Any]  # keyword arguments of matplotlib
+StyleOptions = dict[str, Any]  # keyword arguments of matplotlib
 LegendEntry = Line2D | Patch
 MOST_LEGEND_COLUMNS = 7
 
@@ -130,7 +130,7 @@ def draw_bars(
     y: tuple[float, float] = (0.0, 1.0),
     *,
     full: bool = False,
-    **look: Any,
+    **style: Any,
 ) -> None:
     """Draws rectangles over the visible ``periods``.
 
@@ -138,18 +138,18 @@ def draw_bars(
     """
     shown = [scene.clip(*period) for period in periods if scene.inside(*period)]
     if shown:
-        transform: Look = {"transform": scene.ax.get_xaxis_transform()} if full else {}
-        scene.ax.broken_barh([(a, b - a) for a, b in shown], y, **transform, **look)
+        transform: StyleOptions = {"transform": scene.ax.get_xaxis_transform()} if full else {}
+        scene.ax.broken_barh([(a, b - a) for a, b in shown], y, **transform, **style)
 
 
 def draw_marks(
-    scene: Scene, points: Sequence[tuple[float, float]], label: str, clip: bool = True, **look: Any
+    scene: Scene, points: Sequence[tuple[float, float]], label: str, clip: bool = True, **style: Any
 ) -> list[LegendEntry]:
     """Draws a marker at each visible (time, y). Returns the entry for the legend, if there is a marker."""
     shown = [point for point in points if scene.start <= point[0] <= scene.end]
-    look |= {"linestyle": "none", "markeredgecolor": scene.theme.ink}
-    scene.ax.plot(*zip(*shown), zorder=6, clip_on=clip, **look)
-    return [Line2D([], [], label=label, **look)] if shown else []
+    style |= {"linestyle": "none", "markeredgecolor": scene.theme.ink}
+    scene.ax.plot(*zip(*shown), zorder=6, clip_on=clip, **style)
+    return [Line2D([], [], label=label, **style)] if shown else []
 
 
 def add_lanes(scene: Scene, names: Sequence[str]) -> dict[str, int]:

@@ -25,8 +25,8 @@ from groupkit.plot.free_labels import FreeLabels
 from groupkit.plot.lifelines import draw_lifelines, name_roles
 from groupkit.plot.scene import (
     LegendEntry,
-    Look,
     Scene,
+    StyleOptions,
     add_lanes,
     add_legend,
     add_title,
@@ -42,7 +42,7 @@ from groupkit.timeline.short_texts import value_text
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
-# Kinds of messages that have a look of their own.
+# Kinds of messages that have a style of their own.
 VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
 # If there are more than ``MOST_ARROWS``, these kinds are left out, one group after the other.
@@ -327,7 +327,7 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
     """Draws each arrow as a thin line, on a thicker one in the colour of its term. Returns entries for the legend."""
     ink, dots, dashes = scene.theme.ink, (0, (1, 1.6)), (0, (3, 1.6))
     beats = literal(", ".join(sorted({arrow.kind for arrow in arrows if arrow.family in ("beat", "lost beat")})))
-    looks: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
+    styles: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
         "pre-request": (0.0, 0.9, dots, scene.theme.faint, "request for a pre-vote"),
         "pre-vote": (0.0, 0.9, dashes, scene.theme.faint, "pre-vote"),
         "request": (0.0, 1.1, dots, ink, "request for a vote"),
@@ -342,7 +342,7 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
         "lost": (0.0, 1.1, "solid", scene.theme.red, "never arrived"),
     }
     legend: list[LegendEntry] = []
-    for family, (width_below, width, style, colour, label) in looks.items():
+    for family, (width_below, width, line_style, colour, label) in styles.items():
         alike = [arrow for arrow in arrows if arrow.family == family]
         if not alike:
             continue
@@ -353,16 +353,16 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
                 LineCollection(lines, colors=terms, linewidths=width_below, alpha=0.75, zorder=2), autolim=False
             )
         scene.ax.add_collection(
-            LineCollection(lines, colors=colour, linewidths=width, linestyles=style, zorder=3), autolim=False
+            LineCollection(lines, colors=colour, linewidths=width, linestyles=line_style, zorder=3), autolim=False
         )
-        mark: Look = {"marker": "x", "markersize": 5} if family in LOST else {}
+        mark: StyleOptions = {"marker": "x", "markersize": 5} if family in LOST else {}
         if family == "refusal":
             mark = {"marker": ">", "markersize": 5, "markerfacecolor": scene.theme.paper}
-        legend.append(Line2D([], [], color=colour, linewidth=width + 0.4, linestyle=style, label=label, **mark))
+        legend.append(Line2D([], [], color=colour, linewidth=width + 0.4, linestyle=line_style, label=label, **mark))
         if family in LOST:
             tips = [arrow.tip() for arrow in alike]
-            look: Look = {"marker": "x", "c": colour, "s": 24 * width, "linewidths": width + 0.4, "zorder": 5}
-            scene.ax.scatter([x for x, _ in tips], [y for _, y in tips], **look)
+            style: StyleOptions = {"marker": "x", "c": colour, "s": 24 * width, "linewidths": width + 0.4, "zorder": 5}
+            scene.ax.scatter([x for x, _ in tips], [y for _, y in tips], **style)
     _draw_heads(scene, [arrow for arrow in arrows if arrow.family not in LOST])
     return legend
 
@@ -445,6 +445,6 @@ def _label_arrow(scene: Scene, arrow: MessageArrow, labels: FreeLabels) -> bool:
     return labels.write(arrow.text, visible, [(6, 0), (-6, 0)], fontsize=7, color=scene.theme.ink, bbox=_backing(scene))
 
 
-def _backing(scene: Scene) -> Look:
+def _backing(scene: Scene) -> StyleOptions:
     """Returns the box behind a label, which keeps it readable where an arrow crosses it."""
     return {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.7, "pad": 0.3}

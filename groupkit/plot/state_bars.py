@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 NO_ROLE: Final = "peer"  # is recorded as the role of a node that has none
-STATE: Final = "state"  # the look of these bars
+STATE: Final = "state"  # the style of these bars
 FEW_CHANGES: Final = 12  # of an attribute at one peer, within the picture
 MOST_CHANGES: Final = 40  # the same for the attribute that changes least often
 MOST_SENTENCES: Final = 30  # of the text alternative

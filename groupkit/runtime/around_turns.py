@@ -50,7 +50,7 @@ def _run_turn(pump_ref: weakref.ref[Pump]) -> None:
             turn = partial(pump.clocks.outside_apps().call, turn, watched=False)
         pump.around.event_context.copy().run(indivisibly, pump, turn)
     except Stopped:
-        pass  # ``tear`` has ended the simulation
+        pass  # ``abort_event`` has ended the simulation
     except (KeyboardInterrupt, SystemExit):  # the simulation goes on, unless an event was torn
         pump.plan_turn_again()
         raise

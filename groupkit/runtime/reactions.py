@@ -2,7 +2,7 @@
 
 A fork repeats calls, not the code that made them. That is exact if the code has learned nothing from the simulation
 since the change of the fork. Code learns in three ways: by an ``ANSWER`` to its request, by a ``CONDITION`` that it
-waits for, and by a ``LOOK`` such as ``cluster.leader()``. Any later call may depend on what it has learned.
+waits for, and by a ``READ`` such as ``cluster.leader()``. Any later call may depend on what it has learned.
 
 Code may also react by making no call: it waits for ever, or finds no leader. So a way of learning that has been used
 between two requests counts from then on, even if no call follows.
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 ANSWER: Final = "answer"
 CONDITION: Final = "condition"
-LOOK: Final = "look"
+READ: Final = "read"
 AFTER_FAULT: Final = 3e-9  # s: added to the time of what is learned after a fault of the same moment
 
 
@@ -47,7 +47,7 @@ class Reactions:
         now = self._world.now
         return now + AFTER_FAULT if now - self.fault_at < AFTER_FAULT else now
 
-    def look(self, way: str = LOOK) -> None:
+    def note_read(self, way: str = READ) -> None:
         """Note that the caller learns something now, unless it runs inside an event or repeats a call."""
         if not (self._world.busy or self.repeating):
             self.learn(way)
@@ -64,7 +64,7 @@ class Reactions:
         if counted:
             found["waiting"] -= 1
         self._learned = time = self.moment()
-        if way != LOOK:
+        if way != READ:
             self._waited = time
         if way not in self._steering:
             if self._requested:
@@ -81,7 +81,7 @@ class Reactions:
             self._requested = True
 
     def other_call(self) -> None:
-        """Note any other call. A look before it, as in ``kill(cluster.leader())``, is taken to be for that call."""
+        """Note any other call. A read before it, as in ``kill(cluster.leader())``, is taken to be for that call."""
         if not self.repeating:
             self.found["faults"] = max(self.found["faults"], self._waited)
             self._used &= {ANSWER}

@@ -10,7 +10,7 @@ outside, such as ``execute``. If an interrupt comes meanwhile, the handler ``Sto
 turn after the present event. Then the interrupt is passed on to the handler that it was meant for.
 
 A user's ``apply`` may never return. So a second interrupt raises ``Stopped`` inside the user's function. The event is
-then *torn*, and the simulation ends (``Pump.tear``). Inside groupkit's own code it takes a third interrupt, so that a
+then half done (*torn*), and the simulation ends. Inside groupkit's own code it takes a third interrupt, so that a
 double click does no harm.
 
 To exchange a handler takes as long as several events. So the handler is installed as seldom as possible:
@@ -127,7 +127,7 @@ def indivisibly(pump: Pump, function: Callable[[], T], is_step: bool = False) ->
             return function()
         except (Stopped, KeyboardInterrupt, SystemExit) as cause:
             if not is_step:
-                pump.tear(cause)
+                pump.abort_event(cause)
             raise
     finally:
         if is_outermost:
@@ -165,7 +165,7 @@ def indivisible(pump_path: str) -> Callable[[F], F]:
                 return function(*arguments, **named)
             except KeyboardInterrupt as cause:
                 if not pump.reactions.repeating:
-                    pump.tear(cause)
+                    pump.abort_event(cause)
                 raise
 
         return cast("F", call)

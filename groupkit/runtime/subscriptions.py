@@ -170,5 +170,5 @@ class Stream:
                 raise self._error
             self._wait = RevealingWait(self._pump, self._what, CONDITION)
             await self._wait
-        self._pump.reactions.look(CONDITION)
+        self._pump.reactions.note_read(CONDITION)
         return self._values.popleft()

@@ -61,7 +61,7 @@ class _Subscription:
         self._mark, self._value = source.mark(), source.read()
         source.pump.world.watchers[self] = None
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Compares the value with the last one. The world calls this after each event."""
         source = self._source
         ended: Any = self._ended()
@@ -101,7 +101,7 @@ class Latest(Handle, Generic[T]):
 
     def get(self) -> T:
         """Returns the present value; after the end, the last one."""
-        self._source.pump.reactions.look()
+        self._source.pump.reactions.note_read()
         if not self.ended.done():
             self._last = self._source.read()
         return self._last

@@ -108,7 +108,7 @@ def _nanoseconds(time: float) -> int:
 class Watcher(Protocol):
     """An observer that follows a world without changing it."""
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Called after each event, and after each call from outside."""
 
     def end(self, error: BaseException) -> None:
@@ -288,9 +288,9 @@ class World:
         return True
 
     def call_watchers(self) -> None:
-        """Call ``look`` of every watcher, because something may have changed."""
+        """Call ``poll`` of every watcher, because something may have changed."""
         for watcher in list(self.watchers):
-            watcher.look()
+            watcher.poll()
 
     def end_watchers(self, error: BaseException) -> None:
         """Call the functions in ``before_end``, then ``end`` of every watcher. They can still read the last state."""

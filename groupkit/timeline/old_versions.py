@@ -114,6 +114,6 @@ def early_reason(text: str) -> Reason | str:
     for template, code in EARLY_REASONS.items():
         pattern = re.escape(template).replace(r"\{n\}", r"(\d+)").replace(r"\{\}", "(.+)")
         if matched := re.fullmatch(pattern, text):
-            gaps = re.findall(r"\{n?\}", template)
-            return code, *[int(value) if gap == "{n}" else value for gap, value in zip(gaps, matched.groups())]
+            fields = re.findall(r"\{n?\}", template)
+            return code, *[int(value) if field == "{n}" else value for field, value in zip(fields, matched.groups())]
     return text

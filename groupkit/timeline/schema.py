@@ -317,8 +317,8 @@ def _check_settings(value: Any) -> None:
 
 
 def _check_original(value: Any) -> None:
-    look = one_of("leads", "minority", "gap", "down", "fault")
-    several(fields(text, seconds, seconds, look, optional(number), several(text, least=1)))(table(value).get("bars"))
+    style = one_of("leads", "minority", "gap", "down", "fault")
+    several(fields(text, seconds, seconds, style, optional(number), several(text, least=1)))(table(value).get("bars"))
     several(fields(seconds, number))(value.get("committed"))
     several(fields(seconds, seconds))(value.get("outages", []))
     optional(fields(seconds, seconds))(value.get("exact"))

@@ -40,7 +40,7 @@ class Timeline(Recording):
 
     Each call makes a new frame of what is recorded until now. All times are virtual seconds (float64), all indexes,
     terms and counts int64 (0: none yet), peers, roles, kinds and outcomes categoricals; peers sort in id order. A
-    stretch of time has ``start``, ``end`` and ``duration`` (seconds); ``open`` is true if it had not ended.
+    period of time has ``start``, ``end`` and ``duration`` (seconds); ``open`` is true if it had not ended.
 
     Frames have the names of peers, so select with ``"a"`` or ``cluster["a"].id``. pandas does not find a ``Peer``.
 
@@ -296,7 +296,7 @@ class Timeline(Recording):
         return self._frame("status", every)
 
     def outages(self, clients: bool = False) -> pd.DataFrame:
-        """Returns a frame with a row for each stretch in which no leader had a majority.
+        """Returns a frame with a row for each period in which no leader had a majority.
 
         The rows never overlap, so the sum of ``duration`` is the downtime. The first election is no outage, unless it
         takes more than three election timeouts, or faults leave no majority for it. A leader has a majority while more
@@ -311,8 +311,8 @@ class Timeline(Recording):
         Parameters
         ----------
         clients : bool, default False
-            Whether to give the stretches in which a client tried and did not succeed, also while the group worked.
-            Such a stretch lasts from a write or a strong read until the client's next success, or until it stops
+            Whether to give the periods in which a client tried and did not succeed, also while the group worked.
+            Such a period lasts from a write or a strong read until the client's next success, or until it stops
             trying. It counts if a call failed, or if it is longer than eight messages take (at least 50 ms; 0.5 s in a
             protocol of your own). The rows of one client never overlap.
 
@@ -344,7 +344,7 @@ class Timeline(Recording):
         if not clients and not needs_leader(self):
             text = (
                 "outages() finds no outage of these nodes, even if all are down: they show no leader in `role` or "
-                "`leader`. outages(clients=True) has the stretches in which a client did not succeed"
+                "`leader`. outages(clients=True) has the periods in which a client did not succeed"
             )
             warnings.warn(text, NodeWarning, stacklevel=2)
         return frame

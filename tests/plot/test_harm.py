@@ -76,9 +76,9 @@ def generated(seed):
     return run(main)
 
 
-def bars_of(timeline, *looks):
+def bars_of(timeline, *styles):
     return sorted(
-        (bar for bar in content_of(timeline, 0, timeline.end).bars() if bar.look in looks), key=lambda b: b[1:]
+        (bar for bar in content_of(timeline, 0, timeline.end).bars() if bar.style in styles), key=lambda b: b[1:]
     )
 
 
@@ -223,9 +223,9 @@ def test_peers_share_a_bar_exactly_if_they_share_its_times(seed):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_bars_do_not_depend_on_when_a_picture_looked(seed, tmp_path):
-    timeline, looks = generated(seed), ("outage", "stuck", "down", "fault", "reverted")
+    timeline, styles = generated(seed), ("outage", "stuck", "down", "fault", "reverted")
     timeline.save(tmp_path / "run.jsonl")
-    assert bars_of(Timeline.load(tmp_path / "run.jsonl"), *looks) == bars_of(timeline, *looks)
+    assert bars_of(Timeline.load(tmp_path / "run.jsonl"), *styles) == bars_of(timeline, *styles)
 
 
 def test_peers_that_go_down_together_and_restart_apart_have_a_bar_each():

@@ -38,9 +38,9 @@ def test_each_refusal_and_each_retry_has_its_indexes(repair):
 def test_no_two_kinds_of_arrows_look_alike(repair):
     timeline, _ = repair
     legend = plot.spacetime(timeline, start=2.1, end=2.2).get_legend()
-    looks = {line.get_label(): (line.get_color(), line.get_linewidth()) for line in legend.get_lines()}
-    assert looks["request for a pre-vote"] != looks["request for a vote"]
-    assert looks["pre-vote"][0] != looks["vote"][0]
+    styles = {line.get_label(): (line.get_color(), line.get_linewidth()) for line in legend.get_lines()}
+    assert styles["request for a pre-vote"] != styles["request for a vote"]
+    assert styles["pre-vote"][0] != styles["vote"][0]
 
 
 @pytest.mark.slow

@@ -84,7 +84,7 @@ def disturb(cluster, what, members, chance):
 @cache
 def generated(seed):
     """Returns a run with faults, members, clients and long pauses, and the looks at it."""
-    chance, looks = random.Random(seed), []
+    chance, styles = random.Random(seed), []
 
     async def main():
         quorum = ("members", "bonded")[seed % 2]
@@ -93,7 +93,7 @@ def generated(seed):
             async def pause(seconds):
                 for _ in range(6):
                     await cluster.clock.advance(seconds / 6)
-                    looks.append(look_at(cluster))
+                    styles.append(look_at(cluster))
 
             members = [peer.id for peer in cluster]
             cluster.client(every=0.3)
@@ -111,7 +111,7 @@ def generated(seed):
                 await pause(chance.choice([4, 4, 30]))
             return cluster.timeline
 
-    return run(main), looks
+    return run(main), styles
 
 
 class Drawing:
@@ -155,28 +155,28 @@ def drawings(seed):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
-    timeline, looks = generated(seed)
+    timeline, styles = generated(seed)
     pale = 0
     for drawing in drawings(seed):
         bars = drawing.areas("term")
-        for look in looks:
-            x = drawing.time.pixel(look.time) - 1e-6
+        for style in styles:
+            x = drawing.time.pixel(style.time) - 1e-6
             if 2 < x < WIDTH - 2 and all(abs(x - edge) > 2 for left, right, _ in bars for edge in (left, right)):
                 shown = sorted((area.colour, area.opacity == 1) for left, right, area in bars if left < x < right)
-                assert shown == look.leaders, look.time
+                assert shown == style.leaders, style.time
                 pale += not all(strong for _, strong in shown)
     assert pale
     committed = timeline.committed(corners=False)
     for bar in content_of(timeline, 0, timeline.end).leaders:
-        if bar.look == "minority":  # answers that were on their way may still commit
+        if bar.style == "minority":  # answers that were on their way may still commit
             assert committed.loc[bar.start + 0.1 : bar.end - 1e-6, bar.subject.split()[-1]].nunique() <= 1, bar
 
 
 class Facts:
     """One method for each kind of label. It gets the times under the label, those near it, and its parts."""
 
-    def __init__(self, timeline, looks):
-        self.timeline, self.looks = timeline, looks
+    def __init__(self, timeline, styles):
+        self.timeline, self.styles = timeline, styles
         self.led, self.roles, self.faults = timeline.leadership(), timeline.roles(), timeline.faults()
         self.committed, self.events = timeline.committed(corners=False), timeline.events()
 
@@ -191,7 +191,7 @@ class Facts:
     def pale(self, under, near, name):
         self.leads(under, near, name)
         assert not any(
-            all(strong for _, strong in look.leaders) for look in self.looks if under[0] <= look.time <= under[-1]
+            all(strong for _, strong in style.leaders) for style in self.styles if under[0] <= style.time <= under[-1]
         )
 
     def gap(self, under, near):
@@ -327,5 +327,5 @@ def test_the_width_of_a_bar_is_its_share_of_the_time_and_a_cut_end_is_pointed(se
 def test_the_generated_runs_have_what_is_checked():
     """A small side commits under bonded quorum, and later falls back."""
     timeline, _ = generated(1)
-    assert any(len(look.leaders) == 2 and all(strong for _, strong in look.leaders) for look in generated(1)[1])
+    assert any(len(style.leaders) == 2 and all(strong for _, strong in style.leaders) for style in generated(1)[1])
     assert content_of(timeline, 0, timeline.end).commits.falls

@@ -58,7 +58,7 @@ async def test_a_healthy_group_has_a_leader_with_a_majority_and_nothing_red_or_a
         await peer.group.execute(INC())
         await peer.group.execute_many([INC(), INC()])
     content = content_of(cluster.timeline, 0, cluster.clock.now)
-    assert not content.outages and not content.stuck and content.leaders[-1].look == LEADS
+    assert not content.outages and not content.stuck and content.leaders[-1].style == LEADS
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -76,7 +76,7 @@ async def test_cut_links_and_their_bars_do_not_depend_on_earlier_looks(seed):
 
 
 def test_marks_that_share_a_label_look_like_a_violation_if_one_of_them_is():
-    for looks in product([MARK, VIOLATION], repeat=3):
-        bars = [Bar("a", 1.0, 1.0, look, None, [name]) for name, look in zip("xyz", looks)]
+    for styles in product([MARK, VIOLATION], repeat=3):
+        bars = [Bar("a", 1.0, 1.0, style, None, [name]) for name, style in zip("xyz", styles)]
         (group,) = _groups(bars, Scale(0, 2, 0, 200), 8)
-        assert (group.chief.look == VIOLATION, group.texts[0]) == (VIOLATION in looks, "x, y, z")
+        assert (group.chief.style == VIOLATION, group.texts[0]) == (VIOLATION in styles, "x, y, z")

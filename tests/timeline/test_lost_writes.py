@@ -80,7 +80,7 @@ def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cau
     timeline, total = play.timeline, sum(play.lost)
     content = content_of(timeline, 0, timeline.end)
     assert [fall.lost for fall in content.commits.falls] == [total]
-    assert len([bar for bar in content.marks if bar.look == "violation"]) == bool(timeline.violations)
+    assert len([bar for bar in content.marks if bar.style == "violation"]) == bool(timeline.violations)
     view = 0, timeline.end, 520, 150
     shapes, page = shapes_of(timeline, *view), Page({**whole_run(timeline), "chart": view})
     for shape, other in zip(shapes, page.shapes, strict=True):

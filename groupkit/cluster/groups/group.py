@@ -71,14 +71,14 @@ class Group(HelpfulHandle):
         self._member = member
         self._host = member.host
 
-    def _look(self) -> RaftHost:
+    def _host_for_read(self) -> RaftHost:
         """Returns the host, and notes for forks that the caller looks at it."""
-        self._member.run.pump.reactions.look()
+        self._member.run.pump.reactions.note_read()
         return self._host
 
     @property
     def _down(self) -> bool:
-        return not self._look().process.alive or bool(self._member.ended)
+        return not self._host_for_read().process.alive or bool(self._member.ended)
 
     # -- the current state; these methods never wait
 
@@ -115,7 +115,7 @@ class Group(HelpfulHandle):
 
     def term(self) -> Term:
         """Returns the newest term that this peer has seen. While the peer is down, that is the term on its disk."""
-        return Term(self._look().node.term)
+        return Term(self._host_for_read().node.term)
 
     def committed(self) -> Index:
         """Returns the last index that this peer knows to be committed, and has applied; 0 while it is down."""
@@ -123,12 +123,12 @@ class Group(HelpfulHandle):
 
     def log_position(self) -> Cursor:
         """Returns the term and the index of the last entry in this peer's log, committed or not."""
-        log = self._look().node.log
+        log = self._host_for_read().node.log
         return Cursor(log.last_term, log.last)
 
     def bonds(self) -> Bonds:
         """Returns the connections of this peer with the other peers, as a view that stays up to date."""
-        self._look()
+        self._host_for_read()
         return Bonds(self)
 
     def config(self) -> ConsensusConfig:
@@ -304,7 +304,7 @@ class Group(HelpfulHandle):
         """Returns the peers whose votes count, as this peer sees it: the newest set in its log, committed or not."""
         if self.config().bonded:
             raise voters.bonded_quorum_error("voters()")
-        return self._look().node.voters
+        return self._host_for_read().node.voters
 
     def add_voter(self, peer: Any, *, timeout: float | None = None) -> Wait[None]:
         """Give a peer of the group a vote. The future is done when this peer knows that the change is committed.

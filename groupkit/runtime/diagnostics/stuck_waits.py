@@ -47,7 +47,7 @@ MOST_ASKED: Final = 100  # of the oldest waits are asked for a reason: a gather 
 MOST_FAULTS: Final = 8  # that a text lists
 SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
 OVERDUE: Final = 3600.0  # an app may still repair a fault, and a client's write may end a wait: a script waits longer
-LOOK_EVERY: Final = 60.0  # virtual seconds between two looks for waits that are overdue
+POLL_EVERY: Final = 60.0  # virtual seconds between two looks for waits that are overdue
 AN_HOUR: Final = "has not ended within an hour of virtual time"
 HINTS: Final = PrivateNameGuard("Python", "a wait that cannot end may get no hint and no error")
 _log = logging.getLogger("groupkit")
@@ -57,7 +57,7 @@ class StuckWaits:
     """Looks for awaited futures of one network that cannot end."""
 
     __slots__ = (
-        "_cause", "_checks", "_named", "_next_check", "_next_look", "_older_threads", "_oldest", "_oldest_since",
+        "_cause", "_checks", "_named", "_next_check", "_next_poll", "_older_threads", "_oldest", "_oldest_since",
         "_pump", "_state", "_state_since", "standstill",
     )  # fmt: skip
 
@@ -72,7 +72,7 @@ class StuckWaits:
         self._oldest_since = 0.0  # the virtual time at which a check first saw that future
         self._next_check = 0.0  # the wall time before which ``check_waiting`` does nothing
 
-        self._next_look = OVERDUE  # the virtual time before which ``_name_overdue`` does nothing
+        self._next_poll = OVERDUE  # the virtual time before which ``_name_overdue`` does nothing
         self._named: weakref.WeakSet[Wait[Any]] = weakref.WeakSet()  # the waits that a script has called overdue
         self.standstill: Callable[[], object] = lambda: None  # the network sets it, see ``cluster/waits/standstill.py``
         self._state: object = None  # its last result
@@ -139,7 +139,7 @@ class StuckWaits:
     def _name_overdue(self, pump: Pump) -> None:
         """In a script: logs one line for the main task's waits that have no timeout and have lasted for an hour."""
         now, awaited = pump.world.now, pump.waiters.awaited
-        self._next_look = now + LOOK_EVERY
+        self._next_poll = now + POLL_EVERY
         overdue = [wait for wait, since in awaited.items() if now - since > OVERDUE and not wait.timed]
         overdue = [wait for wait in overdue if wait not in self._named]
         if overdue and (mains := mains_of(pump.errors.creator())):  # tasks in the background may watch for ever
@@ -154,7 +154,7 @@ class StuckWaits:
         pump = self._pump()
         if pump is None or pump.loop is None or not pump.waiters.awaited:
             return
-        if pump.world.now >= self._next_look:
+        if pump.world.now >= self._next_poll:
             self._name_overdue(pump)
         if pump.loop.time() < self._next_check:
             return

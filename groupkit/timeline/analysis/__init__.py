@@ -15,8 +15,8 @@ Start with ``state.py``.
 - ``steps.py``: a step line, the form of an index over time.
 - ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.
 - ``majority.py``: when the group lost and regained its majority.
-- ``outages.py``: the outages of the group and of clients. ``gaps.py`` and ``silence.py`` find those of the group,
-  ``attempts.py`` those of clients, and ``outage_causes.py`` words their causes.
+- ``outages.py``: the outages of the group and of clients. ``unavailability.py`` and ``silence.py`` find those of the
+  group, ``attempts.py`` those of clients, and ``outage_causes.py`` words their causes.
 - ``causes.py``: the rows that led to a violation.
 - ``incremental.py``: keeps readers up to date with a growing run. ``present.py`` is such a reader, for still pictures.
 - ``past.py``: what the state no longer shows: a violation, an earlier leader, a removed voter.

@@ -1,12 +1,12 @@
-"""The stretches in which a client tries and does not succeed. ``outages.py`` makes outages of them.
+"""The periods in which a client tries and does not succeed. ``outages.py`` makes outages of them.
 
 A *client* is one of ``cluster.client()``, or else all other calls at one peer. Its *calls* are writes, requests to a
 user's node, and strong reads; a weak read succeeds without the group.
 
-1. A stretch begins with a call, and ends with the client's next success.
-2. A success makes up for calls that began before the successful one. If later calls wait, the next stretch begins.
-3. If the client makes no call for an election timeout after its last one has failed, the stretch ended with that one.
-4. A stretch is an outage if a call failed in it, or if it lasts longer than eight messages take on the slowest link.
+1. A period begins with a call, and ends with the client's next success.
+2. A success makes up for calls that began before the successful one. If later calls wait, the next period begins.
+3. If the client makes no call for an election timeout after its last one has failed, the period ended with that one.
+4. A period is an outage if a call failed in it, or if it lasts longer than eight messages take on the slowest link.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 ATTEMPT_KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered"})
-LATENCIES: Final = 8  # a write at a follower takes four messages, or six behind another write
+MAX_WAIT_IN_LATENCIES: Final = 8  # a write at a follower takes four messages, or six behind another write
 SHORTEST_WAIT: Final = 0.05  # seconds
 
 Call = tuple[str, int]  # its peer and its number
 
 
 @dataclass(slots=True, eq=False)
-class Stretch:
-    """A stretch without a success of one client, which began at ``peer``."""
+class StuckPeriod:
+    """A period without a success of one client, which began at ``peer``."""
 
     client: str
     peer: str
@@ -78,8 +78,8 @@ class Attempts:
         self._clients: dict[tuple[str, str], _Client] = {}  # by name, and for other calls by peer
         self._callers: dict[Call, int] = {}  # the number of the client, until its call begins
         self._owners: dict[Call, _Client] = {}  # of the calls that count and have no outcome
-        self._stretches: dict[_Client, Stretch] = {}  # the open ones
-        self.outages: list[Stretch] = []  # in the order in which they have become one
+        self._open_periods: dict[_Client, StuckPeriod] = {}  # the open ones
+        self.outages: list[StuckPeriod] = []  # in the order in which they have become one
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -103,19 +103,19 @@ class Attempts:
 
     def reach(self, time: float) -> None:
         """Applies rules 3 and 4 for the time before ``time``."""
-        for client, stretch in list(self._stretches.items()):
-            if not stretch.counts and time > stretch.deadline:
-                self._count(stretch, stretch.deadline)
-            stretch.is_idle = not client.calls
-            if not stretch.waits and client.calls:
-                stretch.waits = time - next(iter(client.calls.values())) > stretch.deadline - stretch.start
-            if not client.calls and time > stretch.end + self._pause:
-                self._stretches.pop(client).closed_at = stretch.end + self._pause
+        for client, period in list(self._open_periods.items()):
+            if not period.counts and time > period.deadline:
+                self._count(period, period.deadline)
+            period.is_idle = not client.calls
+            if not period.waits and client.calls:
+                period.waits = time - next(iter(client.calls.values())) > period.deadline - period.start
+            if not client.calls and time > period.end + self._pause:
+                self._open_periods.pop(client).closed_at = period.end + self._pause
 
-    def newest(self, most: int | None) -> list[Stretch]:
+    def newest(self, most: int | None) -> list[StuckPeriod]:
         """Returns the newest ``most`` outages and the open ones; for None all."""
         newest = self.outages[-most:] if most else self.outages
-        still_open = [stretch for stretch in self._stretches.values() if stretch.counts]
+        still_open = [period for period in self._open_periods.values() if period.counts]
         return list(dict.fromkeys([*newest, *still_open]))
 
     def _begin(self, time: float, call: Call) -> None:
@@ -128,12 +128,12 @@ class Attempts:
             self._clients[key] = _Client(name)
         client = self._owners[call] = self._clients[key]
         client.calls[call] = time
-        if client not in self._stretches:
-            self._begin_stretch(time, client, peer)
+        if client not in self._open_periods:
+            self._begin_period(time, client, peer)
 
-    def _begin_stretch(self, time: float, client: _Client, peer: str) -> None:
-        wait = max(self._shortest_wait, LATENCIES * self._faults.longest_latency)
-        self._stretches[client] = Stretch(client.name, peer, time, time + wait, self._faults.mark())
+    def _begin_period(self, time: float, client: _Client, peer: str) -> None:
+        wait = max(self._shortest_wait, MAX_WAIT_IN_LATENCIES * self._faults.longest_latency)
+        self._open_periods[client] = StuckPeriod(client.name, peer, time, time + wait, self._faults.mark())
 
     def _succeed(self, time: float, call: Call) -> None:
         client = self._owners.get(call)
@@ -143,24 +143,24 @@ class Attempts:
         while call in client.calls:
             oldest, _ = client.calls.popitem(last=False)
             del self._owners[oldest]
-        stretch = self._stretches.pop(client)
-        stretch.end, stretch.last_faults, stretch.closed_at = time, self._faults.mark(), time
+        period = self._open_periods.pop(client)
+        period.end, period.last_faults, period.closed_at = time, self._faults.mark(), time
         if client.calls:
             peer, _ = next(iter(client.calls))
-            self._begin_stretch(time, client, peer)
+            self._begin_period(time, client, peer)
 
     def _fail(self, time: float, call: Call, outcome: str, reason: str) -> None:
         if call not in self._owners or reason == "closed":  # the end of a run is no failure
             return
         self.reach(time)
         client = self._owners.pop(call)
-        stretch = self._stretches[client]
-        stretch.waits = time - client.calls.pop(call) > stretch.deadline - stretch.start
-        stretch.end, stretch.last_faults = time, self._faults.mark()
-        if not stretch.counts:
-            stretch.failure = "timed out" if reason == "no_answer" else outcome
-            self._count(stretch, time)
+        period = self._open_periods[client]
+        period.waits = time - client.calls.pop(call) > period.deadline - period.start
+        period.end, period.last_faults = time, self._faults.mark()
+        if not period.counts:
+            period.failure = "timed out" if reason == "no_answer" else outcome
+            self._count(period, time)
 
-    def _count(self, stretch: Stretch, time: float) -> None:
-        stretch.counts_from = time
-        self.outages.append(stretch)
+    def _count(self, period: StuckPeriod, time: float) -> None:
+        period.counts_from = time
+        self.outages.append(period)

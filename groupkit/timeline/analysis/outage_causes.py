@@ -1,8 +1,8 @@
-"""Says why an outage began, as a short sentence and a code.
+"""Says why an outage began, as a short sentence and a code: "the leader a was killed while b was down".
 
-A *blow* is a row that can take a majority away at once: a peer is killed, frozen or cut off, or it leaves. A blow at
-the moment at which an outage begins is its cause for certain. Other faults stand after "while", which claims only that
-they lasted then.
+A *fatal fault* is one that can take a majority away at once: a peer is killed, frozen or cut off, or it leaves. A fatal
+fault at the moment at which an outage begins is its cause for certain. Other faults stand after "while", which claims
+only that they lasted then. Each function ``of_...`` returns the ``Cause`` for one kind of beginning.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, DISABLING
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-LISTED: Final = 4  # names in a sentence, at most; more are counted
-MOST_PARTS: Final = 3  # kinds of faults in a sentence
+MAX_NAMES: Final = 4  # names in a sentence, at most; more are counted
+MAX_FAULT_KINDS: Final = 3  # kinds of faults in a sentence
 
 Words = Mapping[str, tuple[str, ...]]
 
@@ -29,13 +29,14 @@ Words = Mapping[str, tuple[str, ...]]
 class Cause(NamedTuple):
     """Why an outage began: what happened (``text``), and its code.
 
-    ``text`` names the ``blows``. Other faults only ``lasted`` then. ``later`` are blows that then left no majority.
+    ``text`` names the ``fatal_faults``. Other faults only ``lasted`` then. ``later`` are fatal faults during the
+    outage, after which no peer had a majority.
     """
 
     text: str
     reason: str
     lasted: Sequence[Fault] = ()
-    blows: Sequence[Fault] = ()
+    fatal_faults: Sequence[Fault] = ()
     later: Sequence[Fault] = ()
 
     @property
@@ -47,7 +48,7 @@ class Cause(NamedTuple):
     @property
     def faults(self) -> tuple[Fault, ...]:
         """The faults in the sentence."""
-        return (*self.lasted, *self.blows, *self.later)
+        return (*self.lasted, *self.fatal_faults, *self.later)
 
 
 FIRST_ELECTION: Final = Cause("no leader had been elected yet", "start")
@@ -98,17 +99,24 @@ def of_silence(leader: Leader, lasting: Sequence[Fault]) -> Cause:
     return Cause(f"the leader {leader.name} heard from no majority", "no_quorum", lasting)
 
 
-def of_blows(leader: Leader, blows: Sequence[Fault], lasting: Sequence[Fault], has_majority: bool) -> Cause:
-    """Returns the cause if ``blows`` have ended the service of ``leader``. ``has_majority``: another peer has one."""
-    own = [blow for blow in blows if blow.peer == leader.name and blow.verb in HAPPENED]
+def of_fatal_faults(
+    leader: Leader, fatal_faults: Sequence[Fault], lasting: Sequence[Fault], has_majority: bool
+) -> Cause:
+    """Returns the cause if ``fatal_faults`` have ended the service of ``leader``.
+
+    ``has_majority``: another peer has a majority.
+    """
+    own = [fault for fault in fatal_faults if fault.peer == leader.name and fault.verb in HAPPENED]
     if own and has_majority:  # that is enough for an outage, and no other fault prevents an election
-        return Cause(_faults_text(own, HAPPENED, leader.name), own[0].verb, blows=own)
-    earlier = [fault for fault in lasting if fault.start < blows[0].start and _is_blow(fault)]
-    return Cause(_faults_text(blows, HAPPENED, leader.name), (own or blows)[0].verb, earlier, blows)
+        return Cause(_faults_text(own, HAPPENED, leader.name), own[0].verb, fatal_faults=own)
+    earlier = [fault for fault in lasting if fault.start < fatal_faults[0].start and _is_fatal(fault)]
+    return Cause(
+        _faults_text(fatal_faults, HAPPENED, leader.name), (own or fatal_faults)[0].verb, earlier, fatal_faults
+    )
 
 
 def of_protocol(leader: Leader, moment: Sequence[Row], election: Election | None, lasting: Sequence[Fault]) -> Cause:
-    """Returns the cause if no blow has ended the service of ``leader``, by the rows of that ``moment``.
+    """Returns the cause if no fatal fault has ended the service of ``leader``, by the rows of that ``moment``.
 
     ``election`` has begun the highest term.
     """
@@ -139,7 +147,7 @@ def of_protocol(leader: Leader, moment: Sequence[Row], election: Election | None
         return Cause(f"{name} handed its leadership over to {election.candidate}", "transfer")
     if reason_code(election.why) == "timeout_now":
         faults = [election.timeout_now] if election.timeout_now else []
-        return Cause(f"{election.candidate} was made to stand for election", "timeout_now", blows=faults)
+        return Cause(f"{election.candidate} was made to stand for election", "timeout_now", fatal_faults=faults)
     return Cause(f"{election.candidate} stood for election, so {name} stepped down", "later_term", lasting)
 
 
@@ -152,8 +160,8 @@ def absent_voters(leader: Leader, state: RunState, left: Mapping[str, float]) ->
 
 def of_first_election(lasting: Sequence[Fault], has_majority: bool) -> Cause:
     """Returns the cause for the time before the first leader. Faults are named if they leave no majority."""
-    blows = [] if has_majority else [fault for fault in lasting if _is_blow(fault)]
-    return FIRST_ELECTION._replace(lasted=blows) if blows else FIRST_ELECTION
+    fatal_faults = [] if has_majority else [fault for fault in lasting if _is_fatal(fault)]
+    return FIRST_ELECTION._replace(lasted=fatal_faults) if fatal_faults else FIRST_ELECTION
 
 
 def of_earlier(lasting: Sequence[Fault]) -> Cause:
@@ -161,17 +169,17 @@ def of_earlier(lasting: Sequence[Fault]) -> Cause:
     return Cause("no leader had a majority", "earlier", lasting)
 
 
-def is_blow_row(row: Row) -> bool:
-    """Whether a row is a blow."""
+def is_fatal_row(row: Row) -> bool:
+    """Whether a row is a fatal fault."""
     match row:
         case (time, "fault", peer, verb, args):
-            return _is_blow(Fault(verb, peer, args, time, time, open=False))
+            return _is_fatal(Fault(verb, peer, args, time, time, open=False))
         case (_, "leave", _):
             return True
     return False
 
 
-def _is_blow(fault: Fault) -> bool:
+def _is_fatal(fault: Fault) -> bool:
     if fault.verb == "link":
         _, setting, value = fault.args
         return bool(setting == "loss" and value >= 1)
@@ -182,18 +190,18 @@ def _is_blow(fault: Fault) -> bool:
 
 
 def of_own_peer(
-    state: RunState, name: str, leaders: Sequence[str], lasting: Sequence[Fault], blows: Sequence[Fault]
+    state: RunState, name: str, leaders: Sequence[str], lasting: Sequence[Fault], fatal_faults: Sequence[Fault]
 ) -> Cause | None:
     """Returns what keeps the peer ``name`` from serving a client, if that is certain.
 
-    ``leaders`` have a majority. ``blows`` are those of this moment, which may be undone already.
+    ``leaders`` have a majority. ``fatal_faults`` are those of this moment, which may be undone already.
     """
     peer, links = state.peers.get(name), state.links
     if peer is None:
         return None
-    kills = [fault for fault in (*lasting, *blows) if (fault.verb, fault.peer) == ("kill", name)]
+    kills = [fault for fault in (*lasting, *fatal_faults) if (fault.verb, fault.peer) == ("kill", name)]
     if peer.role == "down" or kills:
-        return Cause(f"{name} was down", "peer_down", blows=kills[:1])
+        return Cause(f"{name} was down", "peer_down", fatal_faults=kills[:1])
     if not peer.role:
         return Cause(f"{name} was not in the group", "peer_down")
     if "freeze" in peer.faults:
@@ -202,7 +210,7 @@ def of_own_peer(
         pairs = {pair for leader in leaders for pair in ((name, leader), (leader, name))}
         cuts = [fault for fault in lasting if fault.pairs & pairs]
         if own := [cut for cut in cuts if cut.verb in DISABLING and cut.peer == name]:
-            return Cause(_faults_text(own, HAPPENED), "peer_cut_off", blows=own)
+            return Cause(_faults_text(own, HAPPENED), "peer_cut_off", fatal_faults=own)
         return Cause(f"{name} could not reach the leader", "peer_cut_off", cuts)
     return None
 
@@ -230,8 +238,8 @@ def _faults_text(faults: Sequence[Fault], words: Words, leader: str | None = Non
             verb = "crash"
         by_verb.setdefault(verb, []).append(fault)
     parts = list(dict.fromkeys(_part(verb, alike, words, leader) for verb, alike in by_verb.items()))
-    if len(parts) > MOST_PARTS:
-        parts[MOST_PARTS - 1 :] = ["other faults lasted"]
+    if len(parts) > MAX_FAULT_KINDS:
+        parts[MAX_FAULT_KINDS - 1 :] = ["other faults lasted"]
     return listed(parts)
 
 
@@ -242,7 +250,7 @@ def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) 
         links = list(dict.fromkeys(link for fault in faults for link in link_names(fault.all_pairs)))
         if len(links) == 1:
             return f"the link {links[0]} was cut"
-        return f"the links {listed(links)} were cut" if len(links) <= LISTED else f"{len(links)} links were cut"
+        return f"the links {listed(links)} were cut" if len(links) <= MAX_NAMES else f"{len(links)} links were cut"
     if verb not in words:
         return OF_NETWORK.get(verb, f"{verb} lasted")
     names = sorted({str(fault.peer) for fault in faults})
@@ -255,12 +263,12 @@ def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) 
 def _side(names: Sequence[str]) -> str:
     """Returns one side of a partition: its names, or of many the first ones and their number."""
     names = sorted(names)
-    return " ".join(names) if len(names) <= 2 * LISTED else f"{' '.join(names[:LISTED])} … ({len(names)})"
+    return " ".join(names) if len(names) <= 2 * MAX_NAMES else f"{' '.join(names[:MAX_NAMES])} … ({len(names)})"
 
 
 def named_peers(names: Collection[str]) -> str:
     """Returns peers as text, such as ``a, b and c``. Many are counted."""
-    return listed(sorted(names)) if len(names) <= LISTED else counted(len(names), "peer")
+    return listed(sorted(names)) if len(names) <= MAX_NAMES else counted(len(names), "peer")
 
 
 def listed(parts: Sequence[str]) -> str:

@@ -1,10 +1,10 @@
 """The one definition of an outage, for ``Timeline.outages`` and for all pictures. ``outages_of`` returns them.
 
-**Of the group:** a stretch in which no leader has a majority; ``gaps.py`` has the rules. An ordinary first election is
-none: one that is over within three election timeouts, and that no fault has made impossible. Before the first peer
-joins and after the last one leaves, there is no group, and so no outage.
+**Of the group:** a period in which no leader has a majority; ``unavailability.py`` has the rules. An ordinary first
+election is none: one that is over within three election timeouts, and that no fault has made impossible. Before the
+first peer joins and after the last one leaves, there is no group, and so no outage.
 
-**Of a client:** a stretch in which it tries and does not succeed; ``attempts.py`` has the rules. Its cause is what
+**Of a client:** a period in which it tries and does not succeed; ``attempts.py`` has the rules. Its cause is what
 holds at the end of the moment at which it becomes an outage.
 
 ``Outages`` gives each row once to the readers of these two files, while the run goes on. They do not call back.
@@ -18,12 +18,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.timeline.analysis import outage_causes as causes
-from groupkit.timeline.analysis.attempts import ATTEMPT_KINDS, Attempts, Stretch
+from groupkit.timeline.analysis.attempts import ATTEMPT_KINDS, Attempts, StuckPeriod
 from groupkit.timeline.analysis.faults import FaultMark
-from groupkit.timeline.analysis.gaps import Gap, Gaps
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.outage_causes import Cause
 from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.analysis.unavailability import Unavailability, UnavailablePeriod
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND, TIME
@@ -112,14 +112,15 @@ class Outages:
         run = Recording(recorder)
         self._names_leaders = bool(run.meta.get("quorum")) or "leader" in run.meta.get("attributes", ())
         self._election_time = election_time(run.meta)
-        self._group = Gaps(run)
+        self._group = Unavailability(run)
         self._attempts = Attempts(run.meta, self._group.faults)
         self._transfer: _Transfer | None = None  # the newest
-        # For the first outages of ``_attempts``, in their order. A gap stands for its cause, which may still grow.
-        self._causes: dict[Stretch, Cause | Gap] = {}
-        self._in_gap: list[Stretch] = []  # those that have a gap for their cause, and may outlast it
+        # For the first outages of ``_attempts``, in their order. A period of the group stands for its cause,
+        # which may still grow.
+        self._causes: dict[StuckPeriod, Cause | UnavailablePeriod] = {}
+        self._waiting_for_group: list[StuckPeriod] = []  # those with such a cause. They may outlast it
         self._failures: list[float] = []  # the times at which writes have failed
-        self._totals, self._totalled = Totals(), 0  # of so many of the first gaps, which no row can change any more
+        self._totals, self._totalled = Totals(), 0  # of so many of the first periods, which no row can change now
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -150,97 +151,99 @@ class Outages:
     def _explain_clients(self, time: float) -> None:
         """Finds the causes that belong to moments before ``time``. Call it before the state of the run changes."""
         self._attempts.reach(time)
-        for stretch in self._attempts.outages[len(self._causes) :]:
-            if stretch.counts_from >= time:  # more rows of its moment may follow
+        for stuck in self._attempts.outages[len(self._causes) :]:
+            if stuck.counts_from >= time:  # more rows of its moment may follow
                 break
-            cause = self._causes[stretch] = self._cause_now(stretch)
-            if isinstance(cause, Gap):
-                self._in_gap.append(stretch)
-        if self._in_gap and self._group.open_gap() is None:
-            self._in_gap = [stretch for stretch in self._in_gap if not self._settle(stretch, time)]
+            cause = self._causes[stuck] = self._cause_now(stuck)
+            if isinstance(cause, UnavailablePeriod):
+                self._waiting_for_group.append(stuck)
+        if self._waiting_for_group and self._group.open_period() is None:
+            self._waiting_for_group = [stuck for stuck in self._waiting_for_group if not self._settle(stuck, time)]
 
-    def _cause_now(self, stretch: Stretch) -> Cause | Gap:
+    def _cause_now(self, stuck: StuckPeriod) -> Cause | UnavailablePeriod:
         """Returns why a client does not succeed now."""
-        own, gaps = self._own_cause(stretch), self._group.gaps
-        if gaps and gaps[-1].until(math.inf) > stretch.start:
-            leader = gaps[-1].leader
+        own, periods = self._own_cause(stuck), self._group.periods
+        if periods and periods[-1].until(math.inf) > stuck.start:
+            leader = periods[-1].leader
             if leader is None:
                 is_cause = self._names_leaders and own is None
             else:
-                is_cause = own is None or leader.name == stretch.peer
+                is_cause = own is None or leader.name == stuck.peer
             if is_cause:
-                return gaps[-1]
+                return periods[-1]
         if own is not None:
             return own
-        if self._transfer is not None and self._transfer.end > stretch.start:
+        if self._transfer is not None and self._transfer.end > stuck.start:
             return causes.of_transfer(self._transfer.leader, self._transfer.target)
-        return causes.of_attempts(stretch.failure, self._group.faults.lasting)
+        return causes.of_attempts(stuck.failure, self._group.faults.lasting)
 
-    def _own_cause(self, stretch: Stretch) -> Cause | None:
+    def _own_cause(self, stuck: StuckPeriod) -> Cause | None:
         group = self._group
-        blows = [blow for blow in group.blows if blow.start == stretch.counts_from]
-        return causes.of_own_peer(group.state, stretch.peer, group.serving, group.faults.lasting, blows)
+        fatal_faults = [fault for fault in group.fatal_faults if fault.start == stuck.counts_from]
+        return causes.of_own_peer(group.state, stuck.peer, group.serving, group.faults.lasting, fatal_faults)
 
-    def _settle(self, stretch: Stretch, time: float) -> bool:
+    def _settle(self, stuck: StuckPeriod, time: float) -> bool:
         """Whether a client has ceased to wait for the group before ``time``, now that the group works again.
 
-        If it is still stuck an election timeout after the gap, it gets the cause that holds then.
+        If it is still stuck an election timeout after the outage of the group, it gets the cause that holds then.
         """
-        gap, gaps = self._causes[stretch], self._group.gaps
-        due = max(gaps[-1].until(time) + self._election_time, stretch.deadline) if gaps else stretch.deadline
-        if min(time, stretch.closed_at) <= due:
-            return not stretch.open
-        if own := self._own_cause(stretch):
-            self._causes[stretch] = own
-        elif isinstance(gap, Gap) and gap.cause == causes.FIRST_ELECTION:
-            self._causes[stretch] = causes.of_attempts(stretch.failure, self._group.faults.lasting)
-        return True  # otherwise a call that was lost in the gap waits for its timeout
+        period, periods = self._causes[stuck], self._group.periods
+        due = max(periods[-1].until(time) + self._election_time, stuck.deadline) if periods else stuck.deadline
+        if min(time, stuck.closed_at) <= due:
+            return not stuck.open
+        if own := self._own_cause(stuck):
+            self._causes[stuck] = own
+        elif isinstance(period, UnavailablePeriod) and period.cause == causes.FIRST_ELECTION:
+            self._causes[stuck] = causes.of_attempts(stuck.failure, self._group.faults.lasting)
+        return True  # otherwise a call that was lost in that outage waits for its timeout
 
-    def _cause_of(self, stretch: Stretch) -> Cause:
-        cause = self._causes.get(stretch) or self._cause_now(stretch)
-        if isinstance(cause, Cause) and cause.reason == "unknown":  # a silent leader shows only later as a gap
-            gap = self._group.gap_at(stretch.counts_from)
-            cause = gap if gap is not None and gap.leader is not None else cause
-        return cause.cause if isinstance(cause, Gap) else cause
+    def _cause_of(self, stuck: StuckPeriod) -> Cause:
+        cause = self._causes.get(stuck) or self._cause_now(stuck)
+        if isinstance(cause, Cause) and cause.reason == "unknown":  # a silent leader is noticed only later
+            period = self._group.period_at(stuck.counts_from)
+            cause = period if period is not None and period.leader is not None else cause
+        return cause.cause if isinstance(cause, UnavailablePeriod) else cause
 
     # -- results
 
     def totals(self, now: float) -> Totals:
         """Returns the totals of the outages of the group that have ended until ``now``."""
-        gaps, totals = self._group.gaps, self._totals
-        for number in range(self._totalled, len(gaps)):
-            gap = gaps[number]
-            if gap.end is not None and self._group.is_outage(gap, now):
-                totals = totals.with_one(self._of_gap(gap, now))
-            if number < len(gaps) - 2 and gap.until(now) + self._election_time < now:  # the last two may become one
+        periods, totals = self._group.periods, self._totals
+        for number in range(self._totalled, len(periods)):
+            period = periods[number]
+            if period.end is not None and self._group.is_outage(period, now):
+                totals = totals.with_one(self._as_outage(period, now))
+            if (
+                number < len(periods) - 2 and period.until(now) + self._election_time < now
+            ):  # the last two may become one
                 self._totals, self._totalled = totals, number + 1
         return totals
 
     def of_group(self, now: float, most: int | None) -> list[Outage]:
         """Returns the outages of the group until ``now``, or the newest ``most``."""
-        gaps = self._group.gaps[-most:] if most else self._group.gaps
-        return [self._of_gap(gap, now) for gap in gaps if self._group.is_outage(gap, now)]
+        periods = self._group.periods[-most:] if most else self._group.periods
+        return [self._as_outage(period, now) for period in periods if self._group.is_outage(period, now)]
 
     def of_clients(self, now: float, most: int | None) -> list[Outage]:
         """Returns the outages of all clients until ``now``, or the newest ``most`` and the open ones."""
         self._explain_clients(now)
         outages = []
-        for stretch in self._attempts.newest(most):
-            end, last_faults = (now, None) if stretch.open else (stretch.end, stretch.last_faults)
-            outage = Outage(stretch.start, end, stretch.open, client=stretch.client, peer=stretch.peer)
-            idle_since = stretch.end if stretch.open and stretch.is_idle else None
-            outage = outage._replace(waits=stretch.waits, idle_since=idle_since)
-            outages.append(self._with_cause(outage, self._cause_of(stretch), stretch.first_faults, last_faults))
+        for stuck in self._attempts.newest(most):
+            end, last_faults = (now, None) if stuck.open else (stuck.end, stuck.last_faults)
+            outage = Outage(stuck.start, end, stuck.open, client=stuck.client, peer=stuck.peer)
+            idle_since = stuck.end if stuck.open and stuck.is_idle else None
+            outage = outage._replace(waits=stuck.waits, idle_since=idle_since)
+            outages.append(self._with_cause(outage, self._cause_of(stuck), stuck.first_faults, last_faults))
         return sorted(outages, key=lambda outage: (outage.start, outage.client, outage.peer))
 
-    def _of_gap(self, gap: Gap, now: float) -> Outage:
-        outage = Outage(gap.start, gap.until(now), gap.end is None)
-        if gap.cause.reason == "transfer" and outage.end - outage.start < self._election_time / 2:
+    def _as_outage(self, period: UnavailablePeriod, now: float) -> Outage:
+        outage = Outage(period.start, period.until(now), period.end is None)
+        if period.cause.reason == "transfer" and outage.end - outage.start < self._election_time / 2:
             # A write that the transfer has hit fails later, when the next leader has replaced its entry.
             hit = bisect_left(self._failures, outage.start)
             has_failed = hit < len(self._failures) and self._failures[hit] <= outage.end + self._election_time
             outage = outage._replace(is_harmless=not has_failed)
-        return self._with_cause(outage, gap.cause, gap.first_faults, gap.last_faults)
+        return self._with_cause(outage, period.cause, period.first_faults, period.last_faults)
 
     def _with_cause(self, outage: Outage, cause: Cause, first: FaultMark, last: FaultMark | None) -> Outage:
         numbers = {fault.number for fault in (*self._group.faults.between(first, last), *cause.faults)}

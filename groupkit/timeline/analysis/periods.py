@@ -27,7 +27,7 @@ from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure import bars
-from groupkit.timeline.figure.bars import GAP, LEADS, MARKED_KINDS, Sign, leader_signs, mark_of
+from groupkit.timeline.figure.bars import LEADERLESS, LEADS, MARKED_KINDS, Sign, leader_signs, mark_of
 from groupkit.timeline.figure.discards import DiscardMarks
 from groupkit.timeline.figure.fault_bars import FaultBars
 from groupkit.timeline.figure.reverts import Reverts
@@ -118,7 +118,7 @@ class Finding:
 class Candidacy:
     """One election or pre-vote of one candidate, while its votes are counted. ``Election`` is the final form."""
 
-    __slots__ = ("end", "granted", "outcome", "peer", "pre", "refused", "start", "stood", "term", "reason")
+    __slots__ = ("end", "granted", "outcome", "peer", "pre", "reason", "refused", "start", "stood", "term")
 
     def __init__(self, peer: str, start: float, term: int, pre: bool, why: Reason | str, stood: float) -> None:
         self.peer, self.start, self.term, self.pre, self.reason = peer, start, term, pre, why
@@ -175,13 +175,13 @@ class Periods:
         self._meta, self._state = meta, RunState(peers, built)  # it takes only the rows that can change a bar
         self._bonded = meta.get("quorum") == "bonded"
         self._bar_kinds = {"state", "fault", "voters", "changed", "leave", *(["bond"] if self._bonded else [])}
-        self._leader_signs = {GAP: bars.NO_LEADER}
+        self._leader_signs = {LEADERLESS: bars.NO_LEADER}
         self._judged: tuple[bool, set[str]] | None = None  # see ``_note_majority``
         self._fault_bars = FaultBars(start, self)
         self._discards = DiscardMarks(self, election_time(meta))
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)
-        self._begin(BAR, GAP, start, *bars.NO_LEADER)
+        self._begin(BAR, LEADERLESS, start, *bars.NO_LEADER)
         for peer in peers if meta.get("quorum") else ():  # users' nodes are all there from the beginning
             self._begin(ABSENT, peer, start)
         self._note_time(start)
@@ -242,7 +242,7 @@ class Periods:
 
     def _note_majority(self, time: float, by_role: bool) -> None:
         """Notes whether any peer has a majority. ``by_role``: the row has changed only the role or the term of one."""
-        is_served = any(sign.look == LEADS for sign in self._leader_signs.values())
+        is_served = any(sign.style == LEADS for sign in self._leader_signs.values())
         if is_served and self.first_served is None:
             self.first_served = time
         absent = {name for name, peer in self._state.peers.items() if peer.role in ("", "down", "observer")}

@@ -15,10 +15,10 @@ from groupkit.timeline.sentences import counted
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-# The looks of bars.
+# The styles of bars.
 LEADS: Final = "leads"
 MINORITY: Final = "minority"  # it leads, but has no majority
-GAP: Final = "gap"  # no peer leads
+LEADERLESS: Final = "gap"  # no peer leads. The word is stored in the files of forks
 DOWN: Final = "down"
 FAULT: Final = "fault"  # any other fault
 OUTAGE: Final = "outage"  # no leader has a majority
@@ -35,13 +35,13 @@ LISTED: Final = 5  # names or links in a label, at most
 NAME: Final = 12  # characters of a peer's name that was shortened
 EARLIER: Final = 1e-5  # seconds: a bar that begins so much before a picture has a pointed end
 
-Stretch = tuple[float, float]  # a start and an end, in virtual seconds
+StartAndEnd = tuple[float, float]  # of a period, in virtual seconds
 
 
 class Sign(NamedTuple):
-    """The look and the labels of a bar. The first label that fits is written, so the longest comes first."""
+    """The style and the labels of a bar. The first label that fits is written, so the longest comes first."""
 
-    look: str
+    style: str
     term: int | None
     labels: tuple[str, ...]
     members: tuple[str, ...] = ()  # the peers or links that have a fault; "" stands for the whole network
@@ -57,11 +57,11 @@ class Bar(NamedTuple):
     subject: str
     start: float
     end: float
-    look: str
+    style: str
     term: int | None
     labels: Sequence[str]
     members: Sequence[str] = ()
-    stops: Sequence[Stretch] = ()
+    stops: Sequence[StartAndEnd] = ()
     lasts: bool = False
 
     @property
@@ -86,7 +86,7 @@ class Board(Protocol):
 
 
 # The leaders' lane has no durations. An outage may span several of its bars, and is the event that has one.
-NO_LEADER: Final = Sign(GAP, None, ("no leader", "no\nleader"))
+NO_LEADER: Final = Sign(LEADERLESS, None, ("no leader", "no\nleader"))
 
 
 def leader_signs(state: RunState, meta: Mapping[str, Any]) -> dict[str, Sign]:
@@ -95,7 +95,7 @@ def leader_signs(state: RunState, meta: Mapping[str, Any]) -> dict[str, Sign]:
     for name, peer in state.peers.items():
         if shown_role(name, peer.role, peer.leader) == "leader":
             signs[f"{LEADS} {peer.term} {name}"] = _leader_sign(name, peer.term, serves(state, name, meta))
-    return signs or {GAP: NO_LEADER}
+    return signs or {LEADERLESS: NO_LEADER}
 
 
 def leader_of(bar: Bar) -> str:
@@ -113,11 +113,11 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
     pale: dict[tuple[str, float], int] = {}  # by subject and end: the place in ``bars`` of a part that was split off
     for bar in leaders:
         place = bisect_left(outages, bar.end, key=attrgetter("end"))
-        if bar.look == LEADS and place < len(outages) and bar.start <= outages[place].start < bar.end:
+        if bar.style == LEADS and place < len(outages) and bar.start <= outages[place].start < bar.end:
             start, labels = outages[place].start, _leader_sign(leader_of(bar), bar.term, False).labels
-            bars += [bar._replace(end=start, lasts=False), bar._replace(start=start, look=MINORITY, labels=labels)]
+            bars += [bar._replace(end=start, lasts=False), bar._replace(start=start, style=MINORITY, labels=labels)]
             pale[bar.subject, bar.end] = len(bars) - 1
-        elif bar.look == MINORITY and (bar.subject, bar.start) in pale:
+        elif bar.style == MINORITY and (bar.subject, bar.start) in pale:
             place = pale[bar.subject, bar.start]
             bars[place] = bar._replace(start=bars[place].start)
         else:

@@ -45,7 +45,7 @@ MOST_RESTARTS: Final = 24  # more marks would hide the line
 
 
 class Lag(NamedTuple):
-    """A stretch in which a peer is behind. ``indexes``: its committed index in each column from ``first`` on."""
+    """A period in which a peer is behind. ``indexes``: its committed index in each column from ``first`` on."""
 
     peer: str
     first: int
@@ -162,16 +162,18 @@ class CommitLane:
     # -- peers that are behind
 
     def _lags(self, peer: str, line: Steps) -> Iterator[Lag]:
-        """Yields the stretches in which a peer is visibly behind the group."""
+        """Yields the periods in which a peer is visibly behind the group."""
         indexes = line.at_each(self.times)
-        for first, last in _stretches(index == 0 for index in indexes):
+        for first, last in _true_ranges(index == 0 for index in indexes):
             if first and last - first < LEAST_LAG:  # it has restarted, and learns the index at once
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
         for name, start, end in self.commits.absences:
             if name == peer:
                 first, last = bisect_left(self.times, start), bisect_left(self.times, end)
                 indexes[first:last] = self.group[first:last]
-        for first, last in _stretches(peer_index < group_index for peer_index, group_index in zip(indexes, self.group)):
+        for first, last in _true_ranges(
+            peer_index < group_index for peer_index, group_index in zip(indexes, self.group)
+        ):
             lag = Lag(peer, first, indexes[first:last])
             if self._is_lag(lag, LEAST_LAG):
                 yield lag
@@ -323,10 +325,10 @@ class CommitLane:
         yield Label(text, x, y, "ink", "left", bold=True)
 
     def _original_label(self) -> Iterator[Label]:
-        gaps = [abs(index - own) for index, own in zip(self.original, self.group)]
-        if any(gaps):  # it stands where the two lines are far apart
-            widest, places = max(gaps), []
-            far = [column for column, gap in enumerate(gaps) if 2 * gap >= widest]
+        distances = [abs(index - own) for index, own in zip(self.original, self.group)]
+        if any(distances):  # it stands where the two lines are far apart
+            widest, places = max(distances), []
+            far = [column for column, distance in enumerate(distances) if 2 * distance >= widest]
             for column in (far[-1], far[len(far) // 2]):
                 x, y = self.xs[column], self.index.clipped(self.original[column])
                 away = HALF + 3 if self.original[column] < self.group[column] else -HALF - 3
@@ -364,15 +366,15 @@ class CommitLane:
         return True
 
 
-def _stretches(flags: Iterable[bool]) -> list[tuple[int, int]]:
-    """Returns for each stretch of true flags its first position, and the position after its last one."""
-    stretches, position = [], 0
-    for flag, stretch in groupby(flags):
-        length = len(list(stretch))
+def _true_ranges(flags: Iterable[bool]) -> list[tuple[int, int]]:
+    """Returns for each range of true flags its first position, and the position after its last one."""
+    ranges, position = [], 0
+    for flag, same_flags in groupby(flags):
+        length = len(list(same_flags))
         if flag:
-            stretches.append((position, position + length))
+            ranges.append((position, position + length))
         position += length
-    return stretches
+    return ranges
 
 
 def _length(columns: tuple[int, int]) -> int:

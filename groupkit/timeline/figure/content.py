@@ -1,4 +1,9 @@
-"""Collects what the figure shows of a part of a run: bars, committed indexes and restarts, without any pixels."""
+"""Collects what the figure of a run shows in a window of time, without any pixels. ``layout.py`` draws it.
+
+The figure has three *lanes* along one time axis: the leaders, the committed indexes, and the faults. A ``Bar`` is a
+labelled period in a lane, such as "a leads term 2", and its ``style`` says what kind it is. A *fork* is a run that
+repeats another one, the *original*, with a change. Its figure also shows the original, which its ``meta`` has.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from groupkit.timeline.figure.bars import (
     DOWN,
     DURATION,
     FAULT,
-    GAP,
+    LEADERLESS,
     LEADS,
     MARK,
     MINORITY,
@@ -33,18 +38,18 @@ from groupkit.timeline.figure.reverts import LossSentence, Reverted, loss_senten
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
-LANES: Final = {  # the look of a bar -> the field of ``Content`` that has it
-    **dict.fromkeys((LEADS, MINORITY, GAP), "leaders"),
+LANES: Final = {  # the style of a bar -> the field of ``Content`` that has it
+    **dict.fromkeys((LEADS, MINORITY, LEADERLESS), "leaders"),
     **dict.fromkeys((DOWN, FAULT), "faults"),
     OUTAGE: "outages",
     STUCK: "stuck",
     REVERTED: "writes",
     **dict.fromkeys((MARK, VIOLATION), "marks"),
 }
-INSTANT: Final = (DOWN, REVERTED, MARK, VIOLATION)  # the looks that are shown even without a length
-SAMPLES: Final = 1000  # of the committed index of a fork's original, over its whole length
-EXACT: Final = (1000, 4000)  # so many of its steps before and after the beginning of the fork are all kept
-OLD_TIMES: Final = (
+STYLES_WITHOUT_LENGTH: Final = (DOWN, REVERTED, MARK, VIOLATION)  # these bars are drawn even if they last no time
+ORIGINAL_SAMPLES: Final = 1000  # of the committed index of a fork's original, over its whole length
+EXACT_STEPS: Final = (1000, 4000)  # so many of its steps before and after the beginning of the fork are all kept
+OLD_TIMES_NOTES: Final = (
     "The recorded calls keep their old times; only cluster.client() reacts to this fork",
     "Calls keep their old times; use cluster.client()",
     "Calls keep their old times",
@@ -95,7 +100,8 @@ class Content(NamedTuple):
 
     ``writes`` are those that were reverted. A mark is a bar without a length. ``original`` has the leaders and faults
     of the run that was forked. ``notes`` are the wordings of a warning about the whole figure, the longest first.
-    ``harm.py`` explains ``outages`` and ``stuck``. ``loss`` is the sentence about the ``writes``.
+    ``outages`` are the group's, and ``stuck`` those of clients.
+    ``loss`` is the sentence about the ``writes``.
     """
 
     leaders: Sequence[Bar] | None
@@ -118,7 +124,7 @@ class Content(NamedTuple):
 
 def content_of(run: Recording, start: float, end: float) -> Content:
     """Returns what happened from ``start`` to ``end`` (virtual seconds). A bar that reaches beyond them is not cut."""
-    has, fork = attributes_of(run.recorder), fork_facts(run.meta)
+    attributes, fork = attributes_of(run.recorder), fork_facts(run.meta)
     periods = [period for period in periods_of(run.recorder).since(start).values() if period.start <= end]
     lanes: dict[str, list[Bar]] = {lane: [] for lane in LANES.values()}
     restarts, falls, absences = [], [], []
@@ -127,25 +133,26 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         if period.kind == BAR:
             bar = Bar(name, period.start, run.end if period.end is None else period.end, *period.details)
             bar = bar._replace(lasts=period.end is None or period.end > end)
-            if bar.end > bar.start or bar.look in INSTANT or period.end is None:
-                lanes[LANES[bar.look]].append(bar)
+            if bar.end > bar.start or bar.style in STYLES_WITHOUT_LENGTH or period.end is None:
+                lanes[LANES[bar.style]].append(bar)
         elif period.kind == PEER_DOWN and period.end is not None:
             restarts.append(Restart(period.end, name))
         elif period.kind == INDEX_FELL:
             falls.append(Fall(period.start, name, *period.details))
         elif period.kind == ABSENT and period.end != period.start:
             absences.append(Absence(name, period.start, math.inf if period.end is None else period.end))
-    now, commits, outages = min(end, run.end), None, outage_bars(run, start, end)
+    now, outages = min(end, run.end), outage_bars(run, start, end)
     all_losses = periods_of(run.recorder).reverts.bars
     losses = [loss for loss in all_losses if loss.time <= end and loss.newest.time >= start]
     falls = [fall for fall in falls if not _is_part_of(fall, all_losses)] + falls_of(losses)
-    if "committed" in has:
+    commits = None
+    if "committed" in attributes:
         present = present_of(run.recorder)
         peers = {peer: line.between(start, end) for peer, line in present.committed.items()}
         original = Steps(*map(list, zip(*fork["committed"]))) if fork["committed"] else None
         commits = Commits(present.group.between(start, end), peers, sorted(restarts), falls, original, absences)
     return Content(
-        with_outages(lanes["leaders"], outages) if "leader" in has else None,
+        with_outages(lanes["leaders"], outages) if "leader" in attributes else None,
         commits,
         with_stops(run, lanes["faults"], lanes["leaders"]),
         now,
@@ -184,31 +191,37 @@ def original_of(run: Recording, at: float) -> dict[str, Any]:
     """
     content = content_of(run, run.start, run.end)
     shown = [*_leaders_and_outages(content), *content.faults]
-    bars = [[bar.subject, bar.start, bar.end, bar.look, bar.term, list(bar.labels)] for bar in shown]
+    bars = [[bar.subject, bar.start, bar.end, bar.style, bar.term, list(bar.labels)] for bar in shown]
     if content.commits is None:
         return {"bars": bars, "committed": []}
-    line, (before, after) = content.commits.group, EXACT
+    line = content.commits.group
+    before, after = EXACT_STEPS
+    # The steps around ``at`` are all kept. Near an end of the run, this window shifts so that it keeps its size.
     middle = bisect_left(line.times, at)
     first = max(0, min(middle - before, len(line.times) - before - after))
     steps = line.times[first : first + before + after]
-    low, high = steps[0], run.end if steps[-1] == line.times[-1] else steps[-1]
-    samples = (run.start + (run.end - run.start) * number / SAMPLES for number in range(SAMPLES))
+    low = steps[0]
+    high = run.end if steps[-1] == line.times[-1] else steps[-1]
+    samples = (run.start + (run.end - run.start) * number / ORIGINAL_SAMPLES for number in range(ORIGINAL_SAMPLES))
     times = sorted({*steps, *(time for time in samples if not low <= time <= high), run.end})
     points = [[round(time, 6), line.at(time)] for time in times]
     return {"bars": bars, "committed": points, "exact": [round(low, 6), round(high, 6)]}
 
 
 def _leaders_and_outages(content: Content) -> list[Bar]:
-    """Returns the bars of the leaders' lane, in which each outage is one gap with its duration."""
+    """Returns the bars of the leaders' lane, in which each outage is one "no leader" bar with its duration."""
     labels = f"outage {DURATION}", DURATION
-    gaps = [bar._replace(subject=GAP, look=GAP, labels=labels) for bar in content.outages if bar.has_length]
-    starts = [gap.start for gap in gaps]
+    outages = [
+        bar._replace(subject=LEADERLESS, style=LEADERLESS, labels=labels) for bar in content.outages if bar.has_length
+    ]
+    starts = [outage.start for outage in outages]
     bars = []
     for bar in content.leaders or ():
         last_begun = bisect_right(starts, bar.start) - 1
-        if bar.look == LEADS or last_begun < 0 or gaps[last_begun].end < bar.end:
+        is_inside_outage = last_begun >= 0 and bar.end <= outages[last_begun].end
+        if bar.style == LEADS or not is_inside_outage:
             bars.append(bar)
-    return sorted([*bars, *gaps], key=lambda bar: bar.start)
+    return sorted([*bars, *outages], key=lambda bar: bar.start)
 
 
 def fork_facts(meta: Mapping[str, Any]) -> dict[str, Any]:
@@ -220,5 +233,5 @@ def fork_facts(meta: Mapping[str, Any]) -> dict[str, Any]:
         "committed": original.get("committed", []),
         "exact": original.get("exact"),
         "marks": [] if end is None else [["calls", end, end, MARK, None, labels]],
-        "notes": list(OLD_TIMES) if meta.get("old_times") else [],
+        "notes": list(OLD_TIMES_NOTES) if meta.get("old_times") else [],
     }

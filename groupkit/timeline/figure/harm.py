@@ -28,7 +28,7 @@ from groupkit.timeline.figure.bars import (
     STUCK,
     VIOLATION,
     Bar,
-    Stretch,
+    StartAndEnd,
     leader_of,
 )
 from groupkit.timeline.figure.fault_bars import OF_LINKS
@@ -39,15 +39,15 @@ from groupkit.timeline.verbs import DISABLING, word_of
 OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faults that take peers away
 
 
-def rank_of(look: str, start: float, end: float, now: float) -> tuple[int, bool, float]:
+def rank_of(style: str, start: float, end: float, now: float) -> tuple[int, bool, float]:
     """Returns the key that sorts the worst harm first, for the sentence, for *Zoom* and for the close-ups.
 
     First come lost writes and the violation, then what lasts ``now``, and then what is over. Of the last two,
     outages come before stuck clients, and long ones before short ones.
     """
-    if look in (VIOLATION, REVERTED):
-        return 0, look != REVERTED, end
-    return 1 if end >= now else 2, look != OUTAGE, start - end
+    if style in (VIOLATION, REVERTED):
+        return 0, style != REVERTED, end
+    return 1 if end >= now else 2, style != OUTAGE, start - end
 
 
 def client_word(outage: Outage) -> str:
@@ -94,7 +94,7 @@ def _outages_since(run: Recording, start: float) -> list[Outage]:
     return [outage for outage in outages if outage.end >= start]
 
 
-def _outside(outage: Outage, others: Sequence[Stretch], first: int) -> Iterator[Stretch]:
+def _outside(outage: Outage, others: Sequence[StartAndEnd], first: int) -> Iterator[StartAndEnd]:
     """Yields the parts of an outage that are in none of the ``others``. Those before ``first`` are too early."""
     start = outage.start
     for number in range(first, len(others)):
@@ -109,17 +109,17 @@ def _outside(outage: Outage, others: Sequence[Stretch], first: int) -> Iterator[
     yield start, outage.end
 
 
-def _bar(look: str, outage: Outage) -> Bar:
-    noun = "outage" if look == OUTAGE else f"client {client_word(outage)}"
+def _bar(style: str, outage: Outage) -> Bar:
+    noun = "outage" if style == OUTAGE else f"client {client_word(outage)}"
     start, duration, short = outage.start, DURATION, DURATION
-    if outage.reason == "earlier" and look == OUTAGE:
+    if outage.reason == "earlier" and style == OUTAGE:
         start, duration, short = start - EARLIER, f"at least {DURATION}", f"≥ {DURATION}"
     elif outage.open:
         duration = f"{DURATION} so far"
-    bar = Bar(look, start, outage.end, look, None, ())
+    bar = Bar(style, start, outage.end, style, None, ())
     plain = [f"{noun} {duration}", f"{noun} {short}", short] if bar.has_length else [noun]
     explained = [f"{plain[0]}: {outage.why}", f"{plain[0]}: {outage.brief}"]
-    if look == OUTAGE:
+    if style == OUTAGE:
         explained.append(f"{plain[-1]}: {outage.brief}")
     elif outage.reason in ("start", "earlier"):  # a time without a leader is not why a client stays stuck after it
         explained = []
@@ -130,11 +130,11 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
     """Returns the bars of these faults, each with the ``stops`` in which it is red. ``leaders``: those of that time."""
     outages = _outages_since(run, min((bar.start for bar in faults), default=run.end))
     losses = periods_of(run.recorder).no_majority
-    last_led = {bar.end: leader_of(bar) for bar in leaders if bar.look == LEADS}
+    last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}
     at_leader = {bar.start for bar in faults if bar.subject in OF_PEERS and last_led.get(bar.start) in bar.members}
     found = []
     for bar in faults:
-        stops: list[Stretch] = []
+        stops: list[StartAndEnd] = []
         for number in range(bisect_left(outages, bar.start, key=attrgetter("end")), len(outages)):
             outage = outages[number]
             if outage.start > bar.end:
@@ -149,17 +149,17 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
     return found
 
 
-def _during(outage: Outage, losses: Sequence[Finding]) -> list[Stretch]:
+def _during(outage: Outage, losses: Sequence[Finding]) -> list[StartAndEnd]:
     """Returns the losses of the majority that began during an outage."""
     first = bisect_left(losses, outage.start - SAME, key=attrgetter("start"))
     last = bisect_right(losses, outage.end, key=attrgetter("start"))
     return [(loss.start, outage.end if loss.end is None else loss.end) for loss in losses[first:last]]
 
 
-def _common(bar: Bar, outage: Outage, stretches: Sequence[Stretch]) -> Iterator[Stretch]:
-    """Yields the parts of the ``stretches`` that lie in the bar and in the outage."""
+def _common(bar: Bar, outage: Outage, periods: Sequence[StartAndEnd]) -> Iterator[StartAndEnd]:
+    """Yields the parts of the ``periods`` that lie in the bar and in the outage."""
     first, last = max(bar.start, outage.start), min(bar.end, outage.end)
-    for start, end in stretches:
+    for start, end in periods:
         start, end = max(start, first), min(end, last)
         if start < end or (start == end == outage.end and outage.open):
             yield start, end

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from groupkit.timeline.figure.bars import DOWN, FAULT, GAP, LEADS, MINORITY, OUTAGE, Bar
+from groupkit.timeline.figure.bars import DOWN, FAULT, LEADERLESS, LEADS, MINORITY, OUTAGE, Bar
 from groupkit.timeline.figure.bursts import as_one, with_bursts, without_discards
 from groupkit.timeline.figure.commit_lane import CommitLane
 from groupkit.timeline.figure.content import Content
@@ -38,21 +38,21 @@ from groupkit.timeline.figure.strips import (
 
 # Pixels
 ONLY_LEADER_ROW: Final = 30.0  # the height of the leaders' lane if it has one row
-ROW: Final = 22.0  # of faults, and of several leaders at once
+ROW_HEIGHT: Final = 22.0  # of faults, and of several leaders at once
 PADDING: Final = 5.0  # beside a label in a bar, together
-NAMES: Final = 52.0  # left of the lanes
+NAMES_WIDTH: Final = 52.0  # left of the lanes
 SPACE: Final = 8.0  # above and below the faults, together
-THINNEST: Final = 2.0  # the least width of a bar
-LETTER: Final = 5.8  # about the width of a letter beside a bar
-HIGH: Final = 240.0  # see ``_fault_rows``
+MIN_BAR_WIDTH: Final = 2.0  # the least width of a bar
+LETTER_WIDTH: Final = 5.8  # about the width of a letter beside a bar
+TALL_FIGURE_HEIGHT: Final = 240.0  # see ``_fault_rows``
 
 MOST_FOR_BARS: Final = 0.6  # of the height
-FEW: Final = 24  # faults or outages
+MAX_SINGLE_BARS: Final = 24  # faults or outages
 ROOMY_ROWS: Final = 4
 MOST_ROWS: Final = 5  # of faults; the last one counts those that do not fit
 
 
-class Look(NamedTuple):
+class Style(NamedTuple):
     """The colours of a bar. ``fill``: None for that of its term."""
 
     fill: str | None
@@ -60,15 +60,15 @@ class Look(NamedTuple):
     text: str
 
 
-LOOKS: Final = {
-    LEADS: Look(None, 1.0, "on_term"),
-    MINORITY: Look(None, 0.3, "ink"),
-    GAP: Look("paper", 0.0, "quiet"),
-    DOWN: Look("pale_amber", 1.0, "on_term"),
-    FAULT: Look("pale_amber", 1.0, "on_term"),
+STYLES: Final = {
+    LEADS: Style(None, 1.0, "on_term"),
+    MINORITY: Style(None, 0.3, "ink"),
+    LEADERLESS: Style("paper", 0.0, "quiet"),
+    DOWN: Style("pale_amber", 1.0, "on_term"),
+    FAULT: Style("pale_amber", 1.0, "on_term"),
 }
-STOPS: Final = Look("pale_red", 1.0, "on_term")  # the part of a fault that stops the service
-BAND: Final = 0.17  # the opacity of an outage in the middle lane
+STOPS: Final = Style("pale_red", 1.0, "on_term")  # the part of a fault that stops the service
+OUTAGE_OPACITY: Final = 0.17  # the opacity of an outage in the middle lane
 
 
 class Layout:
@@ -83,11 +83,11 @@ class Layout:
         self.leader_rows: list[list[Bar]] = []
         if content.leaders is not None:  # the lane is there even if it is empty
             self.leader_rows = _rows(_subjects(content.leaders, time), partial(_inside, time=time)) or [[]]
-        above = max(ONLY_LEADER_ROW, ROW * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
+        above = max(ONLY_LEADER_ROW, ROW_HEIGHT * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
         self.fault_rows = _fault_rows(content.faults, time, height)
         self._upper, self._lower = strips_of(content, time)
         strips = STRIP * (len(self._upper) + len(self._lower))
-        below = ROW * len(self.fault_rows) + strips + SPACE if self.fault_rows or strips else 0.0
+        below = ROW_HEIGHT * len(self.fault_rows) + strips + SPACE if self.fault_rows or strips else 0.0
         self.wanted = above + below
         shrink = min(1.0, height * MOST_FOR_BARS / max(1.0, above + below))
         self.top, self.bottom = above * shrink, height - below * shrink
@@ -113,11 +113,11 @@ class Layout:
         yield from self._lane_name("leader", rows)
         for bars, edges in zip(self.leader_rows, rows):
             for bar in bars:
-                top, bottom = _outer_edges(rows) if bar.look == GAP else edges  # a gap is in every row
+                top, bottom = _outer_edges(rows) if bar.style == LEADERLESS else edges  # "no leader" spans all rows
                 yield from bar_shapes(bar, self.time, top, bottom, measure)
 
     def _faults(self, first: float, last: float, measure: Measure) -> Iterator[Shape]:
-        rows = _row_edges(len(self.fault_rows), first, last, ROW)
+        rows = _row_edges(len(self.fault_rows), first, last, ROW_HEIGHT)
         yield from self._lane_name("faults", rows)
         for bars, (top, bottom) in zip(self.fault_rows, rows):
             yield from self._fault_row(bars, top, bottom, measure)
@@ -147,13 +147,13 @@ class Layout:
 
         ``total``: the last index is written at the end. In a close-up it would look like that of the whole run.
         """
-        for bar in (bar for row in self.leader_rows for bar in row if bar.look == LEADS):
+        for bar in (bar for row in self.leader_rows for bar in row if bar.style == LEADS):
             left, right = _ends(bar, self.time)
             yield Area(rectangle(left, index.last, right, index.first), colour_of_term(bar.term), 0.12)
         bands = painted(self.content.outages, self.time)
         for _, (left, right) in bands:
-            is_easily_missed = right - left < THIN and len(bands) <= FEW
-            yield Area(rectangle(left, index.last, right, index.first), "red", BAND * (1 + is_easily_missed))
+            is_easily_missed = right - left < THIN and len(bands) <= MAX_SINGLE_BARS
+            yield Area(rectangle(left, index.last, right, index.first), "red", OUTAGE_OPACITY * (1 + is_easily_missed))
         if self.content.commits is not None:
             lane = CommitLane(self.content.commits, self.time, index, self.content.now, measure)
             lane.keep_clear(self.time.pixel(mark.start) for mark in without_discards(self.content.marks))
@@ -210,10 +210,14 @@ def _fault_rows(faults: Sequence[Bar], time: Scale, height: float) -> list[list[
 
 def _roomy_rows(faults: Sequence[Bar], time: Scale, height: float) -> list[list[Bar]]:
     """Returns rows in which each label has room, or none if that takes too many."""
-    if len(faults) > FEW:
+    if len(faults) > MAX_SINGLE_BARS:
         return []
     roomy, tight = (_rows(_singly(faults), partial(needed, time=time)) for needed in (_with_label, _inside))
-    return roomy if len(roomy) <= min(MOST_ROWS, max(len(tight), ROOMY_ROWS if height >= HIGH else 0)) else []
+    return (
+        roomy
+        if len(roomy) <= min(MOST_ROWS, max(len(tight), ROOMY_ROWS if height >= TALL_FIGURE_HEIGHT else 0))
+        else []
+    )
 
 
 def _singly(bars: Iterable[Bar]) -> list[list[Bar]]:
@@ -241,12 +245,12 @@ def _width(ends: tuple[float, float]) -> float:
 def _inside(bar: Bar, time: Scale) -> range:
     """Returns the pixels that a bar needs for itself. Even the shortest fault needs one, or another would hide it."""
     left, right = int(time.clipped(bar.start)), int(time.clipped(bar.end))
-    return range(left + 1, max(right, left + 2) if bar.look in (DOWN, FAULT) else right)
+    return range(left + 1, max(right, left + 2) if bar.style in (DOWN, FAULT) else right)
 
 
 def _with_label(bar: Bar, time: Scale) -> range:
     """Returns the pixels that a bar needs for itself and its first label. The font is not known here."""
-    own, width = _inside(bar, time), int(LETTER * len(bar.texts()[0]))
+    own, width = _inside(bar, time), int(LETTER_WIDTH * len(bar.texts()[0]))
     if width + PADDING <= len(own):
         return own
     width += 26  # for the arrow, and the space around the label
@@ -255,28 +259,28 @@ def _with_label(bar: Bar, time: Scale) -> range:
 
 def _ends(bar: Bar, time: Scale) -> tuple[float, float]:
     """Returns the left and right edge of a bar. One pixel stays free between it and the next bar."""
-    left = min(time.clipped(bar.start), time.last - THINNEST)
-    return left, max(left + THINNEST, time.clipped(bar.end) - (bar.end < time.high))
+    left = min(time.clipped(bar.start), time.last - MIN_BAR_WIDTH)
+    return left, max(left + MIN_BAR_WIDTH, time.clipped(bar.end) - (bar.end < time.high))
 
 
 def bar_shapes(
-    bar: Bar, time: Scale, top: float, bottom: float, measure: Measure, look: Look | None = None
+    bar: Bar, time: Scale, top: float, bottom: float, measure: Measure, style: Style | None = None
 ) -> Iterator[Shape]:
     """Yields a bar, and the first of its labels that fits."""
-    fill, opacity, ink = look or LOOKS[bar.look]
+    fill, opacity, ink = style or STYLES[bar.style]
     left, right = _ends(bar, time)
     cut = time.cuts(bar.start, bar.end)
     if opacity:
         colour = visible(fill or colour_of_term(bar.term), right - left)
         yield Area(bar_outline(left, top, right, bottom, cut), colour, opacity)
-    if look is None:
+    if style is None:
         yield from _stops(bar, time, top, bottom)
     if fill is None and not bar.term:
         ink = "ink"
     for text in bar.texts():
         lines = text.split("\n")
         for size in _sizes(bar, len(lines), bottom - top):
-            if _fits(lines, size, right - left - (2 if bar.look == GAP else PADDING), bottom - top, measure):
+            if _fits(lines, size, right - left - (2 if bar.style == LEADERLESS else PADDING), bottom - top, measure):
                 for number, line in enumerate(lines):
                     y = (top + bottom) / 2 + (number - (len(lines) - 1) / 2) * (size + 2)
                     yield Label(line, (left + right) / 2, y, ink, size=size)
@@ -287,8 +291,8 @@ def _stops(bar: Bar, time: Scale, top: float, bottom: float) -> Iterator[Area]:
     """Yields the red parts of a fault."""
     (first, last), (before, after) = _ends(bar, time), time.cuts(bar.start, bar.end)
     for part, (left, right) in painted([Bar("", *stop, OUTAGE, None, ()) for stop in bar.stops], time):
-        left = min(max(left, first), last - THINNEST)
-        right = max(min(right, last), left + THINNEST)
+        left = min(max(left, first), last - MIN_BAR_WIDTH)
+        right = max(min(right, last), left + MIN_BAR_WIDTH)
         cut = before and part.start <= time.low, after and part.end >= time.high
         corners = bar_outline(left, top, right, bottom, cut)
         yield Area(corners, visible("pale_red", last - first))
@@ -300,7 +304,7 @@ def _sizes(bar: Bar, lines: int, height: float) -> tuple[float, ...]:
         return SMALL, TINY
     if height < FONT + 5:
         return (SMALL if height >= SMALL + 1 else TINY,)
-    return (FONT, SMALL) if bar.look in (DOWN, FAULT) else (FONT,)
+    return (FONT, SMALL) if bar.style in (DOWN, FAULT) else (FONT,)
 
 
 def _fits(lines: Sequence[str], size: float, width: float, height: float, measure: Measure) -> bool:

@@ -128,7 +128,7 @@ class Scale:
         return self.pixel(min(max(value, self.low), self.high))
 
     def cuts(self, start: float, end: float) -> tuple[bool, bool]:
-        """Returns whether a stretch begins before the scale, and whether it ends after it. Pages round to 1e-6."""
+        """Returns whether a period begins before the scale, and whether it ends after it. Pages round to 1e-6."""
         return bool(start < self.low - 1e-6), bool(end > self.high + 1e-6)
 
     def apart(self, low: float, high: float) -> float:

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from groupkit.timeline.figure.bars import (
     DOWN,
     FAULT,
-    GAP,
+    LEADERLESS,
     LEADS,
     MARK,
     MINORITY,
@@ -47,8 +47,8 @@ NEAR: Final = 8.0  # marks that are closer share a label; a label stays so far f
 THIN: Final = 5.0  # a thinner bar needs a stronger colour
 SHARING: Final = (3.0, 12.0, 48.0, math.inf)  # the distances at which outages share a label, in the order of trial
 
-NOTE: Final = "note"  # the look of a bar that is only its label
-LOOKS: Final = {  # fill (None: that of the term), its opacity, and the colour of a label beside the bar
+NOTE: Final = "note"  # the style of a bar that is only its label
+STYLES: Final = {  # fill (None: that of the term), its opacity, and the colour of a label beside the bar
     OUTAGE: ("pale_red", 1.0, "red"),
     STUCK: ("pale_amber", 1.0, "ink"),
     REVERTED: ("pale_red", 1.0, "red"),
@@ -58,7 +58,7 @@ LOOKS: Final = {  # fill (None: that of the term), its opacity, and the colour o
     # those of the original
     LEADS: (None, 0.3, "quiet"),
     MINORITY: (None, 0.12, "quiet"),
-    GAP: ("paper", 0.0, "quiet"),
+    LEADERLESS: ("paper", 0.0, "quiet"),
     DOWN: ("faint", 0.2, "quiet"),
     FAULT: ("faint", 0.2, "quiet"),
 }
@@ -101,7 +101,7 @@ class _Group(NamedTuple):
 def strips_of(content: Content, time: Scale) -> tuple[list[Strip], list[Strip]]:
     """Returns the rows above the faults, and those below them."""
     note = [Bar(NOTE, time.low, time.high, NOTE, None, content.notes)] if content.notes else []
-    leaders, faults = ([bar for bar in content.original if LANES[bar.look] == lane] for lane in ("leaders", "faults"))
+    leaders, faults = ([bar for bar in content.original if LANES[bar.style] == lane] for lane in ("leaders", "faults"))
     rows = tracks(faults)
     original = [leaders, *rows[: ORIGINAL_ROWS - 1], [bar for row in rows[ORIGINAL_ROWS - 1 :] for bar in row]]
     above = [("outage", content.outages), ("client", content.stuck), ("writes", content.writes)]
@@ -132,8 +132,8 @@ def strip_shapes(strips: Sequence[Strip], time: Scale, top: float, pitch: float,
     for number, (name, bars) in enumerate(strips):
         y, size = top + pitch * (number + 0.5), min(SMALL, pitch - 2)
         for bar, (left, right) in painted(bars, time):
-            fill, opacity, _ = LOOKS[bar.look]
-            if bar.look == MARK and right - left >= THIN:  # a burst, in which its label stands
+            fill, opacity, _ = STYLES[bar.style]
+            if bar.style == MARK and right - left >= THIN:  # a burst, in which its label stands
                 opacity = 0.2
             if opacity:
                 corners = bar_outline(left, y - pitch / 2 + 1, right, y + pitch / 2 - 1, time.cuts(bar.start, bar.end))
@@ -155,7 +155,7 @@ def painted(bars: Iterable[Bar], time: Scale) -> list[tuple[Bar, Span]]:
     for bar in sorted(bars, key=lambda bar: bar.start):
         if bar.start <= time.high and bar.end >= time.low:
             left, right = _span(bar, time)
-            if found and bar.look in (OUTAGE, STUCK) and left < found[-1][1][1]:
+            if found and bar.style in (OUTAGE, STUCK) and left < found[-1][1][1]:
                 earlier, (left, reached) = found.pop()
                 bar, right = earlier._replace(end=max(earlier.end, bar.end)), max(reached, right)
             found.append((bar, (left, right)))
@@ -164,10 +164,10 @@ def painted(bars: Iterable[Bar], time: Scale) -> list[tuple[Bar, Span]]:
 
 def mark_lines(marks: Sequence[Bar], time: Scale, top: float, bottom: float) -> Iterator[Line]:
     """Yields a line through the middle lane at each mark."""
-    places = {(int(time.pixel(bar.start)), bar.look): bar for bar in marks if time.low <= bar.start <= time.high}
+    places = {(int(time.pixel(bar.start)), bar.style): bar for bar in marks if time.low <= bar.start <= time.high}
     for bar in places.values():
         points = [(time.pixel(bar.start), top), (time.pixel(bar.start), bottom)]
-        yield Line(points, "red", 1.5) if bar.look == VIOLATION else Line(points, "faint", 1.0, dashed=True)
+        yield Line(points, "red", 1.5) if bar.style == VIOLATION else Line(points, "faint", 1.0, dashed=True)
 
 
 def _span(bar: Bar, time: Scale) -> Span:
@@ -181,15 +181,15 @@ def _span(bar: Bar, time: Scale) -> Span:
 
 def _labels(bars: Sequence[Bar], time: Scale, y: float, size: float, measure: Measure) -> Iterator[Shape]:
     """Yields the labels of one row."""
-    look = bars[0].look
-    distances = SHARING if look in (OUTAGE, STUCK) else (NEAR,) if look in (MARK, VIOLATION) else (-math.inf,)
+    style = bars[0].style
+    distances = SHARING if style in (OUTAGE, STUCK) else (NEAR,) if style in (MARK, VIOLATION) else (-math.inf,)
     for distance in distances:
         groups = _groups(bars, time, distance)
         places = _places(groups, time, size, measure)
         if 0 in places:
             break
     for number, place in places.items():
-        fill, _, colour = LOOKS[groups[number].chief.look]
+        fill, _, colour = STYLES[groups[number].chief.style]
         if place.align == "center" and groups[number].size > 1:  # it crosses several bars
             yield Area(rectangle(place.left - 4, y - size / 2 - 2, place.right + 4, y + size / 2 + 2), "paper")
         elif place.align == "center" and fill in ("pale_red", "pale_amber"):
@@ -213,24 +213,24 @@ def _groups(bars: Sequence[Bar], time: Scale, distance: float) -> list[_Group]:
     groups = []
     for chain, span in zip(chains, spans):
         chief = min(chain, key=_rank)
-        if chief.look == STUCK and all(chief.start <= bar.start and bar.end <= chief.end for bar in chain):
+        if chief.style == STUCK and all(chief.start <= bar.start and bar.end <= chief.end for bar in chain):
             chain = [chief]  # other clients that are stuck meanwhile add nothing to the bar
         groups.append(_Group(len(chain), chief, span, _shared_texts(chain, chief)))
     return sorted(groups, key=lambda group: _rank(group.chief))
 
 
 def _rank(bar: Bar) -> tuple[bool, bool, float]:
-    return bar.look != VIOLATION, bar.subject != WIPE, bar.start - bar.end
+    return bar.style != VIOLATION, bar.subject != WIPE, bar.start - bar.end
 
 
 def _shared_texts(bars: Sequence[Bar], chief: Bar) -> list[str]:
     """Returns the choices for the one label of these bars, the longest first."""
     texts = [text.replace("\n", " ") for text in chief.texts()]
-    if chief.look in (MARK, VIOLATION):
+    if chief.style in (MARK, VIOLATION):
         return [", ".join(dict.fromkeys(bar.labels[0] for bar in bars)), *texts]
     if len(bars) == 1:
         return texts
-    count = f"{len(bars):,} {'outages' if chief.look == OUTAGE else 'times'}"
+    count = f"{len(bars):,} {'outages' if chief.style == OUTAGE else 'times'}"
     if not chief.has_length:
         return [count, f"{len(bars):,} times"]
     return [f"{count}, the longest {texts[-1]}", f"{count}, up to {texts[-1]}", f"up to {texts[-1]}"]
@@ -256,16 +256,16 @@ def _places(groups: Sequence[_Group], time: Scale, size: float, measure: Measure
 
 def _choices(group: _Group, text: str, size: float, measure: Measure) -> list[Place]:
     """Returns the places for a text: in the bars, or else beside them. A bare duration may also get smaller letters."""
-    (left, right), look = group.span, group.chief.look
+    (left, right), style = group.span, group.chief.style
 
     def inside(size: float, margin: float) -> list[Place]:
         width = measure(text, size)
         fits = width + margin <= right - left
         return [Place(text, (left + right - width) / 2, (left + right + width) / 2, size)] if fits else []
 
-    if inside(size, 3) or LANES.get(look) == "leaders":
+    if inside(size, 3) or LANES.get(style) == "leaders":
         return inside(size, 3)
-    outside = beside([text], group.span, size, measure, arrows=look not in (MARK, VIOLATION))
+    outside = beside([text], group.span, size, measure, arrows=style not in (MARK, VIOLATION))
     return outside + (inside(min(size, TINY), 0) if text == group.texts[-1] else [])
 
 

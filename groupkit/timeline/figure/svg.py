@@ -37,15 +37,19 @@ def element(shape: Shape) -> str:
         case Area(points, colour, opacity):
             return f'<path class="fill-{colour}" fill-opacity="{opacity:g}" d="{_path(points)}z"/>'
         case Line(points, colour, width, dashed):
-            look = f'fill="none" stroke-width="{width:g}" stroke-linejoin="round"' + ' stroke-dasharray="5 3"' * dashed
-            return f'<path class="stroke-{colour}" {look} d="{_path(points)}"/>'
+            attributes = (
+                f'fill="none" stroke-width="{width:g}" stroke-linejoin="round"' + ' stroke-dasharray="5 3"' * dashed
+            )
+            return f'<path class="stroke-{colour}" {attributes} d="{_path(points)}"/>'
         case Ring(x, y, radius, colour):
-            look = f'class="fill-paper stroke-{colour}" stroke-width="1.5"'
-            return f'<circle {look} cx="{x:.1f}" cy="{y:.1f}" r="{radius}"/>'
+            attributes = f'class="fill-paper stroke-{colour}" stroke-width="1.5"'
+            return f'<circle {attributes} cx="{x:.1f}" cy="{y:.1f}" r="{radius}"/>'
         case Label(text, x, y, colour, align, size, bold):
-            look = f'font-size="{size:g}" text-anchor="{ANCHORS[align]}"' + ' font-weight="700"' * bold
-            look += f' transform="rotate(-90 {x:.1f} {y:.1f})"' * (align == "upright")
-            return f'<text class="fill-{colour}" x="{x:.1f}" y="{y + 0.35 * size:.1f}" {look}>{escape(text)}</text>'
+            attributes = f'font-size="{size:g}" text-anchor="{ANCHORS[align]}"' + ' font-weight="700"' * bold
+            attributes += f' transform="rotate(-90 {x:.1f} {y:.1f})"' * (align == "upright")
+            return (
+                f'<text class="fill-{colour}" x="{x:.1f}" y="{y + 0.35 * size:.1f}" {attributes}>{escape(text)}</text>'
+            )
 
 
 def _path(points: Iterable[Point]) -> str:

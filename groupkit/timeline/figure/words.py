@@ -46,10 +46,10 @@ def in_words(run: Recording, start: float, end: float) -> str:
 
 def _most_important(bars: Sequence[Bar]) -> list[Bar]:
     """Returns the first violation, and of each lane about equally many bars: the longest."""
-    violation = next((bar for bar in bars if bar.look == VIOLATION), None)
+    violation = next((bar for bar in bars if bar.style == VIOLATION), None)
     lanes: dict[str, list[Bar]] = {}
     for bar in sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end)):
-        lanes.setdefault(LANES[bar.look], []).append(bar)
+        lanes.setdefault(LANES[bar.style], []).append(bar)
     ranked = [(rank, bar) for lane in lanes.values() for rank, bar in enumerate(lane)]
     return [bar for _, bar in sorted(ranked, key=lambda one: one[0])[:MOST_SENTENCES]]
 

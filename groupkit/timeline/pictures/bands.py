@@ -1,6 +1,6 @@
 """The bands of the chart, and the sentence below it.
 
-A red band is a row of ``outages()``, except for a harmless transfer. An amber band is a stretch in which a client is
+A red band is a row of ``outages()``, except for a harmless transfer. An amber band is a period in which a client is
 stuck or failing while the group works. The sentence has the worst thing first: see ``rank_of`` in
 ``figure/harm.py``.
 """
@@ -38,7 +38,7 @@ class Band(NamedTuple):
     start: float
     end: float
     open: bool
-    look: str
+    style: str
     why: str
     labels: Sequence[str]
     note: str = ""
@@ -52,7 +52,9 @@ class Band(NamedTuple):
         """Returns it for a page. It stays the same while the band lasts: then ``end`` is None."""
         why = SIDES.sub(lambda sides: re.sub(r"(?<!\|) ", "\N{NO-BREAK SPACE}", sides[0]), self.why)
         end = None if self.open else round(self.end, 6)
-        return {**self._asdict(), "start": round(self.start, 6), "end": end, "why": why}
+        fields = {**self._asdict(), "start": round(self.start, 6), "end": end, "why": why}
+        fields["look"] = fields.pop("style")  # the name in the JavaScript
+        return fields
 
 
 class Clause(NamedTuple):
@@ -72,29 +74,29 @@ class Clause(NamedTuple):
 def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     """Returns the ``bands`` and the ``sentence``, as ``[lead, band]`` for each of its lines.
 
-    ``titled`` has the bars of ``title_bars``, as ``[peer, start, end, look, term, labels]``. ``falls`` has the arrows
+    ``titled`` has the bars of ``title_bars``, as ``[peer, start, end, style, term, labels]``. ``falls`` has the arrows
     of lost writes, as ``[time, index before, index after, labels]``.
     """
     bands = bands_of(run, most)
     sentence = [[lead, band and band.as_json()] for lead, band in sentence_of(run, bands)]
     titled = []
-    for peer, start, end, look, term, labels, *_ in title_bars(run, math.inf):
-        titled.append([peer, round(start, 6), None if math.isinf(end) else round(end, 6), look, term, labels])
+    for peer, start, end, style, term, labels, *_ in title_bars(run, math.inf):
+        titled.append([peer, round(start, 6), None if math.isinf(end) else round(end, 6), style, term, labels])
     losses = periods_of(run.recorder).reverts.bars[-most if most else 0 :]
     falls = [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls_of(losses)]
     return {"bands": [band.as_json() for band in bands], "sentence": sentence, "titled": titled, "falls": falls}
 
 
 def stops_as_json(run: Recording, start: float) -> list[list[Any]]:
-    """Returns ``[subject, start, members, stretches]`` for each fault since ``start`` that has stopped the group.
+    """Returns ``[subject, start, members, periods]`` for each fault since ``start`` that has stopped the group.
 
-    Its bar is red in these stretches. The end of one that lasts is None.
+    Its bar is red in these periods. The end of one that lasts is None.
     """
     found = []
     for bar in content_of(run, start, run.end).faults:
         if bar.stops:
-            stretches = [[round(first, 6), None if last >= run.end else round(last, 6)] for first, last in bar.stops]
-            found.append([bar.subject, round(bar.start, 6), list(bar.members), stretches])
+            periods = [[round(first, 6), None if last >= run.end else round(last, 6)] for first, last in bar.stops]
+            found.append([bar.subject, round(bar.start, 6), list(bar.members), periods])
     return found
 
 
@@ -134,17 +136,17 @@ def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
     totals, loss = totals_of(run), _loss_clause(run)
     clauses = [loss] if loss else []
     lasting = [band for band in bands if band.open]
-    for band in sorted(lasting, key=lambda band: rank_of(band.look, band.start, band.end, run.end)):
-        subject = "Outage" if band.look == OUTAGE else band.note.capitalize()
+    for band in sorted(lasting, key=lambda band: rank_of(band.style, band.start, band.end, run.end)):
+        subject = "Outage" if band.style == OUTAGE else band.note.capitalize()
         clauses.append(Clause(f"{subject} for {DURATION}, since {moment_text(band.start)}", band))
-    is_out = any(band.look == OUTAGE for band in lasting)
+    is_out = any(band.style == OUTAGE for band in lasting)
     if totals.longest is not None:
         lead = f"{'Earlier outage' if is_out else 'Outage'} of {DURATION}"
         if totals.number > 1:
             outages = counted(totals.number, "earlier outage" if is_out else "outage", ",")
             lead = f"{outages}, {duration_text(totals.seconds)} in all. The longest, {DURATION}"
         clauses.append(Clause(f"{lead} at {moment_text(totals.longest.start)}", _red_band(totals.longest)))
-    if stuck := [band for band in bands if band.look == STUCK and not band.open]:
+    if stuck := [band for band in bands if band.style == STUCK and not band.open]:
         band = max(stuck, key=lambda band: band.duration)
         subject = band.note.replace(" is ", " was ").capitalize()
         clauses.append(Clause(f"{subject} for {DURATION} at {moment_text(band.start)}", band))

@@ -107,19 +107,19 @@ class Chart:
         if self.content.leaders is None:
             return []
         bars = sorted(self._visible(self.content.leaders), key=lambda bar: bar.start)
-        leading = [bar for bar in bars if bar.look == LEADS]
-        pale = [bar for bar in bars if bar.look == MINORITY and self.time.apart(bar.start, bar.end) > NARROW_BAR]
+        leading = [bar for bar in bars if bar.style == LEADS]
+        pale = [bar for bar in bars if bar.style == MINORITY and self.time.apart(bar.start, bar.end) > NARROW_BAR]
         rows: list[list[Bar]] = [[] for _ in range(MOST_LEADER_ROWS)]
         for bar in [*leading, *pale]:
             free = [row for row in rows if not any(self._overlap(bar, other) for other in row)]
-            if free or bar.look == LEADS:
+            if free or bar.style == LEADS:
                 (free or rows[-1:])[0].append(bar)
         first, *others = rows
         original = []
         for bar in self._visible(self.content.original):
-            if bar.look == LEADS:
+            if bar.style == LEADS:
                 labels = [f"original: {label}" for label in bar.labels]
-                original.append(bar._replace(look="original", labels=[*labels, *bar.labels[-2:]]))
+                original.append(bar._replace(style="original", labels=[*labels, *bar.labels[-2:]]))
         return [first, *filter(None, [*others, original])]
 
     def _overlap(self, one: Bar, other: Bar) -> bool:
@@ -130,7 +130,7 @@ class Chart:
             top = row * LEADER_ROW
             for bar in bars:
                 left, right = self._ends(bar.start, bar.end)
-                own = bar.look == LEADS
+                own = bar.style == LEADS
                 yield Area(_rounded(left, top, right, top + 16), colour_of(bar.term), 1.0 if own else 0.25)
                 texts = [text for text in bar.texts() if "\n" not in text]
                 if text := fitting(texts, right - left - 4, self.measure, SIZE):
@@ -142,16 +142,16 @@ class Chart:
     def _bands(self) -> Iterator[Shape]:
         for band in self.bands:
             left, right = self._ends(band.start, band.end)
-            colour = "red" if band.look == OUTAGE else "amber"
-            if band.look == OUTAGE:  # beside a stuck client the group works, which a fill would cover
+            colour = "red" if band.style == OUTAGE else "amber"
+            if band.style == OUTAGE:  # beside a stuck client the group works, which a fill would cover
                 opacity = 0.18 if right - left > NARROW_BAND else 0.45
                 yield Area(rectangle(left, self.top, right, self.bottom), colour, opacity)
             yield Line([(left, self.top), (right, self.top)], colour, 2.0)
         taken: list[Span] = []
         yield from self._loss_labels(taken)
-        ranked = sorted(self.bands, key=lambda band: (band.look != OUTAGE, -round(band.duration, 4)))
+        ranked = sorted(self.bands, key=lambda band: (band.style != OUTAGE, -round(band.duration, 4)))
         for band in ranked[:MOST_LABELLED]:
-            ends, is_red = self._ends(band.start, band.end), band.look == OUTAGE
+            ends, is_red = self._ends(band.start, band.end), band.style == OUTAGE
             for label in band.labels:
                 text = label.replace(DURATION, duration_text(band.duration))
                 room = self._centred(text, ends)
@@ -197,11 +197,11 @@ class Chart:
         over = [bar for bar in self._visible(content.faults) if not bar.lasts]
         marks = self._visible(without_discards(content.marks))
         faults = [*lasting, *with_bursts(over, self.time.low, self.time.high)]
-        last = [bar for bar in marks if bar.look == VIOLATION and self.losses]
+        last = [bar for bar in marks if bar.style == VIOLATION and self.losses]
 
         def rank(bar: Bar) -> tuple[bool, bool, bool, bool, float, float]:
             length, start = round(bar.end - bar.start, 4), round(bar.start, 4)
-            return bar.look != VIOLATION, bar.subject != WIPE, not bar.lasts, not bar.stops, -length, start
+            return bar.style != VIOLATION, bar.subject != WIPE, not bar.lasts, not bar.stops, -length, start
 
         ranked = sorted([*faults, *(bar for bar in marks if bar not in last)], key=rank)
         bars = [*ranked, *last, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
@@ -247,11 +247,11 @@ class Chart:
             y = self.bottom + FAULT_ROW * (row + 1) - 3.5
             left, right = self._ends(bar.start, bar.end)
             colour, ink = ("amber", "amber_text") if bar.lasts else ("none", "quiet")
-            if bar.look == VIOLATION:
+            if bar.style == VIOLATION:
                 colour = ink = "red"
             if bar.lasts and any(end >= self.content.now for _, end in bar.stops):
                 ink = "red"
-            if bar.look == VIOLATION and all(
+            if bar.style == VIOLATION and all(
                 abs(self.time.apart(bar.start, loss.time)) > APART for loss in self.losses
             ):
                 yield Line([(left + 1, self.top), (left + 1, self.bottom)], "red", 1.5)

@@ -61,7 +61,7 @@ class Health(NamedTuple):
         lasting = [band for band in bands if band.open]
         if self.level == STOPPED or not lasting:
             return self
-        if any(band.look == OUTAGE for band in lasting):
+        if any(band.style == OUTAGE for band in lasting):
             return self._replace(level=STOPPED)
         note = lasting[-1].note
         return self._replace(level=HURT, rests=[*(f"{rest}, {note}" for rest in self.rests), note])

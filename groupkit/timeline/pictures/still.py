@@ -73,7 +73,7 @@ def client_signs(timeline: Recording) -> list[ClientSign]:
     inputs = timeline.recorder.inputs if any(clients.states) else ()
     signs = clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
     for band in bands_of(timeline, OUTAGES) if signs else ():
-        if band.open and band.look == STUCK:  # one wait has one number: the band leaves out an outage before it
+        if band.open and band.style == STUCK:  # one wait has one number: the band leaves out an outage before it
             return [sign._replace(waited=min(sign.waited, band.duration)) for sign in signs]
     return signs
 
@@ -132,7 +132,7 @@ def _style() -> str:
 
 
 def _colours(theme: Theme) -> str:
-    return "".join(f".gk-still {name}{{{look}}}" for name, look in svg.styles(theme).items())
+    return "".join(f".gk-still {name}{{{style}}}" for name, style in svg.styles(theme).items())
 
 
 def _chart(timeline: Recording, left: float, start: float, details: bool) -> Iterator[str]:

@@ -117,7 +117,7 @@ def test_each_row_has_what_has_changed_and_a_crash_what_it_erased(seed):
                 if getattr(old, name) != getattr(new, name):
                     was = f" (was {getattr(old, name)!r})" if "crashes" in step else ""
                     expected.add((new.id, f"{name}={getattr(new, name)!r}{was}"))
-        values = [part for part in row.parts if isinstance(part, Words) and part.look == "values"]
+        values = [part for part in row.parts if isinstance(part, Words) and part.style == "values"]
         assert {(part.peer, text) for part in values for text in part.texts} == expected
         if drawn := re.search(r"; (.) (draws \d)", step):
             assert Words(drawn[1], [drawn[2]], "event") in row.parts

@@ -136,7 +136,7 @@ def test_a_short_transfer_is_red_only_if_a_write_failed(loses_a_write):
 def test_red_bands_are_the_rows_of_outages_and_the_longest_can_be_read(seed):
     timeline = stormy(seed)
     outages, bands = timeline.outages(), bands_of(timeline)
-    red = [(band.start, band.end, band.why) for band in bands if band.look == "outage"]
+    red = [(band.start, band.end, band.why) for band in bands if band.style == "outage"]
     assert red == list(zip(outages.start, outages.end, outages.why))
     lines = [clause.text for clause in sentence_of(timeline, bands)]
     last, longest = outages.iloc[-1], outages.loc[outages.duration.idxmax()]
@@ -169,8 +169,8 @@ def test_a_close_up_has_an_index_axis_and_the_peers_that_are_behind():
 
 
 def test_a_fork_shows_its_original_but_does_not_announce_its_outage(monkeypatch):
-    monkeypatch.setattr(content, "EXACT", (10, 30))
-    monkeypatch.setattr(content, "SAMPLES", 10)
+    monkeypatch.setattr(content, "EXACT_STEPS", (10, 30))
+    monkeypatch.setattr(content, "ORIGINAL_SAMPLES", 10)
 
     async def main():
         async with Cluster(3, machine=Counter, seed=1) as cluster:

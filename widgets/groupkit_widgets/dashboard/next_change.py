@@ -61,7 +61,7 @@ class NextChange:
         """Whether it will still pause the clock."""
         return self in self._pump.world.watchers and self._clock_calls == self._pump.clock_calls
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Plans the stop if one of the new rows is a change."""
         if not self.armed:
             self.end()

@@ -104,9 +104,9 @@ def ballots_around(network: Network, time: float, peers: Iterable[str]) -> Frame
 
 
 def _rows_for_ballots(network: Network, time: float, candidates: set[str]) -> tuple[list[Row], float]:
-    """Returns the rows around ``time`` in which ballots are counted, and the time at which that stretch ends.
+    """Returns the rows around ``time`` in which ballots are counted, and the time at which that period ends.
 
-    ``ROWS_AROUND`` and ``MESSAGES_AROUND`` bound the stretch, but it always includes the elections of ``candidates``.
+    ``ROWS_AROUND`` and ``MESSAGES_AROUND`` bound the period, but it always includes the elections of ``candidates``.
     """
     rows, sent, until = network.recorder.rows, network.recorder.messages, network.clock.now
     middle_row = bisect_right(rows, time + ROUNDING, key=_row_time)

@@ -31,7 +31,7 @@ LONGEST_VIOLATION: Final = 1000
 
 # A text that is too wide breaks before a remark, after words such as "to itself:", at commas, at spaces, or anywhere.
 BREAKS: Final = (r".+ (?=– )|.+", r"^[\w ]+: |.+", r".*?, |.+", r"\S+ *| +", ".")
-LOOKS: Final = {  # the colour and the size of the text, and whether it is bold
+STYLES: Final = {  # the colour and the size of the text, and whether it is bold
     "event": ("ink", FONT, False),
     "values": ("ink", FONT, False),
     "client": ("ink", FONT, True),
@@ -130,7 +130,7 @@ class Layout:
         """Adds texts on the line of their peer. Near an edge they wrap early, to stay close to that line."""
         x, (first, *rest) = self._x[words.peer], words.texts
         room = min(WRAP, max(LEAST_WRAP, 2 * min(x - LEFT, RIGHT - x)))
-        self._write([f"{words.peer}: {first}" if with_name else first, *rest], x, words.look, room)
+        self._write([f"{words.peer}: {first}" if with_name else first, *rest], x, words.style, room)
 
     def _arrow(self, arrow: Arrow) -> None:
         """Adds a message below its label. If it has not arrived, it is dashed, and ends before each receiver."""
@@ -138,8 +138,8 @@ class Layout:
         short = 0 if arrives else min(24, self._column / 3)
         tips = [self._x[peer] - math.copysign(short, self._x[peer] - start) for peer in arrow.receivers]
         left, right = min(start, *tips), max(start, *tips)
-        look = "event" if arrives else "aside"
-        self._write([arrow.text], (left + right) / 2, look, max(WRAP, right - left))
+        style = "event" if arrives else "aside"
+        self._write([arrow.text], (left + right) / 2, style, max(WRAP, right - left))
         y, colour = self._y + 4, "ink" if arrives else "quiet"
         self._front.append(Line([(left, y), (right, y)], colour, 1.3 if arrives else 1.0, dashed=not arrives))
         self._front.append(Area(rectangle(start - 2, y - 2, start + 2, y + 2), colour))
@@ -165,38 +165,38 @@ class Layout:
 
     # Text.
 
-    def _write(self, texts: Sequence[str], middle: float, look: str, room: float) -> None:
+    def _write(self, texts: Sequence[str], middle: float, style: str, room: float) -> None:
         """Adds texts around ``middle``, on as many lines as they need to be at most ``room`` wide."""
-        colour, size, bold = LOOKS[look]
-        for line in self._wrapped(texts, look, room):
-            width, y = self._width(line, look), self._y
+        colour, size, bold = STYLES[style]
+        for line in self._wrapped(texts, style, room):
+            width, y = self._width(line, style), self._y
             left = _inside(middle, width, least=LEFT)
             box = rectangle(left, y + 1, left + width, y + LINE - 1)
             self._patches.append(Area(box, "paper"))
-            if look == "values":
+            if style == "values":
                 self._front.append(Area(box, "accent", 0.22))
             self._front.append(Label(line, left + width / 2, y + LINE / 2, colour, size=size, bold=bold))
             self._y += LINE
 
-    def _wrapped(self, texts: Sequence[str], look: str, room: float) -> list[str]:
+    def _wrapped(self, texts: Sequence[str], style: str, room: float) -> list[str]:
         """Returns the texts with commas between them, as lines. A line ends after a whole text if it can."""
         pieces = [f"{_printable(text)}, " for text in texts[:-1]] + [_printable(text) for text in texts[-1:]]
         for pattern in BREAKS:
             smaller: list[str] = []
             for piece in pieces:
-                smaller += [piece] if self._width(piece.rstrip(), look) <= room else re.findall(pattern, piece)
+                smaller += [piece] if self._width(piece.rstrip(), style) <= room else re.findall(pattern, piece)
             pieces = smaller
         lines: list[str] = []
         for piece in pieces:
-            if lines and self._width((lines[-1] + piece).rstrip(), look) <= room:
+            if lines and self._width((lines[-1] + piece).rstrip(), style) <= room:
                 lines[-1] += piece
             else:
                 lines.append(piece)
         return [line.strip() for line in lines]
 
-    def _width(self, text: str, look: str) -> float:
+    def _width(self, text: str, style: str) -> float:
         """Returns the width of a label, with the space beside it."""
-        _, size, bold = LOOKS[look]
+        _, size, bold = STYLES[style]
         return self._measure(text, size) * (BOLD if bold else 1) + 2 * PAD
 
 

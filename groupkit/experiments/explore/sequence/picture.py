@@ -43,7 +43,7 @@ def as_figure(diagram: Diagram, steps: Sequence[str]) -> Axes:
 
 
 def _css(theme: Theme) -> str:
-    return "".join(f"{selector}{{{look}}}" for selector, look in svg.styles(theme).items())
+    return "".join(f"{selector}{{{style}}}" for selector, style in svg.styles(theme).items())
 
 
 def _in_words(diagram: Diagram, steps: Sequence[str]) -> str:

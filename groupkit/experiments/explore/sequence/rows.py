@@ -29,7 +29,7 @@ class Words(NamedTuple):
 
     peer: str
     texts: Sequence[str]
-    look: Literal["event", "client", "crash", "error", "values", "aside"]
+    style: Literal["event", "client", "crash", "error", "values", "aside"]
 
 
 class Arrow(NamedTuple):

@@ -1,10 +1,14 @@
-"""The stretches in which no leader has a majority, with their causes. ``outages.py`` makes outages of them.
+"""Finds the periods in which the group is unavailable, with their causes. ``outages.py`` makes outages of them.
 
-A *gap* begins with the row after which no peer ``serves`` (``majority.py``). Gaps that touch are one, and a gap without
-a length is none. The last row of a moment decides. ``outage_causes.py`` words the circumstances of the beginning.
+A peer *serves* while it leads and has a majority (``majority.py``). A period begins with the recorded row after which
+no peer serves. Periods that touch are one, and a period without a length is dropped. Several rows can have the same
+time (a *moment*), and the last of them decides.
 
-No row says that a leader waits for its disk, or that its messages get lost. That shows only when a timer runs out. Such
-a gap is moved back to where the silence began (``silence.py``).
+``outage_causes.py`` words the cause. If a *fatal fault*, such as a kill or a partition, comes at the first moment of a
+period, that is the cause.
+
+No row says that a leader waits for its disk, or that its messages get lost. That shows only when a timer runs out. The
+start of such a period is moved back to where the silence began (``silence.py``).
 """
 
 from __future__ import annotations
@@ -30,14 +34,14 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
     from groupkit.timeline.recording import Recording
 
-FIRST_ELECTION: Final = 3  # a first election counts as an outage if it takes more election timeouts than this
+FIRST_ELECTION_TIMEOUTS: Final = 3  # a first election that takes more election timeouts counts as an outage
 CHANGING_KINDS: Final = frozenset({"state", "fault", "voters", "leave"})  # of the rows that can change who serves
 EXPLAINING_KINDS: Final = frozenset({"election", "unseated", "rivals"})  # they follow such a row, and say why
 
 
 @dataclass(slots=True)
-class Gap:
-    """A stretch in which no leader has a majority. ``leader`` is the one that had it before."""
+class UnavailablePeriod:
+    """A period in which no leader has a majority. ``leader`` is the one that had it before."""
 
     start: float
     leader: Leader | None
@@ -51,29 +55,31 @@ class Gap:
         return now if self.end is None else self.end
 
 
-class Gaps:
-    """A reader for the ``gaps`` of a run. Only rows of the ``kinds`` change them, its ``state`` and its ``faults``."""
+class Unavailability:
+    """A reader for the ``periods`` of a run. Only rows of the ``kinds`` change them, ``state`` and ``faults``."""
 
     def __init__(self, run: Recording) -> None:
         self._meta, self._start = run.meta, run.start
         longest_timeout = max(election_timeouts(run.meta), default=election_time(run.meta))
-        self._first_election = FIRST_ELECTION * longest_timeout + run.meta.get("config", {}).get("bootstrap_delay", 0)
+        self._first_election = FIRST_ELECTION_TIMEOUTS * longest_timeout + run.meta.get("config", {}).get(
+            "bootstrap_delay", 0
+        )
         self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
         self.kinds = self._changing | EXPLAINING_KINDS
         self.state = RunState(run.peers, Latencies.of_run(run.meta))
         self.faults = FaultHistory(self.state.faults)
-        self.gaps: list[Gap] = []
+        self.periods: list[UnavailablePeriod] = []
         self.serving: list[str] = []  # the leaders that have a majority now
-        self.blows: list[Fault] = []  # of the newest moment
+        self.fatal_faults: list[Fault] = []  # of the newest moment
         self._silence = Silence(run, self.state, self.faults)
         self._leader: Leader | None = None  # the last one that had a majority
         self._served_at = run.start  # the last sign that the group worked: other leaders, or a commit
         self._left: dict[str, float] = {}  # when each peer last left the group
         self._election: Election | None = None  # the first election of the highest term
-        self._told_to_stand: dict[str | None, Fault] = {}  # the last "timeout_now" of each peer
+        self._last_timeout_now: dict[str | None, Fault] = {}  # the last "timeout_now" of each peer
         self._time = run.start  # of the last row that changes or explains
         self._moment: list[Row] = []  # those rows of that time
-        self._had_majority = False  # whether any peer had one before the first blow of that time, during a gap
+        self._had_majority = False  # in an open period: whether any peer had one before the fatal faults of that time
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -92,27 +98,27 @@ class Gaps:
     def _take_change(self, row: Row) -> None:
         time = row[TIME]
         if time > self._time + SAME:
-            self._time, self._moment, self.blows, self._had_majority = time, [], [], False
+            self._time, self._moment, self.fatal_faults, self._had_majority = time, [], [], False
         self._moment.append(row)
-        is_blow = causes.is_blow_row(row)
-        if is_blow and not self.blows and self.open_gap():
+        is_fatal = causes.is_fatal_row(row)
+        if is_fatal and not self.fatal_faults and self.open_period():
             self._had_majority = self._has_majority()
         may_change = row[KIND] in self._changing and not self._is_routine(row)
         self.state.take(row)
         self._silence.take(row)
         fault = self._note(row)
-        if is_blow and fault is not None:
-            self.blows.append(fault)
+        if is_fatal and fault is not None:
+            self.fatal_faults.append(fault)
         if may_change:
-            self._judge(time)
-        if gap := self.open_gap():
-            self._explain(gap, time)
+            self._begin_or_end(time)
+        if period := self.open_period():
+            self._explain(period, time)
 
     def _is_routine(self, row: Row) -> bool:
-        """Whether a row can neither begin nor end a gap. To judge the state after each row would be slow."""
+        """Whether a row can neither begin nor end a period. To judge the state after each row would be slow."""
         match row:
             case (_, "fault", _, verb, _) if verb in DISABLING or verb == "cut":
-                return self.open_gap() is not None
+                return self.open_period() is not None
             case (_, "state", name, "follower", term, _) if peer := self.state.peers.get(name):
                 return (peer.role, peer.term) == ("follower", term) and not peer.has_stood
         return False
@@ -124,31 +130,31 @@ class Gaps:
                 self.faults.take(row)
                 fault = self.state.faults.newest
                 if verb == "timeout_now" and fault is not None:
-                    self._told_to_stand[peer] = fault
+                    self._last_timeout_now[peer] = fault
                 return fault
             case (time, "leave", peer):
                 self._left[peer] = time
                 return Fault("leave", peer, (), time, time, open=False)
             case (_, "election", peer, term, False, why) if self._election is None or term > self._election.term:
-                self._election = Election(peer, term, why, self._told_to_stand.get(peer))
+                self._election = Election(peer, term, why, self._last_timeout_now.get(peer))
         return None
 
-    def open_gap(self) -> Gap | None:
-        """Returns the gap that lasts now, if there is one."""
-        return self.gaps[-1] if self.gaps and self.gaps[-1].end is None else None
+    def open_period(self) -> UnavailablePeriod | None:
+        """Returns the period that lasts now, if there is one."""
+        return self.periods[-1] if self.periods and self.periods[-1].end is None else None
 
-    def gap_at(self, time: float) -> Gap | None:
-        """Returns the gap that lasted at ``time``, if there is one."""
-        begun = bisect_right(self.gaps, time, key=attrgetter("start"))
-        return self.gaps[begun - 1] if begun and time <= self.gaps[begun - 1].until(time) else None
+    def period_at(self, time: float) -> UnavailablePeriod | None:
+        """Returns the period that lasted at ``time``, if there is one."""
+        begun = bisect_right(self.periods, time, key=attrgetter("start"))
+        return self.periods[begun - 1] if begun and time <= self.periods[begun - 1].until(time) else None
 
     def _has_majority(self) -> bool:
         """Whether any peer has a majority, and so could be elected."""
         return any(quorum(self.state, name, self._meta, as_leader=False).is_majority for name in self.state.peers)
 
-    def _judge(self, time: float) -> None:
-        """Begins or ends a gap after a change of the state."""
-        gap, peers = self.open_gap(), self.state.peers
+    def _begin_or_end(self, time: float) -> None:
+        """Begins or ends a period after a change of the state."""
+        period, peers = self.open_period(), self.state.peers
         may_lead = [name for name, peer in peers.items() if peer.role not in NOT_LEADING]
         serving = [name for name in may_lead if serves(self.state, name, self._meta)]
         if serving:
@@ -158,48 +164,48 @@ class Gaps:
                 self._served_at = time
         self.serving = serving
         if serving or not any(peer.role for peer in peers.values()):
-            if gap is not None and time <= gap.start + SAME:
-                self.gaps.pop()
-            elif gap is not None:
-                gap.end, gap.last_faults = time, self.faults.mark()
-        elif gap is None:
+            if period is not None and time <= period.start + SAME:
+                self.periods.pop()
+            elif period is not None:
+                period.end, period.last_faults = time, self.faults.mark()
+        elif period is None:
             self._begin(time)
 
-    def _begin(self, time: float) -> Gap:
-        """Begins a gap at ``time``, or lets the last one go on if it ended then."""
-        if not self.gaps or time > self.gaps[-1].until(time) + SAME:
-            self.gaps.append(Gap(time, self._leader, self.faults.mark_at(time)))
-        gap = self.gaps[-1]
-        gap.end = gap.last_faults = None
-        return gap
+    def _begin(self, time: float) -> UnavailablePeriod:
+        """Begins a period at ``time``, or lets the last one go on if it ended then."""
+        if not self.periods or time > self.periods[-1].until(time) + SAME:
+            self.periods.append(UnavailablePeriod(time, self._leader, self.faults.mark_at(time)))
+        period = self.periods[-1]
+        period.end = period.last_faults = None
+        return period
 
-    def _explain(self, gap: Gap, time: float) -> None:
-        """Notes the cause of an open gap, if it has begun at this moment, or the majority was lost at this moment."""
-        if time > gap.start + SAME:
+    def _explain(self, period: UnavailablePeriod, time: float) -> None:
+        """Notes the cause of an open period, if it has begun or the majority was lost at this moment."""
+        if time > period.start + SAME:
             if self._had_majority and not self._has_majority():
-                gap.cause = gap.cause._replace(later=tuple(self.blows))
+                period.cause = period.cause._replace(later=tuple(self.fatal_faults))
             return
-        silent_since = None if gap.leader is None or self.blows else self._silence.start(gap.leader, time)
+        silent_since = None if period.leader is None or self.fatal_faults else self._silence.start(period.leader, time)
         start = time if silent_since is None else max(silent_since, self._served_at)
         if silent_since is not None:
-            self.gaps.pop()
-            gap = self._begin(start)
-            if gap.start < start:  # the leader has not served at all since the last gap
+            self.periods.pop()
+            period = self._begin(start)
+            if period.start < start:  # the leader has not served at all since the last period
                 return
-        gap.first_faults = self.faults.mark_at(start)
-        gap.cause = self._first_cause(gap, is_silence=silent_since is not None)
+        period.first_faults = self.faults.mark_at(start)
+        period.cause = self._first_cause(period, is_silence=silent_since is not None)
 
-    def _first_cause(self, gap: Gap, is_silence: bool) -> Cause:
-        leader, lasting = gap.leader, list(gap.first_faults.lasting)
-        if gap.start == self._start != 0 and not self._may_be_first_election(gap.start):
+    def _first_cause(self, period: UnavailablePeriod, is_silence: bool) -> Cause:
+        leader, lasting = period.leader, list(period.first_faults.lasting)
+        if period.start == self._start != 0 and not self._may_be_first_election(period.start):
             return causes.of_earlier(lasting)
         if leader is None:
             return causes.of_first_election(lasting, self._has_majority())
         lasting += causes.absent_voters(leader, self.state, self._left)
         if is_silence:
             return causes.of_silence(leader, lasting)
-        if self.blows:
-            return causes.of_blows(leader, tuple(self.blows), lasting, self._has_majority())
+        if self.fatal_faults:
+            return causes.of_fatal_faults(leader, tuple(self.fatal_faults), lasting, self._has_majority())
         return causes.of_protocol(leader, self._moment, self._election, lasting)
 
     def _may_be_first_election(self, time: float) -> bool:
@@ -207,7 +213,7 @@ class Gaps:
         has_trace = any(peer.leader or peer.log.last for peer in self.state.peers.values())
         return time <= self._first_election and not has_trace
 
-    def is_outage(self, gap: Gap, now: float) -> bool:
-        """Whether a gap is no ordinary first election, as far as is known ``now``."""
-        start = 0.0 if gap.start == self._start else gap.start  # the rows of its beginning may be gone
-        return gap.cause != causes.FIRST_ELECTION or gap.until(now) - start > self._first_election
+    def is_outage(self, period: UnavailablePeriod, now: float) -> bool:
+        """Whether a period is no ordinary first election, as far as is known ``now``."""
+        start = 0.0 if period.start == self._start else period.start  # the rows of its beginning may be gone
+        return period.cause != causes.FIRST_ELECTION or period.until(now) - start > self._first_election
