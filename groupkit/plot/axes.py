@@ -11,7 +11,7 @@ from matplotlib.text import Text
 from groupkit.timeline.pictures.colours import Theme, theme
 
 WIDTH = 9.0  # inches, of a figure made here
-GAP = 4.0  # points around a title
+TITLE_PADDING = 4.0  # points around a title
 
 
 def literal(text: str) -> str:
@@ -39,7 +39,7 @@ def title_support(ax: Axes, height: float = 0.1) -> Axes:
 def left_title(ax: Axes, text: str) -> None:
     """Adds a title on the left, over the axes. A later ``ax.set_title()`` goes above it."""
     height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
-    title_support(ax, GAP / max(1.0, height))
+    title_support(ax, TITLE_PADDING / max(1.0, height))
     title = ax.set_title(literal(text), loc="left", fontsize=10, verticalalignment="top")
     title.__class__ = _LeftTitle
 
@@ -52,4 +52,4 @@ class _LeftTitle(Text):
         ax = self.axes
         if not isinstance(ax, Axes):
             return y
-        return y - GAP * ax.figure.dpi / 72 / max(1.0, float(ax.get_window_extent().height))
+        return y - TITLE_PADDING * ax.figure.dpi / 72 / max(1.0, float(ax.get_window_extent().height))

@@ -14,15 +14,14 @@ from groupkit.sim.recorder import Row
 from groupkit.timeline.schema import TIME
 from groupkit.timeline.short_texts import command_text
 
-CALL, ANSWER, FAILURE = (
-    "call of a client",
-    "answer to it",
-    "refused or not answered",
-)  # the kinds of marks, as in the legend
-DISTANCE: Final = 0.13  # of a mark from its line, in lanes
+# The kinds of marks, as in the legend.
+CALL, ANSWER, FAILURE = "call of a client", "answer to it", "refused or not answered"
+MARK_OFFSET: Final = 0.13  # of a mark from its line, in lanes
 FONT_SIZE: Final = 8
-LONGEST: Final = 24  # characters of a label
-MOST_LABELS: Final = 40
+MAX_LABEL_CHARS: Final = 24  # characters of a label
+MAX_LABELS: Final = 40
+MAX_LABELLED_PEERS: Final = 12
+CHAR_WIDTH: Final = 0.55  # on average, as a share of the font size
 
 
 class CallMark(NamedTuple):
@@ -35,7 +34,10 @@ class CallMark(NamedTuple):
 
 
 def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
-    """Yields a mark for each command, query and request among these rows, and one for each outcome."""
+    """Yields a mark for each command, query and request among these rows, and one for each outcome.
+
+    Rows "command" are Raft's writes. Rows "call" are requests to a user's node, and calls to a peer that is down.
+    """
     for row in rows:
         match row:
             case (time, "command" | "call", peer, _, "submitted", (count, (first, *_))):
@@ -74,13 +76,13 @@ def draw_calls(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
             legend += draw_marks(
                 scene, points, kind, clip=False, color=colour, marker="v", markersize=6, markeredgewidth=0.7
             )
-    if len(marks) <= MOST_LABELS and len(scene.peers) <= 12:
+    if len(marks) <= MAX_LABELS and len(scene.peers) <= MAX_LABELLED_PEERS:
         _label(scene, marks, lane_of)
     return legend
 
 
 def _point(mark: CallMark, lane_of: dict[str, int]) -> tuple[float, float]:
-    return mark.time, lane_of[mark.peer] + (-DISTANCE if mark.kind == CALL else DISTANCE)
+    return mark.time, lane_of[mark.peer] + (-MARK_OFFSET if mark.kind == CALL else MARK_OFFSET)
 
 
 def _label(scene: Scene, marks: Iterable[CallMark], lane_of: dict[str, int]) -> None:
@@ -88,8 +90,8 @@ def _label(scene: Scene, marks: Iterable[CallMark], lane_of: dict[str, int]) -> 
     free_from: dict[float, float] = {}  # the time at which the last label ends, by the height of its mark
     for mark in marks:
         time, y = _point(mark, lane_of)
-        text = cut(mark.text, LONGEST)
-        width = scene.seconds(len(text) * FONT_SIZE * 0.55 * scene.dpi / 72)
+        text = cut(mark.text, MAX_LABEL_CHARS)
+        width = scene.seconds(len(text) * FONT_SIZE * CHAR_WIDTH * scene.dpi / 72)  # converts pixels to seconds
         left = max(scene.start, time + scene.seconds(6) - width)  # the messages that it causes leave to the right
         if not text or left < free_from.get(y, -inf):
             continue

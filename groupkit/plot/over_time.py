@@ -41,9 +41,9 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 # Pixels, of a figure that is made here
-COMMITS = 230  # the height of the middle lane
+COMMITS_HEIGHT = 230  # the height of the middle lane
 CLOSE_COMMITS = 110  # the same in a close-up
-ROW = 30  # the height of the row of a peer
+ROW_HEIGHT = 30  # the height of the row of a peer
 ALL_ROWS = 760  # the height of the rows of all peers, at most
 
 CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # more styles of bars
@@ -55,7 +55,7 @@ STYLES = {
 }
 INDEX_NAMES = ("committed index", "committed", "index")
 NO_LEADER = "no leader"  # the name of a row
-LOW = 0.55  # the height of other bars, as a share of the height of a leader's
+LOW_BAR_SHARE = 0.55  # the height of other bars, as a share of the height of a leader's
 
 
 def committed(
@@ -102,7 +102,7 @@ def _index_pane(timeline: Timeline, start: float, end: float, close: bool) -> tu
     content = content_of(timeline, start, end)
     assert content.commits is not None
     middle = CommittedIndex(content.commits, start, end, close)
-    return Pane(start, end, content, middle, _captions(timeline)), CLOSE_COMMITS if close else COMMITS
+    return Pane(start, end, content, middle, _captions(timeline)), CLOSE_COMMITS if close else COMMITS_HEIGHT
 
 
 def leadership(
@@ -301,7 +301,7 @@ class Rows:
         return self._order[round(value)] if 0 <= round(value) < len(self._order) else ""
 
     def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterator[Shape]:
-        time, half = layout.time, min(0.45 / y.unit, ROW * 0.6)
+        time, half = layout.time, min(0.45 / y.unit, ROW_HEIGHT * 0.6)
         for name, bars in self._rows:
             number = self._order.index(name)
             if not y.low < number < y.high:
@@ -310,7 +310,7 @@ class Rows:
             if all(bar.style != LEADERLESS for bar in bars):
                 yield Line([(time.first, middle), (time.last, middle)], "grid", 1.0)
             for bar in (bar for bar in bars if bar.start <= time.high and bar.end >= time.low):
-                reach = half * LOW if bar.style in (CANDIDATE, FOLLOWER, NO_WINNER, DOWN) else half
+                reach = half * LOW_BAR_SHARE if bar.style in (CANDIDATE, FOLLOWER, NO_WINNER, DOWN) else half
                 yield from _bar(bar, time, middle - reach, middle + reach, measure)
 
 
@@ -345,7 +345,7 @@ def _bars_by_leader(content: Content) -> Mapping[str, list[Bar]]:
 
 
 def _height(rows: Sequence[object], close: bool) -> float:
-    return min(ALL_ROWS / (1 + close), ROW * max(2, len(rows)))
+    return min(ALL_ROWS / (1 + close), ROW_HEIGHT * max(2, len(rows)))
 
 
 def _captions(timeline: Timeline, title: str = "") -> list[str]:

@@ -1,7 +1,8 @@
 """Notices when acknowledged commands are lost, which can happen under bonded quorum only.
 
-There both sides of a partition commit, and one history wins afterwards. So a peer remembers what it has acknowledged,
-and records a submission as "reverted" when other entries take its place.
+There a majority of the connected peers is enough. So both sides of a partition commit, and one history wins afterwards.
+A peer therefore remembers what it has acknowledged, and records a submission as "reverted" when other entries
+take its place.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class Acked:
         self.unchecked += self._committed
         self._committed = []
 
-    def removed(self, first: int) -> None:
+    def on_truncated(self, first: int) -> None:
         """Record as reverted the submissions whose entries were removed, from index ``first`` on."""
         gone = [acked for acked in self._committed if acked.last >= first]
         if gone:
@@ -56,9 +57,10 @@ class Acked:
             if acked.last >= first and not acked.lost:
                 self._lose(acked)
 
-    def reached(self, old: int, index: int, log: Log) -> None:
+    def on_committed(self, old: int, index: int, log: Log) -> None:
         """Check the unchecked submissions up to ``index``, to which the committed index has moved from ``old``."""
         unchecked, self.unchecked = self.unchecked, []
+        # The index of each newly committed entry, by its identity. ``log.entries`` begins behind ``log.base``.
         newly = log.entries[max(old - log.base, 0) : max(index - log.base, 0)]
         index_of = {ident: at for at, (_, _, ident) in enumerate(newly, max(old, log.base) + 1)}
         for acked in unchecked:

@@ -1,7 +1,7 @@
 """Compares runs: the digest of a run, and the first difference between two runs.
 
 Both use the *canonical text* of rows and messages, which is the same in any process and under any hash seed. That text
-must never change: users store digests, and files of versions 1 and 2 contain one.
+must never change: users store digests, and files of the formats 1 and 2 contain one.
 
 To write the text of a whole run takes longer than to play it. So ``difference`` compares values first, and writes the
 texts of two records only where their values leave a doubt.
@@ -28,7 +28,7 @@ from groupkit.timeline.sentences import sentence
 WALL_TIME_KINDS = frozenset({"stall", "pace"})  # the run itself does not depend on these rows
 # A user may add a print() to a protocol, and replay the run to read it.
 UNCOMPARED = WALL_TIME_KINDS | UNCOUNTED | {"print"}
-BATCH = 4096  # lines
+LINES_PER_BATCH = 4096  # lines
 _SEQUENCES = frozenset({tuple, list, SharedEntries})
 
 
@@ -47,7 +47,7 @@ def digest(recorder: Recorder) -> str:
 def in_pieces(lines: Iterable[str]) -> Iterator[bytes]:
     """Yields the lines joined in batches, as bytes. To hash or write them one by one is slow."""
     lines = iter(lines)
-    while batch := list(islice(lines, BATCH)):
+    while batch := list(islice(lines, LINES_PER_BATCH)):
         yield "".join(batch).encode()
 
 
@@ -117,7 +117,7 @@ class CanonicalTexts:
             if our is their:
                 continue
             kind = type(our)
-            if kind in PLAIN:
+            if kind in PLAIN:  # for a zero, ``repr`` distinguishes 0.0 from -0.0
                 same = kind is type(their) and our == their and (our or repr(our) == repr(their))
             elif kind in _SEQUENCES:
                 same = type(their) in _SEQUENCES and self.certainly_same(our, their)
@@ -195,7 +195,7 @@ def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf, ids
 def complete_after(*recorders: Recorder) -> tuple[float, float]:
     """Returns the times after which all ``recorders`` have every row, and every message; ``-math.inf`` for all times.
 
-    The first moment that is left lacks some records, and has the rows that summarise the dropped ones. A message counts
+    After a recorder has dropped old records, its oldest remaining time is incomplete, and is excluded. A message counts
     only where the rows are complete, since a row may have delayed it.
     """
     rows = [run.rows[0][TIME] if run.rows else run.now() for run in recorders if run.dropped_rows]
@@ -214,7 +214,7 @@ def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
 
     def with_fields(record: Sent) -> tuple[Any, ...]:
         *route, message = record
-        if hasattr(message, "flat"):  # a frame has unpacked it
+        if hasattr(message, "flat"):  # building a DataFrame has turned its tuple into an object
             message = message.flat()
         return route, message if type(message) is tuple else (message.kind, message.term, message.payload)
 
@@ -285,7 +285,7 @@ def _first_different_message(ours: Recorder, theirs: Recorder, after: float, unt
 
     our_records, their_records = (_as_planned(run, after, until) for run in (ours, theirs))
     for our, their in zip_longest(progress.counted(our_records, "comparing messages"), their_records):
-        if our == their:  # both are compact, and have only numbers that groupkit has made
+        if our == their:  # these tuples hold only groupkit's own numbers, so == is exact
             continue
         if our is None:
             return Difference(their[SENT_AT], "", _message_sentence(theirs, their))

@@ -1,4 +1,4 @@
-"""What differs between a recorded run of groupkit's Raft and one of a user's nodes, for files, frames and pictures."""
+"""What differs between a recorded run of groupkit's Raft and one of a user's nodes, for files, frames and plots."""
 
 from __future__ import annotations
 
@@ -42,6 +42,7 @@ class RecordedNodes:
 
     def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
         """Returns the term of a message, its answer (yes, no or None), and with ``brief`` its text."""
+        # A message with exactly one boolean field counts as a reply that says yes or no.
         answers = [value for value in message.payload.values() if type(value) is bool]
         text = f"{kind_of(message)}({message.brief()})" if brief else ""
         return int(message.term) or None, answers[0] if len(answers) == 1 else None, text

@@ -20,7 +20,7 @@ from groupkit.timeline.frame_classes import WideFrame
 Times = npt.NDArray[np.float64]
 Every = float | str | timedelta  # the time between two rows
 
-APART = 2e-9  # seconds between two rows at least: a timedelta is rounded to nanoseconds
+MIN_ROW_DISTANCE = 2e-9  # seconds between two rows at least: a timedelta is rounded to nanoseconds
 MOST_SAMPLES = 10_000_000
 PLAIN_NUMBER = re.compile(r"\s*\+?((\d+|[1-9]\d{0,2}(,\d{3})+)(\.\d*)?)?\s*")  # a comma only between thousands
 
@@ -28,7 +28,7 @@ PLAIN_NUMBER = re.compile(r"\s*\+?((\d+|[1-9]\d{0,2}(,\d{3})+)(\.\d*)?)?\s*")  #
 def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool) -> pd.DataFrame:
     """Returns a frame with a row for each change. With ``corners``, a row just before it has the old values."""
     times = np.unique(np.concatenate([[start, end], *(line.times for line in lines.values())]))
-    apart = max(APART, 2 * math.ulp(end))
+    apart = max(MIN_ROW_DISTANCE, 2 * math.ulp(end))
     index = _spread(times, 2 * apart)
     first = np.searchsorted(index, start, side="right") - 1  # there is no room before the start
     times, index = times[first:], np.maximum(index[first:], start)
@@ -56,7 +56,7 @@ def sampled(lines: dict[str, Steps], start: float, end: float, every: Every) -> 
 def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLES) -> tuple[Times, Times]:
     """Returns the times at which to read the values for each multiple of ``every``, and the labels of these rows."""
     step = _in_seconds(every)
-    least = max(APART, (end - start) / most)
+    least = max(MIN_ROW_DISTANCE, (end - start) / most)
     if step < least:
         raise ValueError(
             f"every={every!r} is too short for a run of {end - start:.6g} s: use more than {least:.2g} seconds, "

@@ -79,4 +79,4 @@ def test_marks_that_share_a_label_look_like_a_violation_if_one_of_them_is():
     for styles in product([MARK, VIOLATION], repeat=3):
         bars = [Bar("a", 1.0, 1.0, style, None, [name]) for name, style in zip("xyz", styles)]
         (group,) = _groups(bars, Scale(0, 2, 0, 200), 8)
-        assert (group.chief.style == VIOLATION, group.texts[0]) == (VIOLATION in styles, "x, y, z")
+        assert (group.main_bar.style == VIOLATION, group.texts[0]) == (VIOLATION in styles, "x, y, z")

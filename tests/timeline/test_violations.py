@@ -9,7 +9,7 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Rules, Timeline, Violation, replay, run, schedules
-from groupkit.timeline.analysis.causes import LEAST, MOST
+from groupkit.timeline.analysis.causes import MAX_ROWS, MIN_ROWS
 from groupkit.timeline.pictures.feed import whole_feed
 from groupkit.timeline.pictures.json_data import whole_run
 
@@ -39,7 +39,7 @@ def test_it_lists_a_few_events_of_the_peers_concerned_in_order(rule: str) -> Non
     async def main() -> None:
         violation = (await fallen(rule)).violations[0]
         events = violation.events
-        assert LEAST <= len(events) <= MOST, events
+        assert MIN_ROWS <= len(events) <= MAX_ROWS, events
         assert list(events) == sorted(events, key=lambda event: event.time)
         assert events[-1].time <= violation.time
         assert any(event.peer in violation.peers for event in events)

@@ -29,10 +29,10 @@ from groupkit.plain.user_code import UserCode, package_of
 from groupkit.raft.machine import StateMachine
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-FRAMES: Final = 6  # of a traceback, the innermost
-LINES: Final = 15  # of a function, up to the one that failed
+MAX_TRACEBACK_FRAMES: Final = 6  # of a traceback, the innermost
+MAX_SOURCE_LINES: Final = 15  # of a function, up to the one that failed
 MOST_LINES: Final = 80  # of the code under test
-WIDTH: Final = 300  # characters of a value
+MAX_VALUE_CHARS: Final = 300  # characters of a value
 PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs
 MISSING: Final = type("Missing", (), {"__repr__": lambda self: "missing"})()
 
@@ -55,7 +55,7 @@ def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
             continue
         lines = [trace.text, trace.error, "That led to:"] if trace.text else []
         places = [next(same) for _, same in groupby(frames, lambda place: (place[0].f_code, place[1]))]
-        for frame, number in places[-FRAMES:]:  # a recursion counts once
+        for frame, number in places[-MAX_TRACEBACK_FRAMES:]:  # a recursion counts once
             lines += _frame_lines(frame, number)
         raised = valid_xml("".join(format_exception_only(link))).rstrip()
         trace = Trace((frame.f_code.co_name, number), "\n".join(lines), raised)
@@ -76,7 +76,9 @@ def trace_of_function(function: Any) -> Trace:
     except (OSError, TypeError, ValueError):  # it has no source, or a variable around it has no value
         return Trace()
     variables = {**found.globals, **found.nonlocals, "self": getattr(function, "__self__", MISSING)}
-    lines = _source_lines(function.__code__, first, range(first, first + min(len(source), 2 * LINES)), variables)
+    lines = _source_lines(
+        function.__code__, first, range(first, first + min(len(source), 2 * MAX_SOURCE_LINES)), variables
+    )
     return Trace(None, "\n".join(lines))
 
 
@@ -125,7 +127,7 @@ def _chain(error: BaseException | None) -> list[BaseException]:
 
 def _frame_lines(frame: FrameType, number: int) -> Iterator[str]:
     code = frame.f_code
-    numbers = range(max(code.co_firstlineno, number - LINES + 1), number + 1)
+    numbers = range(max(code.co_firstlineno, number - MAX_SOURCE_LINES + 1), number + 1)
     return _source_lines(code, number, numbers, {**frame.f_globals, **frame.f_locals}, marked=True)
 
 
@@ -190,10 +192,10 @@ def _is_secret(name: str) -> bool:
 
 def value_text(value: Any) -> str:
     """Returns a value in one line. An object without a ``repr`` of its own shows its attributes."""
-    text = short_repr(value, WIDTH)
+    text = short_repr(value, MAX_VALUE_CHARS)
     if text == without_address(object.__repr__(value)):
-        text = f"{type(value).__name__} with {short_repr(attributes(value), WIDTH)}"
-    return cut(" ".join(text.splitlines()), WIDTH)
+        text = f"{type(value).__name__} with {short_repr(attributes(value), MAX_VALUE_CHARS)}"
+    return cut(" ".join(text.splitlines()), MAX_VALUE_CHARS)
 
 
 def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:

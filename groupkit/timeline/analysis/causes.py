@@ -1,7 +1,7 @@
 """Chooses the few rows that led to a violation, for ``Violation.events``.
 
-Each earlier row gets a weight. The peers that matter are those of the violation, and the one that first committed its
-index.
+A *row* is one recorded event, and ``broken`` is the violation. Each earlier row gets a weight.
+The peers that matter are those of the violation, and the one that first committed its index.
 
 - ``MAIN``: what they logged and committed at that index, the votes and leaders of that term, and lost writes.
 - ``CAUSE``: their faults, and their other elections and leaderships.
@@ -17,7 +17,7 @@ from groupkit.sim.recorder import BrokenProperty, Row
 from groupkit.timeline.schema import KIND, PEER, rows_of_kind
 from groupkit.timeline.verbs import CUTTING
 
-MOST, LEAST = 12, 5  # rows that are chosen
+MAX_ROWS, MIN_ROWS = 12, 5  # rows that are chosen
 MAIN, CAUSE, OTHER, UNRELATED = 3, 2, 1, 0
 KIND_WEIGHTS: Final = {  # of rows whose details do not matter; a kind that is not here has OTHER
     **dict.fromkeys(("unseated", "applied", "rivals"), CAUSE),
@@ -28,13 +28,13 @@ KIND_WEIGHTS: Final = {  # of rows whose details do not matter; a kind that is n
 def rows_leading_to(broken: BrokenProperty, rows: Sequence[Row]) -> list[Row]:
     """Returns the latest ``rows`` of the highest weights, in order. ``rows`` are those before the violation.
 
-    A user's invariant names no peers. For it the result is the latest ``MOST`` rows.
+    A user's invariant names no peers. For it the result is the latest ``MAX_ROWS`` rows.
     """
     if not broken.peers:
-        return list(rows[-MOST:])
+        return list(rows[-MAX_ROWS:])
     weights = list(_weights(rows, broken))
     chosen: list[int] = []
-    for weight, wanted in ((MAIN, MOST), (CAUSE, MOST), (OTHER, LEAST)):
+    for weight, wanted in ((MAIN, MAX_ROWS), (CAUSE, MAX_ROWS), (OTHER, MIN_ROWS)):
         missing = wanted - len(chosen)
         if missing > 0:
             chosen += [position for position in range(len(rows)) if weights[position] == weight][-missing:]
@@ -67,6 +67,7 @@ def _weights(rows: Sequence[Row], broken: BrokenProperty) -> Iterator[int]:
 def _weight_for_involved_peer(row: Row, broken: BrokenProperty) -> int:
     match row:
         case (_, "log", _, first_index, entries, _, _) if broken.index:
+            # A row without entries truncates the log.
             changes_index = first_index <= broken.index and (not entries or broken.index < first_index + len(entries))
             return MAIN if changes_index else OTHER
         case (_, "vote", _, _, term, pre_vote, granted, _) if granted and not pre_vote:

@@ -31,9 +31,9 @@ DISCARD: Final = "discard"  # the subject of the marks of discarded entries
 WIPE: Final = "fault"  # that of a restart with an empty disk. Other faults have a length, and are no marks
 
 DURATION: Final = "{duration}"  # in a label; the layout replaces it by the length of the bar
-LISTED: Final = 5  # names or links in a label, at most
-NAME: Final = 12  # characters of a peer's name that was shortened
-EARLIER: Final = 1e-5  # seconds: a bar that begins so much before a picture has a pointed end
+MAX_NAMES_IN_LABEL: Final = 5  # names or links in a label, at most
+MAX_NAME_CHARS: Final = 12  # characters of a peer's name that was shortened
+POINTED_END_MARGIN: Final = 1e-5  # seconds: a bar that begins so much before a picture has a pointed end
 
 StartAndEnd = tuple[float, float]  # of a period, in virtual seconds
 
@@ -110,16 +110,16 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
     That a leader is silent shows only when a timer runs out, and its outage is dated back (``analysis/silence.py``).
     """
     bars: list[Bar] = []
-    pale: dict[tuple[str, float], int] = {}  # by subject and end: the place in ``bars`` of a part that was split off
+    pale: dict[tuple[str, float], int] = {}  # by subject and end: the index in ``bars`` of a part that was split off
     for bar in leaders:
-        place = bisect_left(outages, bar.end, key=attrgetter("end"))
-        if bar.style == LEADS and place < len(outages) and bar.start <= outages[place].start < bar.end:
-            start, labels = outages[place].start, _leader_sign(leader_of(bar), bar.term, False).labels
+        index = bisect_left(outages, bar.end, key=attrgetter("end"))
+        if bar.style == LEADS and index < len(outages) and bar.start <= outages[index].start < bar.end:
+            start, labels = outages[index].start, _leader_sign(leader_of(bar), bar.term, False).labels
             bars += [bar._replace(end=start, lasts=False), bar._replace(start=start, style=MINORITY, labels=labels)]
             pale[bar.subject, bar.end] = len(bars) - 1
         elif bar.style == MINORITY and (bar.subject, bar.start) in pale:
-            place = pale[bar.subject, bar.start]
-            bars[place] = bar._replace(start=bars[place].start)
+            index = pale[bar.subject, bar.start]
+            bars[index] = bar._replace(start=bars[index].start)
         else:
             bars.append(bar)
     return bars
@@ -153,7 +153,7 @@ def mark_of(row: Row) -> Sign | None:
             return Sign(MARK, None, (f"{peer} restarts with an empty disk", f"{short_name(peer)}: disk wiped"))
         case (_, "election", peer, _, False, ("handed_over", *_)):
             return Sign(MARK, None, (f"planned transfer to {peer}", f"transfer to {short_name(peer)}", "transfer"))
-        case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= LISTED:
+        case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= MAX_NAMES_IN_LABEL:
             named = f"{property} violated by {' and '.join(peers)}"
             return Sign(VIOLATION, None, (named, f"{property} violated", "violation"))
         case (_, "violation", _, property, *_):
@@ -166,7 +166,7 @@ def mark_of(row: Row) -> Sign | None:
 
 def short_name(name: str) -> str:
     """Returns a name without its middle if it is long. Names that begin alike often differ at the end."""
-    return name if len(name) <= NAME else f"{name[: NAME // 2]}…{name[1 - NAME // 2 :]}"
+    return name if len(name) <= MAX_NAME_CHARS else f"{name[: MAX_NAME_CHARS // 2]}…{name[1 - MAX_NAME_CHARS // 2 :]}"
 
 
 def short_names(names: Sequence[str], most: int = 6) -> str:

@@ -30,6 +30,7 @@ def without_discards(marks: Iterable[Bar]) -> list[Bar]:
 
 
 def _merged(given: Iterable[Bar], start: float, end: float, merge: Callable[[Sequence[Bar]], Bar]) -> list[Bar]:
+    """Merges each chain of short bars with short pauses. "Short" is a share of the time from ``start`` to ``end``."""
     bars: list[Bar] = []
     chains: list[list[Bar]] = []
     reached = start

@@ -36,10 +36,10 @@ from groupkit.timeline.figure.shapes import (
 # Pixels
 LEAST_LAG: Final = 4  # in both directions; a smaller one would hide behind the line of the group
 NAMED_LAG: Final = 10  # a smaller one has no label
-NEAR: Final = 6.0  # marks that are closer share a label
-RADIUS: Final = 3.5  # of the mark of a restart
+SHARED_LABEL_DISTANCE: Final = 6.0  # marks that are closer share a label
+RESTART_RADIUS: Final = 3.5  # of the mark of a restart
 GROUP_LINE: Final = 2.2  # the width of the line of the group
-HALF: Final = 7.0  # half the height of a label
+HALF_LABEL_HEIGHT: Final = 7.0  # half the height of a label
 
 MOST_RESTARTS: Final = 24  # more marks would hide the line
 
@@ -139,7 +139,7 @@ class CommitLane:
         for step in range(1, len(ys)):
             x = self.xs[first + step]
             if ys[step] != ys[step - 1]:
-                if step == 1 or ys[step - 1] == ys[step - 2] or abs(ys[step] - ys[step - 1]) > NEAR:
+                if step == 1 or ys[step - 1] == ys[step - 2] or abs(ys[step] - ys[step - 1]) > SHARED_LABEL_DISTANCE:
                     points.append((x, ys[step - 1]))
                 points.append((x, ys[step]))
         return [*points, (self.xs[first + len(ys) - 1], ys[-1])]
@@ -215,7 +215,7 @@ class CommitLane:
             (first, last), together = self._longest_company(lags, first, last, index)
             unnamed = [(level, other) for level, other in unnamed if other not in together]
             x, right, y = self.xs[(first + last) // 2], self.xs[last - 1], self.index.clipped(index)
-            below, above = y + HALF + 3, y - HALF - 3
+            below, above = y + HALF_LABEL_HEIGHT + 3, y - HALF_LABEL_HEIGHT - 3
             places = [(x, below, "center"), (right, below, "right"), (self.xs[first], below, "left")]
             places += [(right - 6, above, "right"), (x, above, "center")]
             names = _names({other.peer for other in together})
@@ -263,7 +263,7 @@ class CommitLane:
         for restart in self.commits.restarts:
             if self.start <= restart.time <= self.end:
                 point = self._restart_point(restart)
-                peers = next((peers for other, peers in marks if math.dist(point, other) < NEAR), None)
+                peers = next((peers for other, peers in marks if math.dist(point, other) < SHARED_LABEL_DISTANCE), None)
                 if peers is None:
                     marks.append((point, {restart.peer}))
                 else:
@@ -276,17 +276,25 @@ class CommitLane:
 
     def _ring(self, point: Point) -> Ring:
         x, y = point
-        self.lines.append(Box(x - RADIUS, y - RADIUS, x + RADIUS, y + RADIUS))
-        return Ring(x, y, RADIUS, "quiet")
+        self.lines.append(Box(x - RESTART_RADIUS, y - RESTART_RADIUS, x + RESTART_RADIUS, y + RESTART_RADIUS))
+        return Ring(x, y, RESTART_RADIUS, "quiet")
 
     def _restart_label(self, point: Point, peers: set[str]) -> Iterator[Label]:
         x, y = point
         texts = [f"{subject} restart{'s' * (len(peers) == 1)}" for subject in _names(peers)]
-        places = [(x + 8, y, "left"), (x, y + HALF + 5, "center"), (x - 4, y + HALF + 5, "right")]
-        places.append((x + 4, y + HALF + 5, "left"))
+        places = [
+            (x + 8, y, "left"),
+            (x, y + HALF_LABEL_HEIGHT + 5, "center"),
+            (x - 4, y + HALF_LABEL_HEIGHT + 5, "right"),
+        ]
+        places.append((x + 4, y + HALF_LABEL_HEIGHT + 5, "left"))
         below_group = y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)])
-        if not 1 <= below_group <= 3 * HALF:  # the line of the group is not between
-            places += [(x, y - HALF - 5, "center"), (x + 4, y - HALF - 5, "right"), (x + 8, y - HALF - 5, "left")]
+        if not 1 <= below_group <= 3 * HALF_LABEL_HEIGHT:  # the line of the group is not between
+            places += [
+                (x, y - HALF_LABEL_HEIGHT - 5, "center"),
+                (x + 4, y - HALF_LABEL_HEIGHT - 5, "right"),
+                (x + 8, y - HALF_LABEL_HEIGHT - 5, "left"),
+            ]
         yield from self._place(texts, places, "quiet")
 
     def _fall(self, fall: Fall) -> Iterator[Shape]:
@@ -301,7 +309,7 @@ class CommitLane:
         unnamed = sorted(falls, key=lambda fall: fall.after - fall.before)
         while unnamed:
             time, _, before, after, lost = unnamed[0]
-            near = [fall for fall in unnamed if abs(self.time.apart(fall.time, time)) < 3 * NEAR]
+            near = [fall for fall in unnamed if abs(self.time.apart(fall.time, time)) < 3 * SHARED_LABEL_DISTANCE]
             together = [fall for fall in near if (fall.before, fall.after) == (before, after)]
             unnamed = [fall for fall in unnamed if fall not in together]
             peers, change = {fall.peer for fall in together}, f"{before} → {after}"
@@ -311,7 +319,7 @@ class CommitLane:
                 texts = lost_labels(lost)
             xs = [self.time.pixel(fall.time) for fall in together]
             top, tip = self.index.clipped(before), self.index.clipped(after)
-            ys = ((top + tip) / 2, tip, top, tip + HALF + 4, top - HALF - 4)
+            ys = ((top + tip) / 2, tip, top, tip + HALF_LABEL_HEIGHT + 4, top - HALF_LABEL_HEIGHT - 4)
             places = [place for y in ys for place in ((max(xs) + 8, y, "left"), (min(xs) - 8, y, "right"))]
             yield from self._place(texts, places, "red")
 
@@ -320,7 +328,7 @@ class CommitLane:
     def _total(self) -> Iterator[Label]:
         """Yields the last index of the group, which may stand beside the lane."""
         text, x, y = str(self.group[-1]), self.xs[-1] + 7, self.index.clipped(self.group[-1])
-        box = Box(x - 2, y - HALF, x + self.measure(text, FONT) * BOLD + 2, y + HALF)
+        box = Box(x - 2, y - HALF_LABEL_HEIGHT, x + self.measure(text, FONT) * BOLD + 2, y + HALF_LABEL_HEIGHT)
         self.labels.append(box._replace(left=min(box.left, self.time.last), right=min(box.right, self.time.last)))
         yield Label(text, x, y, "ink", "left", bold=True)
 
@@ -331,7 +339,7 @@ class CommitLane:
             far = [column for column, distance in enumerate(distances) if 2 * distance >= widest]
             for column in (far[-1], far[len(far) // 2]):
                 x, y = self.xs[column], self.index.clipped(self.original[column])
-                away = HALF + 3 if self.original[column] < self.group[column] else -HALF - 3
+                away = HALF_LABEL_HEIGHT + 3 if self.original[column] < self.group[column] else -HALF_LABEL_HEIGHT - 3
                 places += [(x + 7, y, "left"), (x, y + away, "left"), (x, y + away, "right")]
             yield from self._place(["original"], places, "quiet")
 
@@ -349,7 +357,9 @@ class CommitLane:
             for x, y, align in places:
                 left = x - width * {"left": 0.0, "center": 0.5, "right": 1.0}[align]
                 inside = first - 0.01 <= left and left + width <= last + 0.01
-                if inside and self._reserve(Box(left - 2, y - HALF, left + width + 2, y + HALF)):
+                if inside and self._reserve(
+                    Box(left - 2, y - HALF_LABEL_HEIGHT, left + width + 2, y + HALF_LABEL_HEIGHT)
+                ):
                     yield Label(text, x, y, colour, align)
                     return
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from groupkit.timeline.figure.bars import DISCARD, LISTED, MARK, Board, Sign, short_name
+from groupkit.timeline.figure.bars import DISCARD, MARK, MAX_NAMES_IN_LABEL, Board, Sign, short_name
 from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class DiscardMarks:
         self._peers.add(peer)
         self._entries.update((entry.at, entry.term) for entry in discard.entries)
         peers, entries = sorted(self._peers), counted(len(self._entries), "entry", ",")
-        who = ", ".join(map(short_name, peers)) if len(peers) <= LISTED else counted(len(peers), "peer")
+        who = ", ".join(map(short_name, peers)) if len(peers) <= MAX_NAMES_IN_LABEL else counted(len(peers), "peer")
         discard = f"{who} {'discards' if len(peers) == 1 else 'discard'} {entries}"
         labels = (
             f"{discard}, never committed",

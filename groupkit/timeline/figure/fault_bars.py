@@ -1,4 +1,8 @@
-"""The bars of the lane of faults, with their labels. Peers or links share a bar only if they share its times."""
+"""The bars of the lane of faults, with their labels. Peers or links share a bar only if they share its times.
+
+After each recorded row, ``FaultBars.change`` lists what is wrong now (the ``Troubles``), and compares that with the
+bars that still last. It ends, splits or begins bars on a ``Board``, which stores each bar under a number.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,17 @@ from groupkit.sim.verbs import Pair
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.analysis.state import RunState
-from groupkit.timeline.figure.bars import DOWN, DURATION, EARLIER, FAULT, LISTED, Board, Sign, short_name, short_names
+from groupkit.timeline.figure.bars import (
+    DOWN,
+    DURATION,
+    FAULT,
+    MAX_NAMES_IN_LABEL,
+    POINTED_END_MARGIN,
+    Board,
+    Sign,
+    short_name,
+    short_names,
+)
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.verbs import CUTTING, DISABLING, LINK_SETTINGS, labels_of, word_of
 
@@ -87,7 +101,8 @@ class FaultBars:
         labels = _labels(trouble, members)
         if start == self._start != 0:  # it may have begun before this part of the run
             labels = [label for label in labels if DURATION not in label]
-            start -= EARLIER * (end != start)
+            if end != start:
+                start -= POINTED_END_MARGIN
         sign = Sign(DOWN if trouble.subject == DOWN else FAULT, None, tuple(dict.fromkeys(labels)), tuple(members))
         bar.number = self._board.put(bar.number, trouble.subject, start, end, sign)
 
@@ -166,7 +181,7 @@ def _labels(trouble: Trouble, members: Sequence[str]) -> list[str]:
         phrases = [text, subject] if subject != "drops" else [text, "drops messages"]
     else:
         of_links = subject in (*OF_LINKS, *LINK_SETTINGS)
-        names = [", ".join(members)] if len(members) <= LISTED else []
+        names = [", ".join(members)] if len(members) <= MAX_NAMES_IN_LABEL else []
         names += [] if of_links else [short_names([short_name(name) for name in members])]
         names += [counted(len(members), "link" if of_links else "peer")] if len(members) > 1 else []
         phrases = [f"{name}: {text}" if has_value else f"{name} {text}" for name in names]

@@ -1,4 +1,6 @@
-"""What is red in a picture, what is amber, and what is worst. Red stops the service; amber is broken, but survived.
+"""Decides which bars of a picture are red or amber, and which is the worst.
+
+Red stops the service. Amber is broken, but the group survives it.
 
 - Lost writes and the first violation are red.
 - An outage of the group is red, unless it is a harmless transfer. Its bar is the only one that has its duration.
@@ -21,9 +23,9 @@ from groupkit.timeline.analysis.periods import Finding, periods_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import (
     DURATION,
-    EARLIER,
     LEADS,
     OUTAGE,
+    POINTED_END_MARGIN,
     REVERTED,
     STUCK,
     VIOLATION,
@@ -47,7 +49,8 @@ def rank_of(style: str, start: float, end: float, now: float) -> tuple[int, bool
     """
     if style in (VIOLATION, REVERTED):
         return 0, style != REVERTED, end
-    return 1 if end >= now else 2, style != OUTAGE, start - end
+    severity = 1 if end >= now else 2
+    return severity, style != OUTAGE, start - end
 
 
 def client_word(outage: Outage) -> str:
@@ -113,7 +116,7 @@ def _bar(style: str, outage: Outage) -> Bar:
     noun = "outage" if style == OUTAGE else f"client {client_word(outage)}"
     start, duration, short = outage.start, DURATION, DURATION
     if outage.reason == "earlier" and style == OUTAGE:
-        start, duration, short = start - EARLIER, f"at least {DURATION}", f"≥ {DURATION}"
+        start, duration, short = start - POINTED_END_MARGIN, f"at least {DURATION}", f"≥ {DURATION}"
     elif outage.open:
         duration = f"{DURATION} so far"
     bar = Bar(style, start, outage.end, style, None, ())
@@ -129,7 +132,8 @@ def _bar(style: str, outage: Outage) -> Bar:
 def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) -> list[Bar]:
     """Returns the bars of these faults, each with the ``stops`` in which it is red. ``leaders``: those of that time."""
     outages = _outages_since(run, min((bar.start for bar in faults), default=run.end))
-    losses = periods_of(run.recorder).no_majority
+    majority_losses = periods_of(run.recorder).no_majority
+    # Who lost its leadership at each time, and the times at which a fault hit that leader itself.
     last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}
     at_leader = {bar.start for bar in faults if bar.subject in OF_PEERS and last_led.get(bar.start) in bar.members}
     found = []
@@ -144,19 +148,21 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
                 began_it = abs(bar.start - outage.start) <= SAME and (
                     bar.start not in at_leader or last_led[bar.start] in bar.members
                 )
-                stops += _common(bar, outage, [(outage.start, outage.end)] if began_it else _during(outage, losses))
+                stops += _intersections(
+                    bar, outage, [(outage.start, outage.end)] if began_it else _losses_during(outage, majority_losses)
+                )
         found.append(bar._replace(stops=tuple(stops)))
     return found
 
 
-def _during(outage: Outage, losses: Sequence[Finding]) -> list[StartAndEnd]:
+def _losses_during(outage: Outage, majority_losses: Sequence[Finding]) -> list[StartAndEnd]:
     """Returns the losses of the majority that began during an outage."""
-    first = bisect_left(losses, outage.start - SAME, key=attrgetter("start"))
-    last = bisect_right(losses, outage.end, key=attrgetter("start"))
-    return [(loss.start, outage.end if loss.end is None else loss.end) for loss in losses[first:last]]
+    first = bisect_left(majority_losses, outage.start - SAME, key=attrgetter("start"))
+    last = bisect_right(majority_losses, outage.end, key=attrgetter("start"))
+    return [(loss.start, outage.end if loss.end is None else loss.end) for loss in majority_losses[first:last]]
 
 
-def _common(bar: Bar, outage: Outage, periods: Sequence[StartAndEnd]) -> Iterator[StartAndEnd]:
+def _intersections(bar: Bar, outage: Outage, periods: Sequence[StartAndEnd]) -> Iterator[StartAndEnd]:
     """Yields the parts of the ``periods`` that lie in the bar and in the outage."""
     first, last = max(bar.start, outage.start), min(bar.end, outage.end)
     for start, end in periods:

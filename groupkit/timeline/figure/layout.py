@@ -24,8 +24,8 @@ from groupkit.timeline.figure.shapes import (
     rectangle,
 )
 from groupkit.timeline.figure.strips import (
-    STRIP,
-    THIN,
+    STRIP_HEIGHT,
+    THIN_BAR_WIDTH,
     beside,
     first_free,
     mark_lines,
@@ -86,12 +86,12 @@ class Layout:
         above = max(ONLY_LEADER_ROW, ROW_HEIGHT * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
         self.fault_rows = _fault_rows(content.faults, time, height)
         self._upper, self._lower = strips_of(content, time)
-        strips = STRIP * (len(self._upper) + len(self._lower))
+        strips = STRIP_HEIGHT * (len(self._upper) + len(self._lower))
         below = ROW_HEIGHT * len(self.fault_rows) + strips + SPACE if self.fault_rows or strips else 0.0
         self.wanted = above + below
         shrink = min(1.0, height * MOST_FOR_BARS / max(1.0, above + below))
         self.top, self.bottom = above * shrink, height - below * shrink
-        self._space, self._pitch = SPACE * shrink, STRIP * shrink
+        self._space, self._pitch = SPACE * shrink, STRIP_HEIGHT * shrink
 
     def align_with(self, others: Sequence[Layout]) -> None:
         """Makes the middle lane as high as the room that ``others`` all have for it. They must have the same height."""
@@ -152,7 +152,7 @@ class Layout:
             yield Area(rectangle(left, index.last, right, index.first), colour_of_term(bar.term), 0.12)
         bands = painted(self.content.outages, self.time)
         for _, (left, right) in bands:
-            is_easily_missed = right - left < THIN and len(bands) <= MAX_SINGLE_BARS
+            is_easily_missed = right - left < THIN_BAR_WIDTH and len(bands) <= MAX_SINGLE_BARS
             yield Area(rectangle(left, index.last, right, index.first), "red", OUTAGE_OPACITY * (1 + is_easily_missed))
         if self.content.commits is not None:
             lane = CommitLane(self.content.commits, self.time, index, self.content.now, measure)

@@ -2,6 +2,7 @@
 
 A bar goes from the submission of its first write to the moment of the loss. Peers drop their copies one after another,
 so a bar also counts what is lost within the time of an election, or of the same leadership. Bars do not overlap.
+A write can come back, if another copy of it is committed later. Then it is taken out of its bar again.
 """
 
 from __future__ import annotations

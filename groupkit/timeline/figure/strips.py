@@ -1,4 +1,4 @@
-"""The thin rows of the figure: outages, stuck clients, lost writes, marks, the original of a fork, and a note.
+"""The thin rows (*strips*) of the figure: outages, stuck clients, lost writes, marks, a fork's original, and a note.
 
 A row is there only if it has something to show. Its bars are often too short for a label, so a label may stand beside
 its bar, with an arrow. Bars that are too close to be seen apart share one. The longest outage always has its duration:
@@ -42,10 +42,10 @@ from groupkit.timeline.figure.shapes import (
 )
 
 # Pixels
-STRIP: Final = 16.0  # the height of a row
-NEAR: Final = 8.0  # marks that are closer share a label; a label stays so far from other bars
-THIN: Final = 5.0  # a thinner bar needs a stronger colour
-SHARING: Final = (3.0, 12.0, 48.0, math.inf)  # the distances at which outages share a label, in the order of trial
+STRIP_HEIGHT: Final = 16.0  # the height of a row
+LABEL_DISTANCE: Final = 8.0  # marks that are closer share a label; a label stays so far from other bars
+THIN_BAR_WIDTH: Final = 5.0  # a thinner bar needs a stronger colour
+SHARING_DISTANCES: Final = (3.0, 12.0, 48.0, math.inf)  # at which outages share a label, in the order of trial
 
 NOTE: Final = "note"  # the style of a bar that is only its label
 STYLES: Final = {  # fill (None: that of the term), its opacity, and the colour of a label beside the bar
@@ -90,10 +90,10 @@ class Strip(NamedTuple):
 
 
 class _Group(NamedTuple):
-    """So many bars that share a label: the ``chief`` among them, their edges, and the choices for the label."""
+    """So many bars that share a label: the ``main_bar`` among them, their edges, and the choices for the label."""
 
     size: int
-    chief: Bar
+    main_bar: Bar
     span: Span
     texts: Sequence[str]
 
@@ -103,6 +103,7 @@ def strips_of(content: Content, time: Scale) -> tuple[list[Strip], list[Strip]]:
     note = [Bar(NOTE, time.low, time.high, NOTE, None, content.notes)] if content.notes else []
     leaders, faults = ([bar for bar in content.original if LANES[bar.style] == lane] for lane in ("leaders", "faults"))
     rows = tracks(faults)
+    # The last row of the original takes all its faults that have no other row.
     original = [leaders, *rows[: ORIGINAL_ROWS - 1], [bar for row in rows[ORIGINAL_ROWS - 1 :] for bar in row]]
     above = [("outage", content.outages), ("client", content.stuck), ("writes", content.writes)]
     above += [("logs", discards_among(content.marks, time.low, time.high)), ("", without_discards(content.marks))]
@@ -127,18 +128,22 @@ def _lane(name: str, rows: Sequence[Sequence[Bar]], time: Scale) -> list[Strip]:
     return [Strip("" if number else name, bars) for number, bars in enumerate(filter(None, shown))]
 
 
-def strip_shapes(strips: Sequence[Strip], time: Scale, top: float, pitch: float, measure: Measure) -> Iterator[Shape]:
-    """Yields the rows from ``top`` down, each ``pitch`` high. Rows that are too low get no labels."""
+def strip_shapes(
+    strips: Sequence[Strip], time: Scale, top: float, row_height: float, measure: Measure
+) -> Iterator[Shape]:
+    """Yields the rows from ``top`` down, each ``row_height`` high. Rows that are too low get no labels."""
     for number, (name, bars) in enumerate(strips):
-        y, size = top + pitch * (number + 0.5), min(SMALL, pitch - 2)
+        y, size = top + row_height * (number + 0.5), min(SMALL, row_height - 2)
         for bar, (left, right) in painted(bars, time):
             fill, opacity, _ = STYLES[bar.style]
-            if bar.style == MARK and right - left >= THIN:  # a burst, in which its label stands
+            if bar.style == MARK and right - left >= THIN_BAR_WIDTH:  # a burst, in which its label stands
                 opacity = 0.2
             if opacity:
-                corners = bar_outline(left, y - pitch / 2 + 1, right, y + pitch / 2 - 1, time.cuts(bar.start, bar.end))
+                corners = bar_outline(
+                    left, y - row_height / 2 + 1, right, y + row_height / 2 - 1, time.cuts(bar.start, bar.end)
+                )
                 yield Area(corners, visible(fill or colour_of_term(bar.term), right - left), opacity)
-        if size >= 7:
+        if size >= 7:  # smaller text cannot be read
             if name:
                 yield Label(name, time.first - 8, y, "quiet", "right", size)
             yield from _labels(bars, time, y, size, measure)
@@ -146,7 +151,7 @@ def strip_shapes(strips: Sequence[Strip], time: Scale, top: float, pitch: float,
 
 def visible(colour: str, width: float) -> str:
     """Returns the colour for a bar of this width. A thin one would not be seen in a pale colour."""
-    return colour.removeprefix("pale_") if width < THIN else colour
+    return colour.removeprefix("pale_") if width < THIN_BAR_WIDTH else colour
 
 
 def painted(bars: Iterable[Bar], time: Scale) -> list[tuple[Bar, Span]]:
@@ -182,14 +187,18 @@ def _span(bar: Bar, time: Scale) -> Span:
 def _labels(bars: Sequence[Bar], time: Scale, y: float, size: float, measure: Measure) -> Iterator[Shape]:
     """Yields the labels of one row."""
     style = bars[0].style
-    distances = SHARING if style in (OUTAGE, STUCK) else (NEAR,) if style in (MARK, VIOLATION) else (-math.inf,)
+    distances: Sequence[float] = (-math.inf,)  # no bars share a label
+    if style in (OUTAGE, STUCK):
+        distances = SHARING_DISTANCES
+    elif style in (MARK, VIOLATION):
+        distances = (LABEL_DISTANCE,)
     for distance in distances:
         groups = _groups(bars, time, distance)
-        places = _places(groups, time, size, measure)
-        if 0 in places:
+        places = _place_labels(groups, time, size, measure)
+        if 0 in places:  # the most important group has a label
             break
     for number, place in places.items():
-        fill, _, colour = STYLES[groups[number].chief.style]
+        fill, _, colour = STYLES[groups[number].main_bar.style]
         if place.align == "center" and groups[number].size > 1:  # it crosses several bars
             yield Area(rectangle(place.left - 4, y - size / 2 - 2, place.right + 4, y + size / 2 + 2), "paper")
         elif place.align == "center" and fill in ("pale_red", "pale_amber"):
@@ -212,31 +221,31 @@ def _groups(bars: Sequence[Bar], time: Scale, distance: float) -> list[_Group]:
             spans.append((left, right))
     groups = []
     for chain, span in zip(chains, spans):
-        chief = min(chain, key=_rank)
-        if chief.style == STUCK and all(chief.start <= bar.start and bar.end <= chief.end for bar in chain):
-            chain = [chief]  # other clients that are stuck meanwhile add nothing to the bar
-        groups.append(_Group(len(chain), chief, span, _shared_texts(chain, chief)))
-    return sorted(groups, key=lambda group: _rank(group.chief))
+        main_bar = min(chain, key=_rank)
+        if main_bar.style == STUCK and all(main_bar.start <= bar.start and bar.end <= main_bar.end for bar in chain):
+            chain = [main_bar]  # other clients that are stuck meanwhile add nothing to the bar
+        groups.append(_Group(len(chain), main_bar, span, _shared_texts(chain, main_bar)))
+    return sorted(groups, key=lambda group: _rank(group.main_bar))
 
 
 def _rank(bar: Bar) -> tuple[bool, bool, float]:
     return bar.style != VIOLATION, bar.subject != WIPE, bar.start - bar.end
 
 
-def _shared_texts(bars: Sequence[Bar], chief: Bar) -> list[str]:
+def _shared_texts(bars: Sequence[Bar], main_bar: Bar) -> list[str]:
     """Returns the choices for the one label of these bars, the longest first."""
-    texts = [text.replace("\n", " ") for text in chief.texts()]
-    if chief.style in (MARK, VIOLATION):
+    texts = [text.replace("\n", " ") for text in main_bar.texts()]
+    if main_bar.style in (MARK, VIOLATION):
         return [", ".join(dict.fromkeys(bar.labels[0] for bar in bars)), *texts]
     if len(bars) == 1:
         return texts
-    count = f"{len(bars):,} {'outages' if chief.style == OUTAGE else 'times'}"
-    if not chief.has_length:
+    count = f"{len(bars):,} {'outages' if main_bar.style == OUTAGE else 'times'}"
+    if not main_bar.has_length:
         return [count, f"{len(bars):,} times"]
     return [f"{count}, the longest {texts[-1]}", f"{count}, up to {texts[-1]}", f"up to {texts[-1]}"]
 
 
-def _places(groups: Sequence[_Group], time: Scale, size: float, measure: Measure) -> dict[int, Place]:
+def _place_labels(groups: Sequence[_Group], time: Scale, size: float, measure: Measure) -> dict[int, Place]:
     """Returns the labels that have room, by the number of their group. All get a short text before any gets more."""
     places: dict[int, Place] = {}
     for shortest in (True, False):
@@ -246,7 +255,7 @@ def _places(groups: Sequence[_Group], time: Scale, size: float, measure: Measure
             avoided = [other.span for other in groups if other is not group]
             avoided += [(place.left, place.right) for other, place in places.items() if other != number]
             texts = [min(group.texts, key=len)] if shortest else group.texts
-            choices = (place for text in texts for place in _choices(group, text, size, measure))
+            choices = (place for text in texts for place in _placements_of(group, text, size, measure))
             for place in choices:
                 if place.align == "center" or first_free([place], avoided, time):
                     places[number] = place
@@ -254,9 +263,9 @@ def _places(groups: Sequence[_Group], time: Scale, size: float, measure: Measure
     return places
 
 
-def _choices(group: _Group, text: str, size: float, measure: Measure) -> list[Place]:
+def _placements_of(group: _Group, text: str, size: float, measure: Measure) -> list[Place]:
     """Returns the places for a text: in the bars, or else beside them. A bare duration may also get smaller letters."""
-    (left, right), style = group.span, group.chief.style
+    (left, right), style = group.span, group.main_bar.style
 
     def inside(size: float, margin: float) -> list[Place]:
         width = measure(text, size)
@@ -285,7 +294,9 @@ def beside(texts: Iterable[str], span: Span, size: float, measure: Measure, arro
 def first_free(places: Iterable[Place], avoided: Sequence[Span], time: Scale) -> Place | None:
     """Returns the first place that is in the picture and clear of all ``avoided``, if there is one."""
     for place in places:
-        is_clear = all(last < place.left - NEAR or place.right + NEAR < first for first, last in avoided)
+        is_clear = all(
+            last < place.left - LABEL_DISTANCE or place.right + LABEL_DISTANCE < first for first, last in avoided
+        )
         if is_clear and time.first <= place.left and place.right <= time.last:
             return place
     return None

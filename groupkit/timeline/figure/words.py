@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from groupkit.timeline.figure.bars import DURATION, EARLIER, VIOLATION, Bar
+from groupkit.timeline.figure.bars import DURATION, POINTED_END_MARGIN, VIOLATION, Bar
 from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import LANES, content_of
 from groupkit.timeline.recording import Recording, rules_note
@@ -56,7 +56,7 @@ def _most_important(bars: Sequence[Bar]) -> list[Bar]:
 
 def _sentence(bar: Bar, start: float, end: float) -> str:
     first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
-    if bar.start < start - 2 * EARLIER or bar.end > end:  # its duration counts more than is shown
+    if bar.start < start - 2 * POINTED_END_MARGIN or bar.end > end:  # its duration counts more than is shown
         bar = bar._replace(labels=[label.replace(DURATION, f"{DURATION} in all") for label in bar.labels])
     label = bar.texts()[0]
     return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"

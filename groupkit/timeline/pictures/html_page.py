@@ -18,7 +18,7 @@ from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.recording import Recording, rules_note
 
 BUNDLES: Final = Path(__file__).parents[1] / "bundles"
-LEVEL: Final = 6  # of gzip; 9 takes three times as long for a page that is 3 % smaller
+GZIP_LEVEL: Final = 6  # of gzip; 9 takes three times as long for a page that is 3 % smaller
 
 
 @collector_paused()
@@ -66,7 +66,7 @@ def _allowed(script: str) -> str:
 
 def _packed(text: str) -> str:
     """Compresses a text. ``unpack`` in ``js/page_loader.js`` reverses it."""
-    return base64.b64encode(gzip.compress(text.encode(), LEVEL, mtime=0)).decode()
+    return base64.b64encode(gzip.compress(text.encode(), GZIP_LEVEL, mtime=0)).decode()
 
 
 def _title(timeline: Recording) -> str:

@@ -15,8 +15,8 @@ from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.recording import Recording
 
-CHANGES: Final = 300  # with more, a chart is a blur, and a page needs too long to draw it
-OUTAGES: Final = 100  # of the group, and of clients
+MAX_CHANGES: Final = 300  # with more, a chart is a blur, and a page needs too long to draw it
+MAX_OUTAGES: Final = 100  # of the group, and of clients
 SAMPLES: Final = 400  # in the chart, and in a close-up: about one for each pixel
 
 
@@ -24,7 +24,7 @@ def outline(run: Recording) -> dict[str, Any]:
     """Returns the periods as ``found``, and the committed index of ``group`` and ``peers`` at each of ``times``."""
     start, end = start_of_newest(run), run.end
     periods = {n: period for n, period in periods_of(run.recorder).since(start).items() if period.kind != FAILED}
-    bands, moments = bands_of(run, OUTAGES), set(_spread(start, end))
+    bands, moments = bands_of(run, MAX_OUTAGES), set(_spread(start, end))
     for band in bands:  # or the line would rise during an outage
         moments |= {round(band.start, 6), round(band.end, 6)}
     for _, named in sentence_of(run, bands):
@@ -46,11 +46,11 @@ def _spread(start: float, end: float) -> list[float]:
 
 
 def start_of_newest(run: Recording) -> float:
-    """Returns where the chart of a live widget begins: at the start of the run, or before the newest ``CHANGES``."""
+    """Returns where the chart of a live widget begins: at the run's start, or before the newest ``MAX_CHANGES``."""
     starts: set[float] = set()
     for period in reversed(periods_of(run.recorder).by_number):
         if period.kind == BAR:
             starts.add(period.start)
-            if len(starts) > CHANGES:
+            if len(starts) > MAX_CHANGES:
                 return max(run.start, min(starts) - election_time(run.meta) / 2)
     return run.start

@@ -23,7 +23,7 @@ from groupkit.timeline.pictures.chart import Chart
 from groupkit.timeline.pictures.clients import Clients, ClientSign, client_stops
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.health import HURT, STOPPED, WELL, Health, HealthReader
-from groupkit.timeline.pictures.outline import OUTAGES
+from groupkit.timeline.pictures.outline import MAX_OUTAGES
 from groupkit.timeline.pictures.still_ring import HEIGHT, RING, ring_elements
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import recorded
@@ -72,7 +72,7 @@ def client_signs(timeline: Recording) -> list[ClientSign]:
     clients = _CLIENTS.of(timeline.recorder)
     inputs = timeline.recorder.inputs if any(clients.states) else ()
     signs = clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
-    for band in bands_of(timeline, OUTAGES) if signs else ():
+    for band in bands_of(timeline, MAX_OUTAGES) if signs else ():
         if band.open and band.style == STUCK:  # one wait has one number: the band leaves out an outage before it
             return [sign._replace(waited=min(sign.waited, band.duration)) for sign in signs]
     return signs
@@ -80,7 +80,7 @@ def client_signs(timeline: Recording) -> list[ClientSign]:
 
 def health_of(timeline: Recording) -> Health:
     """Returns the health of the group at the end of a run."""
-    return _HEALTH.of(timeline.recorder).health().at_end(bands_of(timeline, OUTAGES))
+    return _HEALTH.of(timeline.recorder).health().at_end(bands_of(timeline, MAX_OUTAGES))
 
 
 def still(
@@ -141,7 +141,7 @@ def _chart(timeline: Recording, left: float, start: float, details: bool) -> Ite
     content, measure = content_of(timeline, start, end), svg.text_width
     if titled := title_bars(timeline, timeline.end):
         content = content._replace(leaders=titled)
-    bands = bands_of(timeline, OUTAGES if start > timeline.start else None)
+    bands = bands_of(timeline, MAX_OUTAGES if start > timeline.start else None)
     texts = []
     for clause in sentence_of(timeline, bands):
         texts += textwrap.wrap(clause.text, round((WIDTH - left) / 6.5), max_lines=CLAUSE_LINES, placeholder=" …")

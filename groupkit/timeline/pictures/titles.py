@@ -12,7 +12,7 @@ from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND
 
-MOST: Final = 300  # of the bars that have ended, the newest
+MAX_ENDED_BARS: Final = 300  # of the bars that have ended, the newest
 
 
 class Titles:
@@ -42,4 +42,4 @@ def title_bars(run: Recording, end: float) -> list[Bar]:
     if "leader" in attributes_of(run.recorder):
         return []
     titles = _TITLES.of(run.recorder)
-    return [*titles.ended[-MOST:], *(bar._replace(end=end) for bar in titles.lasting.values())]
+    return [*titles.ended[-MAX_ENDED_BARS:], *(bar._replace(end=end) for bar in titles.lasting.values())]

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait
     from groupkit.sim.recorder import Recorder
 
-LONGEST = 60.0  # virtual seconds that pass at pace inf if no change comes
+MAX_WAIT_SECONDS = 60.0  # virtual seconds that pass at pace inf if no change comes
 PART_OF_WAY = 0.4  # that the fastest new message covers before the clock stops; a lost one bursts at 0.5
 MOST_NAMED = 2  # changes in one caption
 
@@ -53,7 +53,7 @@ class NextChange:
         self._advance: Wait[None] | None = None
         self._pump.world.watchers[self] = None
         if self._pump.pace.infinite:  # at that pace, time passes only on request
-            self._advance = self._pump.advance(LONGEST)
+            self._advance = self._pump.advance(MAX_WAIT_SECONDS)
             self._advance.add_done_callback(self._advanced)
 
     @property

@@ -49,7 +49,7 @@ from groupkit.timeline.pictures.json_data import (
     message_as_json,
     run_facts,
 )
-from groupkit.timeline.pictures.outline import OUTAGES, outline, start_of_newest
+from groupkit.timeline.pictures.outline import MAX_OUTAGES, outline, start_of_newest
 from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard.past_machines import note_machines
 
@@ -214,7 +214,7 @@ class FrameWriter:
         stale_after = election_time(recorder.meta) / 8 if is_moving else 0.0
         if changed_findings or view["now"] - self._outages_at > stale_after or (rows and not is_moving):
             # In a long storm this takes most of the time of a frame. Without new findings only clients change it.
-            self._outages, self._outages_at = outages_as_json(Recording(recorder), OUTAGES), view["now"]
+            self._outages, self._outages_at = outages_as_json(Recording(recorder), MAX_OUTAGES), view["now"]
         return {
             **({"outages": self._outages} if self._outages != outages_before else {}),
             "k": "delta",

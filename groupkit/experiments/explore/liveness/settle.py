@@ -49,7 +49,7 @@ from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
 
 MAX_EVENTS_NAMED: Final = 6  # events of a trap that are named
-FEW: Final = 1_000  # states that are tried at least to reach the goal from one state
+MIN_STATES_TRIED: Final = 1_000  # states that are tried at least to reach the goal from one state
 STATES_PER_POLL: Final = 256  # states between two checks of the deadline
 TIMED_RUNS_FROM_START: Final = 4  # timed runs from the beginning
 RUNS_TO_CONFIRM: Final = 8  # timed runs that must all miss the goal before the stepper says that a step lost it
@@ -137,7 +137,7 @@ class Calm:
 
         def stuck(later: State) -> bool:
             with suppress(TooManyStates, FailedLater):  # the run goes on, and finds out itself
-                return self.is_stuck(later, FEW, poll)
+                return self.is_stuck(later, MIN_STATES_TRIED, poll)
             return False
 
         run = TimedRun(self._space, state, self._random, stuck)
@@ -361,7 +361,9 @@ class Settling:
             for index in waiting.popleft() if waiting else ():
                 if index < calm.cleared:
                     continue
-                most = FEW if self.undecided else self.most  # it cannot hold any more, but a small trap says more
+                most = (
+                    MIN_STATES_TRIED if self.undecided else self.most
+                )  # it cannot hold any more, but a small trap says more
                 try:
                     state = calm.adopt(states[index]) if states[index] >= 0 else -1
                     if state >= 0 and calm.is_stuck(state, most, poll):

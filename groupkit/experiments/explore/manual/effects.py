@@ -16,7 +16,7 @@ from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.plain import short_repr
 
 LIBRARIES: Final = (str(Path(__file__).parents[3]), *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
-FRAMES: Final = 4  # of a traceback, the innermost
+MAX_TRACEBACK_FRAMES: Final = 4  # of a traceback, the innermost
 
 
 def effects(way: Sequence[Position]) -> list[Effect]:
@@ -74,7 +74,9 @@ def _noted_effects(model: ProtocolModel, peer: str, outcome: StepOutcome) -> Ite
 def _source_lines(frames: Sequence[tuple[str, int, str]]) -> Iterator[str]:
     """Yields the lines of a traceback that are the user's code. If the protocol is a library, that of its handler."""
     user_frames = [(file, number, function) for file, number, function in frames if not _is_library(file)]
-    for (file, number, function), _ in list(groupby(user_frames or frames[:1]))[-FRAMES:]:  # a recursion counts once
+    for (file, number, function), _ in list(groupby(user_frames or frames[:1]))[
+        -MAX_TRACEBACK_FRAMES:
+    ]:  # a recursion counts once
         where = f" of {Path(file).name}" if Path(file).stem.isidentifier() else ""  # a cell's file has a number
         yield f"line {number}{where}, in {function}: {linecache.getline(file, number).strip()}".removesuffix(": ")
 

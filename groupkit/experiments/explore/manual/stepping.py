@@ -22,7 +22,7 @@ from groupkit.cluster.protocols.node_views import ReadOnly
 from groupkit.experiments.explore.arguments import check_down, checked_limits, checked_subject, model_of
 from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.live_run import STEP, run_live
-from groupkit.experiments.explore.liveness.settle import FEW
+from groupkit.experiments.explore.liveness.settle import MIN_STATES_TRIED
 from groupkit.experiments.explore.manual.cell import as_cell
 from groupkit.experiments.explore.manual.effects import effects
 from groupkit.experiments.explore.manual.position import Board, Position
@@ -241,7 +241,10 @@ class Stepping:
         """The first invariant that the steps have broken, or why the goal cannot be reached; else an empty text."""
         why = self._violation()
         if why is None:
-            text = f"the goal was not reached in {FEW:,} states after these steps, so it may be lost: ask hint()"
+            text = (
+                f"the goal was not reached in {MIN_STATES_TRIED:,} states after these steps, so it may be lost: "
+                "ask hint()"
+            )
             warnings.warn(text, ExploreWarning, stacklevel=2)
         return why or ""
 
@@ -251,7 +254,7 @@ class Stepping:
         if now.violation or board.goal is None or board.open_starts(now):
             return now.violation
         with self._in_time():
-            return board.why_goal_unreachable(now, FEW)
+            return board.why_goal_unreachable(now, MIN_STATES_TRIED)
 
     def take(self, *steps: str) -> None:
         """Let these steps happen. Each is one of the ``choices``, or a beginning that only one of them has."""
