@@ -215,9 +215,9 @@ class Writes:
         """Returns the committed entry for which a request without one of its own is answered, if there is one."""
         origin = self._entries.peers[write.origin]
         if first_try := self._unanswered.pop(text, None):
-            for entry in first_try.entries.get(0, ()):
-                if entry.outcome == "committed":
-                    return entry
+            for earlier in first_try.entries.get(0, ()):
+                if earlier.outcome == "committed":
+                    return earlier
         for index in range(origin.marked, 0, -1):
             entry = origin.log.get(index)
             if entry is None or entry.committed != time:
