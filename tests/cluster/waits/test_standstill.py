@@ -18,7 +18,7 @@ HOUR = 40.0
 
 @pytest.fixture(autouse=True)
 def short_hour(monkeypatch):
-    for name, seconds in {"OVERDUE": HOUR, "SETTLED": HOUR / 4, "LOOK_EVERY": 1.0}.items():
+    for name, seconds in {"OVERDUE": HOUR, "SETTLED": HOUR / 4, "POLL_EVERY": 1.0}.items():
         monkeypatch.setattr(stuck_waits, name, seconds)
     monkeypatch.setattr(stuck_waits, "CHECKS_BEFORE_HINT", 0)  # that hint depends on the speed of the computer
     monkeypatch.setattr(standstill, "SLOWEST", HOUR / 4)
