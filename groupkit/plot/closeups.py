@@ -59,11 +59,17 @@ def choose(
         narrow = [one for one in narrow if not _is_flat(one, commits, whole, election_time)]
     chosen: list[CloseUp] = []
     for outage in sorted(narrow, key=lambda one: rank_of(one.style, one.start, one.end, now)):
-        if len(chosen) < limit and not any(
-            closeup.start <= outage.start and outage.end <= closeup.end for closeup in chosen
-        ):
-            chosen = _on_one_scale([*(closeup.outage for closeup in chosen), outage], whole, election_time) or chosen
+        is_shown = any(closeup.start <= outage.start and outage.end <= closeup.end for closeup in chosen)
+        if len(chosen) < limit and not is_shown:
+            # It replaces the close-ups of what happens during it, such as a loss and the violation that follows.
+            wanted = [outage if _is_during(closeup.outage, outage) else closeup.outage for closeup in chosen] + [outage]
+            distinct = [one for index, one in enumerate(wanted) if one not in wanted[:index]]
+            chosen = _on_one_scale(distinct, whole, election_time) or chosen
     return chosen
+
+
+def _is_during(one: Bar, other: Bar) -> bool:
+    return other.start <= one.start and one.end <= other.end
 
 
 def _is_flat(outage: Bar, commits: Commits, whole: Scale, election_time: float) -> bool:
