@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from groupkit.timeline.figure.bars import DURATION, EARLIER, VIOLATION, Bar
+from groupkit.timeline.figure.bars import DURATION, POINTED_END_MARGIN, VIOLATION, Bar
 from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import LANES, content_of
 from groupkit.timeline.recording import Recording, rules_note
@@ -46,17 +46,17 @@ def in_words(run: Recording, start: float, end: float) -> str:
 
 def _most_important(bars: Sequence[Bar]) -> list[Bar]:
     """Returns the first violation, and of each lane about equally many bars: the longest."""
-    violation = next((bar for bar in bars if bar.look == VIOLATION), None)
+    violation = next((bar for bar in bars if bar.style == VIOLATION), None)
     lanes: dict[str, list[Bar]] = {}
     for bar in sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end)):
-        lanes.setdefault(LANES[bar.look], []).append(bar)
+        lanes.setdefault(LANES[bar.style], []).append(bar)
     ranked = [(rank, bar) for lane in lanes.values() for rank, bar in enumerate(lane)]
     return [bar for _, bar in sorted(ranked, key=lambda one: one[0])[:MOST_SENTENCES]]
 
 
 def _sentence(bar: Bar, start: float, end: float) -> str:
     first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
-    if bar.start < start - 2 * EARLIER or bar.end > end:  # its duration counts more than is shown
+    if bar.start < start - 2 * POINTED_END_MARGIN or bar.end > end:  # its duration counts more than is shown
         bar = bar._replace(labels=[label.replace(DURATION, f"{DURATION} in all") for label in bar.labels])
     label = bar.texts()[0]
     return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"

@@ -12,7 +12,7 @@ from groupkit.experiments.storm import shrink
 from groupkit.experiments.storm.actions import as_actions
 from groupkit.experiments.storm.apps import WrongSetup
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.script import Culprit
+from groupkit.experiments.storm.script import UserCodeFailure
 from groupkit.sim.links import USUAL
 
 
@@ -84,7 +84,7 @@ def with_an_app(cluster):
 @pytest.mark.parametrize("setup", [None, with_an_app])
 def test_only_a_try_with_apps_is_given_up_soon_after_the_failure(setup, shrunk):
     _, tries = shrunk(lambda received: 3 in received, 6, setup=setup)
-    assert min(until for _, until in tries) == (2 + shrink.LATER if setup else math.inf)
+    assert min(until for _, until in tries) == (2 + shrink.MAX_LATER_SECONDS if setup else math.inf)
 
 
 def test_the_bar_of_a_long_search_rises_and_is_full_when_it_closes(shrunk, monkeypatch):
@@ -179,7 +179,7 @@ def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeyp
             raise KeyboardInterrupt
         if outcome == "unknown":
             return replace(first, plan=plan, unknown=True)
-        return replace(first, plan=plan, culprit=Culprit("app", "KeyError"))
+        return replace(first, plan=plan, culprit=UserCodeFailure("app", "KeyError"))
 
     best, note = shrink.smallest_run(first, play_it)
     assert first.plan.actions and best is first and ("interrupted" in note) == (outcome == "interrupt")

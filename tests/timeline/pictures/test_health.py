@@ -1,6 +1,7 @@
 """The health line, compared with ``outages()`` and with what a running group can do."""
 
 import random
+from itertools import permutations
 
 import pytest
 
@@ -149,6 +150,28 @@ def test_a_peer_is_no_fault_while_it_is_removed_from_the_voters(fault):
         assert page.health["level"] == level
         assert ([one["text"] for one in page.words["d"]] == ["no voter"]) == (level == "well")
     assert [(bar.start, bar.end) for bar in content_of(story.timeline, 0, 5).faults] == [(1, 2), (4, 5)]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_every_former_voter_is_no_fault_after_several_changes(seed):
+    names, luck = "abcdef", random.Random(seed)
+    story = Story(names, voters=list(names)).everybody(1, "a").at(1).state("e", "down", 1).state("f", "down", 1)
+    for time, down_voters in enumerate([luck.choice("ef"), "", *luck.choices(["", "e", "f", "ef"], k=4)], 2):
+        voters = tuple(f"abcd{down_voters}")
+        story.at(time).row("voters", "a", voters, ()).row("changed", "a", voters, ())
+        health = health_of(story.timeline)
+        assert set(health.removed) == set(names) - set(voters)
+        assert (health.level, set(health.signs)) == ("hurt" if down_voters else "well", set(down_voters))
+
+
+def test_it_names_the_first_violation_whatever_follows():
+    properties = ["Election Safety", "Log Matching", "State Machine Safety"]
+    for order in permutations(properties):
+        story = Story("abc", voters=list("abc")).everybody(1, "a")
+        for time, name in enumerate(order, 1):
+            story.at(time).row("violation", "b", name, ("two_leaders", "b", 1, "a"), ("a", "b"), 0, 1).at(time + 0.5)
+            assert health_of(story.timeline).head == f"{order[0]} was violated"
+        assert health_of(story.timeline.last(0.1)).head == f"{order[0]} was violated"
 
 
 def test_both_sides_of_a_bonded_group_lead():
