@@ -45,16 +45,15 @@ def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
             nb.reload()
         wait_attribute(nb, ".gk", "data-now", "600.000000")
         wait_window(nb, 0, 600)
-    nb.wait_text(".gk-outage", r"^Longest outage, .* s at 100 s: the leader . was killed")
-    nb.wait_text(".gk-outage", r"^Last outage, .* s at 300 s: the leader . was killed")
+    nb.wait_text(".gk-outage", r"^2 outages, .* s in all. The longest, .* s at 100 s: the leader . was killed")
     assert value(nb, CHART, "aria-description").count("outage") == 2
     chart, mouse = nb.locator(CHART), nb.page.mouse
     chart.scroll_into_view_if_needed()
 
     acts = [lambda: nb.click("Whole run"), lambda: nb.click("Write"), lambda: nb.run_cell(2)]
-    for act, line, time in zip(acts, [0, 1, 0], [100, 300, 100]):
-        nb.click("Zoom", line)
-        wait_close_up(nb, time)
+    for act in acts:
+        nb.click("Zoom")
+        wait_close_up(nb, 100)
         assert value(nb, ".gk", "data-state") == "paused", "the ring stays in the present"
         act()
         wait_window(nb, 0, 600)

@@ -29,7 +29,7 @@ SURVIVORS = {
     (9, 0): {},
     (12, 0): {"self.sold == 30 -> self.sold >= 30": "it never sells more than 30"},
     (12, 1): {},
-    (13, 0): {"print(f'refused: term {term} is over') -> pass": "it refuses in silence"},
+    (13, 0): {"print(f'fenced: term {term} is over') -> pass": "it refuses in silence"},
     (14, 0): {},
     (14, 1): {
         "cluster.leader() == peer -> True": "it hands over more often than needed",

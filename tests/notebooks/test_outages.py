@@ -36,7 +36,7 @@ async def test_nobody_wins_with_slow_disks_and_a_long_timeout_lets_the_group_com
 
 @virtual
 async def test_the_question_one_power_cut_loses_a_committed_command():
-    cluster = await definitions(15)["start"](sync_every=120)
+    cluster = await definitions(15)["start"](sync_delay=120)
     cluster.isolate("b")
     assert (await cluster["a"].group.execute(Counter.Increment(100))).result == 100
     cluster.kill("c")
