@@ -15,7 +15,20 @@ from groupkit.experiments.storm import Plan
 from tests.data.write import facts_of
 
 DATA = Path(__file__).parents[1] / "data"
-RELEASES = ("2d80049", "30165a8", "0.2.0", "0.2.1", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
+RELEASES = (
+    "2d80049",
+    "30165a8",
+    "0.2.0",
+    "0.2.1",
+    "0.3.0",
+    "0.4.0",
+    "0.5.0",
+    "0.6.0",
+    "0.7.0",
+    "0.8.0",
+    "0.9.0",
+    "0.10.0",
+)
 
 
 def facts(release: str) -> dict[str, Any]:
