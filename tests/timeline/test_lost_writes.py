@@ -201,6 +201,39 @@ def test_without_log_matching_a_write_is_kept_at_an_earlier_index(story):
     assert first_line(s.timeline).endswith("b was elected without it, while the rule log_matching was off")
 
 
+def answered(story, number, peer, index, term, commits=True):
+    """A leader of a user's protocol appends the request ``number``, and answers it."""
+    story.at(story.t + 1).row("call", peer, number, "submitted", (1, (number,))).put(peer, index, (term, number))
+    if commits:
+        story.committed(index, peer)
+    return story.row("call", peer, number, "answered", None)
+
+
+def outcomes(story):
+    return story.timeline.commands().outcome.tolist()
+
+
+def test_an_answer_before_the_commit_is_lost_although_its_dead_leader_has_the_entry(story):
+    s = answered(story("abc", quorum=None).everybody(1, "a"), 1, "a", 1, 1, commits=False)
+    s.state("a", "down", 1).at(2).everybody(2, "b", but="a")
+    assert outcomes(s) == ["answered"]
+    assert outcomes(answered(s, 2, "b", 1, 2)) == ["reverted", "answered"]
+
+
+def test_while_two_leaders_commit_the_writes_of_the_later_one_count(story):
+    s = story("abc", quorum=None).everybody(1, "a").at(1).everybody(2, "b", but="a")
+    for number, peer, index, term in (1, "b", 1, 2), (2, "a", 1, 1), (3, "b", 2, 2), (4, "a", 2, 1):
+        answered(s, number, peer, index, term)
+        assert outcomes(s) == ["answered", "reverted", "answered", "reverted"][:number]
+
+
+def test_a_leader_that_restarts_in_its_old_term_does_not_count_as_the_later_one(story):
+    s = answered(story("abc", quorum=None).everybody(1, "a"), 1, "a", 1, 1)
+    s.state("a", "down", 1).at(2).everybody(2, "b", but="a").at(3).state("a", "leader", 1, "a")
+    assert outcomes(answered(s, 2, "b", 1, 2)) == ["reverted", "answered"]
+    assert first_line(s.timeline).endswith(": b was elected without it")
+
+
 class CommitsInGroups(textbook.Raft):
     """One entry has all requests of a moment. A request that is sent again is answered from the log."""
 
