@@ -7,10 +7,14 @@ errors, and the other peers go on. So:
 - A test gets a warning, unless its main task has got hold of it in some way (``HandedError``).
 - With ``strict``, a run with apps fails in place of both, as a storm does. Other runs do not: a test may break a
   machine on purpose.
+
+An error is *handed* out when a future gets it. It is *raised* when it comes out of an ``await`` of the main task. It is
+*held* if it is raised, or if that task has read it in another way. An *app* is a user's coroutine on a peer.
 """
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import weakref
 from collections.abc import Iterator
@@ -21,19 +25,21 @@ from groupkit.cluster.errors import ApplyFailed, apply_failed
 from groupkit.internal.printing import silenced
 from groupkit.raft.host import RaftHost
 from groupkit.raft.machine import ApplyError
+from groupkit.runtime import asyncio_internals
 from groupkit.runtime.diagnostics.handed_errors import HandedError
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
-from groupkit.runtime.diagnostics.pending_errors import mains_of
+from groupkit.runtime.diagnostics.pending_errors import main_tasks, mains_of
 from groupkit.runtime.diagnostics.seed_run import in_storm
 from groupkit.runtime.event_loop.defaults import in_script
+from groupkit.runtime.futures import RevealingWait
 from groupkit.runtime.notebook.cells import main_of_cell
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 
-# Of the errors that futures get, so many of one moment are followed, and so many of the first and the newest are kept.
-# A peer may have thousands of open calls, and a writer in the background may try for ever.
+# A peer may have thousands of open calls, and a writer in the background may try for ever. So at one virtual time, only
+# this many errors get a ``HandedError``. Of these, only the first and the last ``MOST_FOLLOWED`` are kept.
 MOST_FOLLOWED: Final = 100
 _log = logging.getLogger("groupkit")
 
@@ -76,9 +82,11 @@ class MachineErrors:
         if self._moment != self._run.world.now:
             self._moment, self._in_moment = self._run.world.now, 0
         self._in_moment += 1
-        if self._in_moment > MOST_FOLLOWED:
-            return
         main = self._main()
+        if self._in_moment > MOST_FOLLOWED and not self._is_awaited_by_main(wait, main):
+            if isinstance(wait, RevealingWait):
+                wait.on_read = self._note_read
+            return
         if wait is None and not waiters.awaited:  # the next future raises it, or the end of the run
             self._raised = in_script()
         elif wait is not None and wait is main:  # the cell runs the event loop for this very future
@@ -87,7 +95,18 @@ class MachineErrors:
             del self._handed[MOST_FOLLOWED:-MOST_FOLLOWED]
             self._handed.append(HandedError(error, wait, main))
 
+    def _is_awaited_by_main(self, wait: Wait[Any] | None, main: Any) -> bool:
+        tasks = [task for task in (main, *main_tasks) if asyncio_internals.is_task(task)]
+        return any(asyncio_internals.awaited_by(task) is wait for task in tasks)
+
+    def _note_read(self) -> None:
+        """Notes who takes an error that is not followed. This notices only the main task itself, but costs little."""
+        task = asyncio.current_task() if asyncio_internals.running_loop() else None
+        if task is not None and (task is self._main() or task in main_tasks):
+            self._raised = True
+
     def _main(self) -> Any:
+        """Returns the task of the script or of the cell, or the future for which a cell runs the event loop."""
         pump = self._run.pump
         return pump.errors.creator() if in_script() else main_of_cell(pump.loop)
 

@@ -357,7 +357,8 @@ class Lanes(Artist):
             above = -CAPTION / 2 - 1 - NUMBERS_HEIGHT * bool(closeups) - CAPTION * any(captions)
             reason = fitting([self.pane.loss.reason, why], width, self.measure)
             size = FONT if reason else FONT * width / self.measure(why, FONT)  # the cause is never left out
-            shapes.append(Label(f"{lead}:", 0, above - CAPTION, "red", "left", bold=True))
+            lead_size = FONT * min(1.0, width / (BOLD * self.measure(f"{lead}:", FONT)))
+            shapes.append(Label(f"{lead}:", 0, above - CAPTION, "red", "left", lead_size, bold=True))
             shapes.append(Label(reason or why, 0, above, "ink", "left", size))
         lines = [n for n, shape in enumerate(shapes) if isinstance(shape, Line) and shape.width == GROUP_LINE]
         return (shapes[: lines[-1]], shapes[lines[-1] + 1 :]) if lines else (shapes, [])

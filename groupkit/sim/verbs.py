@@ -114,7 +114,7 @@ WORLD_VERBS: Final[dict[str, Description]] = {
         ended_by=("mend_disk",),
         menu=("Let its disk sync 30 s late", 30.0),
         undo_menu="Mend its disk",
-        label="disk syncs {:g} s late",
+        label="unsynced disk ({:g} s late)",
         lasted=("had a disk that synced late", "had disks that synced late"),
     ),
     "mend_disk": Description(""),

@@ -19,6 +19,7 @@ class LiveLogs:
     def __init__(self):
         self.facts = {}  # by entry, with the names of the columns
         self.logs = {}  # by peer
+        self.given_up = set()  # under bonded quorum: dropped by their origin, or by the last running peer
         self.discards = []  # (time, peer, its entries)
         self.world = None
         self.by_fault = False  # the changes now are not those of a running peer
@@ -53,14 +54,24 @@ class LiveLogs:
         if gone and not by_disk:
             self.discards.append((now, name, [(index, term) for index, term, _ in gone]))
             for entry in gone:
-                self.facts[entry]["discarded_by"].add(name)
+                facts, (_, _, stamp) = self.facts[entry], entry
+                facts["discarded_by"].add(name)
+                if stamp and "committed" in facts:
+                    is_origin = str(facts["command"]).startswith(f"'{name}")
+                    if is_origin or not any(
+                        hosts[peer].process.alive and entry in self.logs[peer] for peer in self.logs
+                    ):
+                        self.given_up.add(entry)
+        self.given_up -= {entry for entry in commands if name in self.facts[entry]["discarded_by"]}
 
     def rows(self):
         """Returns what ``entries()`` must have."""
         rows = []
-        for facts in self.facts.values():
+        for entry, facts in self.facts.items():
             outcomes = ("committed", "reverted") if "committed" in facts else ("pending", "discarded")
             outcome = outcomes[not math.isnan(facts["discarded"])]
+            if entry in self.given_up:
+                outcome = "reverted"
             peers = " ".join(sorted(facts["discarded_by"]))
             rows.append({"committed": math.nan, **facts, "discarded_by": peers, "outcome": outcome})
         return rows

@@ -8,6 +8,7 @@ import ast
 import gzip
 import pickle
 import re
+import warnings
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
@@ -255,7 +256,9 @@ def check_readers(timeline: Timeline) -> None:
     for row in rows:
         check_shape(row)
 
-    frames = {name: getattr(timeline, name)() for name in FRAMES}
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", r"outages\(\) finds no outage of these nodes")  # some have no leader
+        frames = {name: getattr(timeline, name)() for name in FRAMES}
     assert frames["events"]["kind"].tolist() == [kind for kind in kinds if kind not in schema.UNCOUNTED]
     assert frames["events"]["text"].str.len().all()
     assert len(frames["elections"]) == kinds.count("election")

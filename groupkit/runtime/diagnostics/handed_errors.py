@@ -57,8 +57,7 @@ class HandedError:
     def _was_taken_from(self, future: Any) -> bool:
         if asyncio_internals.exception_of(future) is self._error:
             return not asyncio_internals.has_unread_exception(future)
-        # A task that returns the error has caught it, and nothing shows whether its result was ever read.
-        return not asyncio_internals.is_task(future) and self._is_in(future)
+        return self._is_in(future)  # a task that returns the error has passed it on, and not swallowed it
 
     def _note_read(self) -> None:
         if current_app.get() is not None:
@@ -85,4 +84,5 @@ class HandedError:
         values = [asyncio_internals.exception_of(future) or future.result()]
         for _ in range(2):  # a gather of gathers has lists in its list
             values += [part for value in values if type(value) in (list, tuple) for part in value]
+        values += [value.__cause__ for value in values if isinstance(value, BaseException)]  # raise ... from error
         return any(value is self._error for value in values)

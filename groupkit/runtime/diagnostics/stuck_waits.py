@@ -127,7 +127,8 @@ class StuckWaits:
     def _fail_at_standstill(self, pump: Pump) -> None:
         """Lets all awaited futures fail if they have waited for an hour in which the run stood still."""
         state, now, awaited = self.standstill(), pump.world.now, pump.waiters.awaited
-        if threading.active_count() > 1:  # any thread may call ``post`` later
+        threads = [thread for thread in threading.enumerate() if thread.name != "tqdm_monitor"]  # our bars leave it
+        if len(threads) > 1:  # any other thread may call ``post`` later
             state = None
         if state is None or state != self._state:
             self._state, self._state_since = state, now

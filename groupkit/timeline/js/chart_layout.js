@@ -185,7 +185,8 @@ export class Chart {
   /** @type {(bars: Bar[], rows: number) => Placed[]} */
   placeAll(bars, rows) {
     let [placed, leftOver] = this.pack(bars, rows);
-    if (leftOver.some(isFault)) {
+    const namesLasting = rows === 1 && placed.some(({ bar }) => bar.lasts);
+    if (leftOver.some(isFault) && !namesLasting) {
       [placed, leftOver] = this.pack(bars, rows - 1);
       const faults = leftOver.filter(isFault);
       const ends = this.ends(Math.min(...faults.map(({ start }) => start)), Math.max(...faults.map(({ end }) => end)));

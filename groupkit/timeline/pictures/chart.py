@@ -212,7 +212,8 @@ class Chart:
         ranked = sorted([*faults, *(bar for bar in marks if bar not in last)], key=rank)
         bars = [*ranked, *last, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
         placed, left_over = self._pack(bars, rows)
-        if any(map(_is_fault, left_over)):
+        names_lasting = rows == 1 and any(fault.bar.lasts for fault in placed)  # that says more than a count
+        if any(map(_is_fault, left_over)) and not names_lasting:
             placed, left_over = self._pack(bars, rows - 1)
             row = max((fault.row + 1 for fault in placed), default=0)
             more = [bar for bar in left_over if _is_fault(bar)]
