@@ -251,6 +251,28 @@ def test_a_cell_shows_the_exception_once(tmp_path):
             assert (front.text(request) + later).count("has stopped: its Fragile raised") == 1, cell
 
 
+@pytest.mark.parametrize("way", ["the last of many", "returned by a task", "as the cause"])
+def test_further_ways_in_which_the_main_task_gets_it(way):
+    async def wrapped(call):
+        raise RuntimeError from await awaited(call)
+
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+        calls = [cluster[leader].group.execute(INC(13)) for _ in range(150 if way == "the last of many" else 1)]
+        if way == "the last of many":
+            await awaited(calls[-1])
+        elif way == "returned by a task":
+            task = asyncio.create_task(awaited(calls[0]))
+            await cluster.clock.advance(1)
+            await task
+        else:
+            with pytest.raises(RuntimeError):
+                await asyncio.create_task(wrapped(calls[0]))
+
+    run(main)
+    assert not overlooked()
+
+
 def test_a_test_may_look_at_the_future_later():
     async def main():
         cluster, leader = await led(machine=Fragile)

@@ -127,8 +127,7 @@ class StuckWaits:
     def _fail_at_standstill(self, pump: Pump) -> None:
         """Lets all awaited futures fail if they have waited for an hour in which the run stood still."""
         state, now, awaited = self.standstill(), pump.world.now, pump.waiters.awaited
-        threads = [thread for thread in threading.enumerate() if thread.name != "tqdm_monitor"]  # our bars leave it
-        if len(threads) > 1:  # any other thread may call ``post`` later
+        if other_threads():  # any of them may call ``post`` later
             state = None
         if state is None or state != self._state:
             self._state, self._state_since = state, now
@@ -218,6 +217,12 @@ def _faults_in_force(world: World) -> str:
     if world.random_faults is not None:
         texts.insert(0, "random faults go on")
     return f"Faults in force: {first_few(texts, MOST_FAULTS, str)}" if texts else "No fault is in force"
+
+
+def other_threads() -> set[threading.Thread]:
+    """Returns the threads besides this one. The monitor of tqdm is left out: each progress bar leaves it behind."""
+    threads = {thread for thread in threading.enumerate() if thread.name != "tqdm_monitor"}
+    return threads - {threading.current_thread()}
 
 
 def _nothing_can_happen(loop: Any, older_threads: Collection[threading.Thread]) -> bool:

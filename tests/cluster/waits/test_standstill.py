@@ -1,16 +1,20 @@
 """Waits without a known reason: after an hour a script says what it waits for, and fails only at a standstill."""
 
 import asyncio
+import io
 import threading
 from random import Random
 
 import pytest
+from tqdm import TMonitor
 
 from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, reluctant, run, run_sync
 from groupkit.cluster.network import run_of
 from groupkit.cluster.waits import standstill
+from groupkit.internal.progress import progress_bar
 from groupkit.runtime import pump
 from groupkit.runtime.diagnostics import stuck_waits
+from groupkit.runtime.diagnostics.stuck_waits import other_threads
 from tests.helpers import INC, led, others
 
 HOUR = 40.0
@@ -23,8 +27,8 @@ def short_hour(monkeypatch):
     monkeypatch.setattr(stuck_waits, "CHECKS_BEFORE_HINT", 0)  # that hint depends on the speed of the computer
     monkeypatch.setattr(standstill, "SLOWEST", HOUR / 4)
     monkeypatch.setattr(pump, "MOST_EVENTS", 50)
-    left_by_other_tests = set(threading.enumerate()) - {threading.current_thread()}
-    monkeypatch.setattr(threading, "active_count", lambda: len(set(threading.enumerate()) - left_by_other_tests))
+    left_by_other_tests = other_threads()
+    monkeypatch.setattr(stuck_waits, "other_threads", lambda: other_threads() - left_by_other_tests)
 
 
 async def with_isolated_follower(**options):
@@ -154,6 +158,12 @@ def test_a_timeout_a_sleep_a_watcher_in_the_background_and_a_shorter_wait_say_no
 
     run(main)
     assert not caplog.messages
+
+
+def test_the_thread_that_a_progress_bar_leaves_does_not_prevent_a_standstill():
+    before = other_threads()
+    progress_bar(total=1, file=io.StringIO()).close()
+    assert any(isinstance(thread, TMonitor) for thread in threading.enumerate()) and other_threads() <= before
 
 
 def test_an_older_thread_may_end_a_wait_after_hours(caplog):
