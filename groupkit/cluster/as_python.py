@@ -10,7 +10,7 @@ from groupkit.codegen.source_writer import written
 
 def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:
     """Returns the line of Python that performs an action. ``cluster`` is the name of the cluster's variable."""
-    call = peer_call(verb, arguments[1:])
+    call = peer_call(verb, arguments[1:])  # for a call on a peer, arguments[0] is its name; otherwise this is None
     if call is not None:
         texts = [*map(written, call.positional), *[f"{name}={written(value)}" for name, value in call.named.items()]]
         return f"{cluster}[{arguments[0]!r}].{call.method}({', '.join(texts)})"

@@ -1,6 +1,6 @@
 """The HTML tables that a notebook shows for a cluster, a group or a status.
 
-Users choose the names of peers, so every name is escaped.
+Users choose the names of peers, so every name is escaped. A *bond* is a peer's connection to another peer.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def bond_state(host: RaftHost, other: str) -> str:
     outward, inward = host.world.link(host.id, other).cut, host.world.link(other, host.id).cut
     if outward and inward:
         return UNNOTICED_CUT
-    if outward or inward:  # with named voters, such a bond does not end
+    if outward or inward:  # no "not yet noticed": with named voters, a one-way cut never ends the bond
         source, destination = (host.id, other) if outward else (other, host.id)
         return f"cut only from {source} to {destination}"
     process = host.world.processes[other]

@@ -4,12 +4,13 @@ The exception stops its peer. But that peer may have no open call, a task may ca
 errors, and the other peers go on. So:
 
 - It is logged, unless it is raised in the cell or in the main task itself.
-- A test gets a warning, unless its main task has got hold of it in some way (``HandedError``).
-- With ``strict``, a run with apps fails in place of both, as a storm does. Other runs do not: a test may break a
-  machine on purpose.
+- A test gets a warning, unless its main task *holds* it (see below).
+- With ``strict``, a run with apps raises it in place of the log line and the warning, unless it is held. Other runs do
+  not: a test may break a machine on purpose.
 
 An error is *handed* out when a future gets it. It is *raised* when it comes out of an ``await`` of the main task. It is
 *held* if it is raised, or if that task has read it in another way. An *app* is a user's coroutine on a peer.
+The *main task* runs the user's script, test or cell.
 """
 
 from __future__ import annotations
@@ -65,17 +66,19 @@ class MachineErrors:
         for host in world.processes[peer].hosts.values():
             if not (isinstance(host, RaftHost) and isinstance(host.failed, ApplyError)):
                 continue
+            # Only a replay has ``notes``. It repeats the calls of the original run, and nothing awaits them.
             if notes is not None and notes.repeats_stop(host.failed.why) and not apps_of(self._run):
-                continue  # the original run has reported it, and the repeated calls have no futures
+                continue  # the original run has reported this error
             if host.failed.call != "restore()":  # of that, the host itself warns
                 self._first = apply_failed(host, host.failed)
                 world.alarm(world.now, self._report)  # the tasks that are woken run before it
-                for task in mains_of(self._main()):  # if one of them ends then, no alarm may ring any more
+                # If a main task ends first, the simulation may stop before ``_report`` runs. So its end logs, too.
+                for task in mains_of(self._main()):
                     task.add_done_callback(self._log_unless_raised)
                 oversights.check_last(self._test_ends)
 
     def handing_out(self, error: BaseException, wait: Wait[Any] | None = None) -> None:
-        """Call this before ``wait`` fails with ``error``. None stands for all futures that are awaited."""
+        """Call this before ``wait`` fails with ``error``. Without ``wait``, all awaited futures get the error."""
         waiters = self._run.pump.waiters
         if not isinstance(error, ApplyFailed) or self._raised or wait in waiters.awaited_by_apps:
             return
@@ -88,7 +91,7 @@ class MachineErrors:
                 wait.on_read = self._note_read
             return
         if wait is None and not waiters.awaited:  # the next future raises it, or the end of the run
-            self._raised = in_script()
+            self._raised = in_script()  # in a notebook, neither may ever come
         elif wait is not None and wait is main:  # the cell runs the event loop for this very future
             self._raised = True
         elif in_script() or mains_of(main):  # between two cells, nobody counts as the main task

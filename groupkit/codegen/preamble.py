@@ -205,7 +205,7 @@ class Preamble:
                 and isinstance(module_globals.get(name), ModuleType)
                 and _is_installed(module_globals[name])
             ):
-                self._add_local(name, module_globals[name], -1)
+                self._add_local(name, module_globals[name], -1)  # position -1: before all copied statements
             elif name in module_globals and not name.startswith("__"):
                 self._add_global(module, name)
             elif not hasattr(builtins, name) and not hasattr(owner, name):

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 
-# The exercises that runs judge. A small rule can be tried in all its small states, but a whole protocol cannot.
+# The exercises graded by sample runs. A small rule can be tried in all its small states, but a whole protocol cannot.
 WHOLE_PROTOCOLS: Final = ("disk", "two_phase_commit", "paxos", "raft")
 NOT_GRADED: Final = "Not graded: "  # begins the text of a part that could be neither passed nor failed
 
@@ -133,6 +133,7 @@ class Grade:
         for part in failed:
             if part.missed and part.text.startswith(NOT_GRADED):
                 return part.text.removeprefix(NOT_GRADED).splitlines()[0]
+        # Each failed part has a situation that no run reached, so the solution may still be right.
         if failed and all(part.missed for part in failed):
             return failed[0].text
         return next((part.text.splitlines()[0] for part in failed if "ModuleNotFoundError" in part.text), "")

@@ -36,7 +36,7 @@ class PrivateNameGuard:
             warn_without_raising(self.text(), CompatibilityWarning)
 
     def text(self, loss: str = "") -> str:
-        """Returns the warning, or with another ``loss`` the error of a call that cannot do without the feature."""
+        """Returns the text of the warning. ``loss`` replaces the consequence that it names, as for an error."""
         version = getattr(sys.modules.get(self._library), "__version__", "")
         library = f"Python {sys.version.split()[0]}" if self._library == "Python" else f"{self._library} {version}"
         return (

@@ -37,7 +37,7 @@ class FaultyDisk:
     def changed(self) -> None:
         """Adapts to a change in the faults of the disk: a write may end earlier, and all writes may be synced."""
         if self._queue.writing:
-            self._queue.write()
+            self._queue.write()  # no second write: this moves the end of the current one
         if not self._host.process.sync_delay:
             self._unsynced.clear()
 
@@ -62,11 +62,11 @@ class FaultyDisk:
         return self._queue.writing
 
     def crash(self) -> None:
-        """Loses the write that has not ended, and those that are not synced."""
+        """Loses the write that has not ended, and those that are not synced. The host then drops this object."""
         host = self._host
         self._queue.clear()
         self._sync()
-        host.discard()
+        host.discard()  # the messages, replies and timers that waited for the write
         if self._unsynced:
             _, host.disk = self._unsynced[0]
             lose_writes(host.world, host.id, len(self._unsynced))

@@ -39,6 +39,7 @@ def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
         elif subject is not None:
             yield subject
             if isinstance(subject, type):
+                # The protocols: base classes that are classes of groupkit, or derive from one.
                 yield from [base for base in subject.__mro__[1:] if "groupkit" in map(package_of, base.__mro__)]
 
 
@@ -54,6 +55,7 @@ def is_library(module: str) -> bool:
         return package in sys.stdlib_module_names
     if not INSTALL_FOLDERS.isdisjoint(file.parts):
         return True
+    # Such as the user's own queue.py.
     hides_standard_module = file.suffix == ".py" and not file.is_relative_to(Path(os.__file__).parent)
     return package in sys.stdlib_module_names and not hides_standard_module
 

@@ -1,5 +1,7 @@
 """``Errors``: brings the errors of one simulation to the code that waits for it.
 
+The *world* is the simulation, and the *pump* runs its events. A *main task* runs the user's script or test.
+
 An event has no caller who could catch its exception. So the exception is raised in the futures that are awaited, or
 else in the next one. There are two kinds:
 

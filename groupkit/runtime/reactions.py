@@ -1,11 +1,16 @@
 """Finds out until when the calls from outside may have reacted to the simulation, so that a fork can say so.
 
+A *fork* plays a recorded run again with a change, such as one fault less. A *request* is a call of a client.
+
 A fork repeats calls, not the code that made them. That is exact if the code has learned nothing from the simulation
 since the change of the fork. Code learns in three ways: by an ``ANSWER`` to its request, by a ``CONDITION`` that it
 waits for, and by a ``READ`` such as ``cluster.leader()``. Any later call may depend on what it has learned.
 
 Code may also react by making no call: it waits for ever, or finds no leader. So a way of learning that has been used
-between two requests counts from then on, even if no call follows.
+between two requests counts from then on, even if no call follows. Such a way is *steering*.
+
+For example, a loop awaits each answer before its next request. Without the fault, the answers would come earlier, and
+so would the requests. The fork still makes them at their recorded times.
 """
 
 from __future__ import annotations
@@ -19,7 +24,9 @@ if TYPE_CHECKING:
 ANSWER: Final = "answer"
 CONDITION: Final = "condition"
 READ: Final = "read"
-AFTER_FAULT: Final = 3e-9  # s: added to the time of what is learned after a fault of the same moment
+# Seconds. A fault and a read can have the same virtual time. If the read comes second, it gets a time that is later by
+# this much, so that times alone show the order.
+AFTER_FAULT: Final = 3e-9
 
 
 class Reactions:
@@ -84,7 +91,7 @@ class Reactions:
         """Note any other call. A read before it, as in ``kill(cluster.leader())``, is taken to be for that call."""
         if not self.repeating:
             self.found["faults"] = max(self.found["faults"], self._waited)
-            self._used &= {ANSWER}
+            self._used &= {ANSWER}  # reads and conditions are taken to be for this call, and not for a request
         self.fault()
 
     def fault(self) -> None:

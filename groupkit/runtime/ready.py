@@ -2,6 +2,8 @@
 
 How it works
 ------------
+The *pump* is the callback of the event loop that runs the simulation's events. One call of it is a *turn*.
+
 An event may wake a task, which wakes another one, and so on. All of them have to run at the virtual time of that
 event. So each turn of the pump begins with ``must_yield``, which looks into the event loop's queue of ready callbacks.
 While that holds anything but turns of pumps, the pump *yields*: it waits for one more iteration of the loop.
@@ -36,7 +38,8 @@ from groupkit.runtime.event_loop.planned_callbacks import TurnCallback
 # These count yields in a row, which are iterations of the event loop between two events.
 HIGHEST_BOUND: Final = 20_000  # at the beginning
 LOWEST_BOUND: Final = 100  # after a bound was reached; it doubles again with each turn for which it was enough
-HIDDEN_CALLBACKS: Final = 8  # allowed for between two tasks, such as those of gather, on a loop that hides its queue
+# On a loop that hides its queue: the most callbacks, such as those of gather, that are assumed between two tasks.
+HIDDEN_CALLBACKS: Final = 8
 
 LONGEST_YIELDING: Final = 2.0  # seconds of wall time for the yields beyond LOWEST_BOUND
 
@@ -113,7 +116,7 @@ class ReadyTasks:
             return True
         if self._yields <= self._bound and self._loop.time() < self._timed_since + LONGEST_YIELDING:
             return True
-        self._spinning = ready - {NO_TASK}
+        self._spinning = ready - {NO_TASK}  # a callback that belongs to no task never counts as spinning
         self._bound = LOWEST_BOUND
         self._yields = 0
         return False

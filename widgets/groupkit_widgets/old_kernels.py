@@ -1,7 +1,7 @@
 """Lets clicks reach the kernel while a cell awaits, in JupyterLite and before ipykernel 7.4.
 
 - ipykernel from 7.4 on delivers the messages of widgets at once. The others keep them until the cell has ended.
-- In JupyterLite, pages send through a ``BroadcastChannel`` instead.
+- In JupyterLite, the widgets' JavaScript sends through a ``BroadcastChannel`` instead.
 - On ipykernel 6, the messages of widgets bypass the kernel's queue (``groupkit.runtime.notebook.kernels``).
 - For ipykernel 7.0 to 7.3 no way is known, so the dashboard shows a note.
 """
@@ -34,6 +34,7 @@ def connect(widget: AnyWidget, uid: str, receive: Receive) -> None:
 
 def holds_messages() -> bool:
     """Whether ordinary messages of widgets wait for the end of the cell."""
+    # ``is_adapted``: groupkit has patched the kernel, so that these messages bypass its queue.
     return needs_channel() or (_version() < (7, 4) and not is_adapted(jupyter_shell().kernel))
 
 

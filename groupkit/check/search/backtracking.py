@@ -1,4 +1,11 @@
-"""The depth-first search for an order of one part. `search/__init__.py` explains the algorithm and its words.
+"""The depth-first search for a linearization: an order of the operations on one key that explains their outputs.
+
+The search *places* one operation after the other, and goes back if none fits. `search/__init__.py` has the algorithm.
+
+- A *part* of a history has the operations on one key. Operations of one *kind* have equal inputs and outputs.
+- A *pending* operation never returned. It may be placed at any time after its call, or never.
+- Any other is *waiting* if it may be next: it is not placed, and was called before the first unplaced one returned.
+- A state is *dead* if no operation needs it, such as a value that is never read. A *dead write* leads to such a state.
 
 The search keeps its own stack, `_path`, in place of recursion: histories are long, and a search must be able to stop
 after any step and go on later. Each entry has a generator of the positions that follow it.
@@ -32,7 +39,7 @@ class OrderSearch:
         self.part = part
         self.steps = 0  # how often the model was asked so far, cached answers included
         self.outcome: bool | None = None  # True: an order was found; False: there is none; None: not known yet
-        # The latest return that the search has reached without placing that operation, as an event's number.
+        # The latest return that the search has reached without placing that operation, as an event's number, or -1.
         self.frontier = -1
         self._frontier_states: dict[int, None] = {}  # an ordered set
         self.model = model
@@ -46,12 +53,15 @@ class OrderSearch:
         # A failed compare-and-set changes nothing. So if no order explains the part without them, none explains it with
         # them, and the smaller search may be much faster.
         self._relaxed: OrderSearch | None = None
+        # `ending` has the dead writes that may end a state which a failed compare-and-set must avoid. They make the
+        # search slow. In the hints, only a failed compare-and-set has `avoids`.
         if self._lookahead.ending:
             rest = [timed for timed in part.operations if model.hints[model.kind_of(timed.operation)].avoids is None]
             self._relaxed = OrderSearch(Subhistory(part.key, tuple(rest)), model)
         if self._lookahead.is_impossible():
             self.outcome = False
         else:
+            # `merge` maps all dead states to one, since no operation can tell them apart.
             self._enter((self._table.arrive([], 0), self._lookahead.merge(model.start), 0, ()))
 
     def run(self, steps: int) -> bool | None:
@@ -120,6 +130,7 @@ class OrderSearch:
         # A detour is a sequence of pending operations, with the state and the used operations after it.
         detours: list[tuple[int, int, Placed]] = [(state, used, ())]
         for state, used, detour in detours:  # grows while it is read: the fewest pending operations first
+            # The guard forbids steps that overwrite a state for good while an operation still needs it.
             guard = self._lookahead.guard(state, waiting, used)
             for index, kind in candidates:
                 result, number = self._after(state, kind), waiting[index]
@@ -143,6 +154,7 @@ class OrderSearch:
         While a dead write waits, no other operation may overwrite the state: it can always do so after the dead write.
         """
         kinds, reads, lookahead = self._table.kinds, self._table.reads, self._lookahead
+        # Operations of one kind are interchangeable, so only the one that returns first is tried. `_settle` has reads.
         first: dict[int, int] = {}
         for index, number in enumerate(waiting):
             if not reads[number]:
@@ -155,6 +167,7 @@ class OrderSearch:
 
     def _pending_candidates(self, waiting: Waiting, used: int, excluded: frozenset[int]) -> Iterator[tuple[int, int]]:
         """Yields (number, kind) of the first unused pending operation of each useful kind, if it is called by now."""
+        # Pending operations with a number below `called` are called by now. As a default, it means that none is left.
         called, numbers = self._table.pending_called_by[waiting[0]], self._table.pending_by_kind
         for kind in self._lookahead.useful_kinds(waiting):
             number = next((number for number in numbers.get(kind, ()) if not used >> number & 1), called)

@@ -19,7 +19,8 @@ MAX_CACHED_ANSWERS = 1_000_000  # a larger cache is emptied
 class CachedModel:
     """Caches the answers of a model. States and kinds of operation are small numbers.
 
-    Operations of one kind have equal inputs and outputs, so they have the same effect on a state.
+    Operations of one kind have equal inputs and outputs, so they have the same effect on a state. A *hint* says
+    which state an operation needs or gives; only the ready-made models have hints (`lookahead.py`).
     """
 
     def __init__(self, model: Model) -> None:
@@ -66,7 +67,7 @@ class CachedModel:
         return number
 
     def token(self, state: int) -> Token | None:
-        """Returns the token of a state, to compare it with hints."""
+        """Returns the token (a hashable form) of a state, to compare it with the states that hints name."""
         if state not in self._tokens:
             self._tokens[state] = token(self.states[state])
         return self._tokens[state]

@@ -118,6 +118,7 @@ class Lookahead:
             return None
         sources = self._sources_of(current, needed)
         called = table.called_by[waiting[0]]
+        # An operation that is called later, or an unused pending one, can write the state again.
         if sources.last >= called or sources.pending & ~used:
             return None
         waiting_sources = sum(table.kinds[number] in sources.kinds for number in waiting)
@@ -274,7 +275,7 @@ class Guard:
 
     def forbids(self, state: int, number: int = -1, kind: int = -1) -> bool:
         """Whether the operation of this number and kind (-1: a pending one) must not be next, leading to `state`."""
-        if self.sources - (kind in self.source_kinds) > 0:
+        if self.sources - (kind in self.source_kinds) > 0:  # another waiting operation can write it again
             return False
         following = self.lookahead.token(state)
         if self.lookahead.last_lost(self.current, following) >= self.called:

@@ -72,7 +72,7 @@ class OperationTable:
 
     def without(self, waiting: tuple[int, ...], index: int) -> tuple[int, ...]:
         """Returns the operations that wait after `waiting[index]` has been placed."""
-        if index:
+        if index:  # the first return stays the same, so no further operation begins to wait
             return waiting[:index] + waiting[index + 1 :]
         return self.arrive(list(waiting[1:]), self.called_by[waiting[0]])
 

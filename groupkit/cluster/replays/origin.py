@@ -1,5 +1,8 @@
 """Writes ``timeline.origin``: how a fork differs from its recording, and where it may be wrong.
 
+A *fork* repeats the calls of a recorded run, with a change. The calls keep their *old times*. That may be wrong if
+their code had *reacted* to the run, as by awaiting an answer (``runtime/reactions.py``).
+
 The origin begins with a *heading* for each fork that has led to this run, such as "A fork at 6 s, without the kill of d
 at 6 s." The other sentences are about this run alone, so a fork of it does not inherit them.
 """
@@ -50,6 +53,7 @@ def headings(recording: Recorder, *, settings: bool = True) -> list[str]:
 
 
 def _has_other_change(heading: str) -> bool:
+    """Whether a heading still says something without its settings: it names another change, or had no settings."""
     return "," in SETTINGS.sub("", heading) or not SETTINGS.search(heading)
 
 
@@ -71,6 +75,7 @@ def reactions_of(recording: Recorder, last_request: float) -> dict[str, float]:
 
     Versions before 0.6 did not record it. There, any request up to the time ``last_request`` may have."""
     found = {"requests": last_request, "faults": 0.0, **recording.meta.get("reactions", {})}
+    # Code was still waiting at the end. In a fork its wait may end, and a request may follow at any time.
     if found.get("waiting"):
         found["requests"] = max(found["requests"], recording.now())
     return {**found, "waiting": 0}
@@ -106,6 +111,7 @@ class ForkNotes:
             return
         meta = self._recorder.meta
         meta["changed"] = True
+        # Times that differ by less than ``SAME`` count as one moment.
         if self._reacted["requests"] > time + SAME:
             self.say_old_times()
         elif self._reacted["faults"] > time + SAME and not meta.get("old_times"):

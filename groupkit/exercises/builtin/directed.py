@@ -18,7 +18,8 @@ HOP: Final = 0.016  # seconds after which a message has arrived
 class Directed(Trial):
     """A trial that lets one peer act at a time, and makes single messages slow."""
 
-    may_miss = True  # a correct protocol can rule a situation out, as pre-vote does
+    # A run that does not reach its situation is no failure: a correct protocol can rule it out, as pre-vote does.
+    may_miss = True
 
     def only_clock(self, *peers: str) -> None:
         """Lets the clocks of these peers run, and stops all others."""
@@ -63,5 +64,6 @@ class Directed(Trial):
 
     def _time_to(self, time: float) -> float:
         if time <= self.cluster.clock.now:
+            # The text names the situation that did not come about.
             raise NotReached("the other steps end before the slow message arrives")
         return float(time - self.cluster.clock.now)

@@ -133,7 +133,7 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
 
     A search lets timers run out in any order, so its ``way`` may need a drifting clock. A timer that runs out proves
     that its least seconds have passed since it was set. If that is more than an older timer has at most, it has
-    overtaken it.
+    overtaken it. A ``way`` is the list of steps from the beginning to a state.
     """
     starts = [(0, action) for action in model.starts(way)]
     states: dict[str, int] = {}
@@ -156,6 +156,7 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
         if action.kind == "stop":
             timers = {event: timer for event, timer in timers.items() if event.peer != peer}
         elif action.kind != "lose":
+            # A peer has no state before its start. -1 is a placeholder, which ``outcome`` ignores for a start.
             outcome = model.outcome(states.get(peer, -1), action)
             if outcome.error:
                 return

@@ -1,11 +1,14 @@
 """The time that the user's functions see in a storm, and the warnings for those that read the real one.
 
-``commands``, ``queries`` and ``requests`` run while the plan is drawn. Each call sees the time at which its value will
-be sent. If one of them reads the clock, the plan holds timestamps. Then it also holds the time at which its clocks
-begin, so that each run and each script has the same.
+A storm is a run with random faults. It first draws a *plan* of faults and calls from its seed, and then plays that.
 
-``query``, invariants, ``settled`` and the check get their time from the ``VirtualTime`` of the plan. A plan loses that
-after its first run if nothing has needed it. So most scripts do not mention it, and shrinking does not pay for it.
+The user's functions ``commands``, ``queries`` and ``requests`` make the values of the calls while the plan is drawn.
+Each sees the virtual time at which its value will be sent. If one of them reads the clock, the values may hold
+*timestamps*. Then the clocks of the run begin at the same date and time as those of the drawing.
+
+``query``, invariants, ``settled`` and the final check see virtual time only if the plan has a ``VirtualTime`` as its
+``app_time``. The first run always has one, and the plan keeps it only if it was needed. So most exported scripts do not
+mention it, and the many runs that shrink a failing plan are faster.
 """
 
 from __future__ import annotations
@@ -36,7 +39,7 @@ class StormClocks:
     def __init__(self, seed: int, given: Iterable[Any]) -> None:
         self.subjects = [subject for subject in under_test(given) if package_of(subject) != "groupkit"]
         self.calls = RealCalls(self.subjects)
-        self._drawing = Clocks(world := World(seed))
+        self._drawing = Clocks(world := World(seed))  # the clocks that are seen while the plan is drawn
         self._drawing.begin()
         self._clients = TimeAndRandom(self._drawing, "clients", lambda: world.now, world.seeds.stream("clients"))
 
@@ -55,16 +58,21 @@ class StormClocks:
     @property
     def timestamps(self) -> bool:
         """Whether a client has read the clock."""
-        return bool(self._drawing.ahead)
+        return bool(self._drawing.ahead)  # each reading moves a clock ahead a little
 
     def play(self, plan: Any, play: Callable[[Any], Storm]) -> Storm:
-        """Returns ``play(plan)``, with a doubt for each real clock that the user's code has read."""
+        """Returns ``play(plan)``, with a warning in its ``doubt`` for each real clock that the user's code has read.
+
+        The plan of the result has an ``app_time`` only if later runs need it.
+        """
         if not self.subjects:
             return play(plan)
         plan = replace(plan, app_time=VirtualTime(**self._drawing.start) if self.timestamps else VirtualTime())
         with self.calls.watching():
             result = play(plan)
         assert result.cluster is not None
+        # The plan keeps ``app_time`` in two cases. A query, invariant or check has used time or randomness. Or it has
+        # timestamps and ``setup``: that starts apps (users' coroutines), which may compare them with their own clock.
         if not (run_of(result.cluster).pump.clocks.used_outside_apps or (self.timestamps and plan.setup is not None)):
             result = replace(result, plan=replace(result.plan, app_time=None))
         return replace(result, doubt="\n".join(filter(None, [result.doubt, *self.calls.warnings()])))

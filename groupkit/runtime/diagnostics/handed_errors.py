@@ -34,7 +34,9 @@ class HandedError:
         self._pending.track_delivery(error, main)
         self._watch_awaited()
 
-        self._loose: list[Any] = []  # the tasks and gathers that the main task may ask later
+        # The tasks and gathers that the error will end, and that no task in the background waits for. The main task may
+        # take the error from them later.
+        self._loose: list[Any] = []
         awaited_by_mains = set(map(asyncio_internals.awaited_by, mains_of(main)))
         for future in asyncio_internals.all_waiting_for(wait):
             takers = asyncio_internals.waiting_for(future)

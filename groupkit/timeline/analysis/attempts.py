@@ -4,7 +4,7 @@ A *client* is one of ``cluster.client()``, or else all other calls at one peer. 
 user's node, and strong reads; a weak read succeeds without the group.
 
 1. A period begins with a call, and ends with the client's next success.
-2. A success makes up for calls that began before the successful one. If later calls wait, the next period begins.
+2. A success also closes the client's calls that began before it. If later calls wait, the next period begins.
 3. If the client makes no call for an election timeout after its last one has failed, the period ended with that one.
 4. A period is an outage if a call failed in it, or if it lasts longer than eight messages take on the slowest link.
 """
@@ -46,7 +46,7 @@ class StuckPeriod:
     closed_at: float = math.inf  # the time of the success, or at which rule 3 has ended it
     failure: str = ""  # the outcome of the first call that failed
     counts_from: float = math.inf  # the time at which it has become an outage
-    waits: bool = True  # false while its calls fail sooner than rule 4 lets a call take
+    waits: bool = True  # true if its calls hang, false while they fail faster than the limit of rule 4
     is_idle: bool = False  # all of its calls have failed, and rule 3 has not ended it yet
 
     @property
@@ -73,8 +73,9 @@ class Attempts:
         self._faults = faults
         self._pause = election_time(meta)
         # A user's node may answer only with its next heartbeat, and its run does not say how often these come.
-        self._shortest_wait = SHORTEST_WAIT if meta.get("quorum") else self._pause / 2
-        self._counts_reads = not meta.get("lacks_failed_reads")  # otherwise a failed one would wait for ever
+        self._shortest_wait = SHORTEST_WAIT if meta.get("quorum") else self._pause / 2  # only Raft has a quorum
+        # Some recordings have no rows for failed reads. There a failed read would seem to wait for ever.
+        self._counts_reads = not meta.get("lacks_failed_reads")
         self._clients: dict[tuple[str, str], _Client] = {}  # by name, and for other calls by peer
         self._callers: dict[Call, int] = {}  # the number of the client, until its call begins
         self._owners: dict[Call, _Client] = {}  # of the calls that count and have no outcome

@@ -1,10 +1,13 @@
-"""Puts what follows from the logs among the rows of a run: discards, and losses. ``with_derived`` does that.
+"""Adds derived rows to the recorded rows (events) of a run: discards, and losses. ``with_derived`` does that.
+
+In a *discard*, a peer removes entries from its log. In a *loss*, committed entries or acknowledged writes are lost, or
+come back. A *reader* is an object that gets the rows in order through ``take``.
 
 So every reader of rows shows the same finding, and none has to follow the logs itself. That takes time, so it begins
 only when a log does more than grow.
 
-The end of a run (``Timeline.last``) lacks the rows from which these follow. It gets them from the whole run, by
-``hand_over``. They are in no file.
+``Timeline.last`` cuts out the end of a run, and replaces the earlier rows by a *summary*. So it lacks the rows from
+which discards and losses follow. It *inherits* them from the whole run, by ``hand_over``. They are in no file.
 """
 
 from __future__ import annotations
@@ -34,7 +37,7 @@ class _OnlyGrowth:
 
     def __init__(self, meta: Mapping[str, Any]) -> None:
         self.holds = True
-        self._is_raft = bool(meta.get("quorum"))
+        self._is_raft = bool(meta.get("quorum"))  # only runs of groupkit's Raft name a quorum
         self._last: dict[str, int] = {}  # by peer
 
     def take(self, row: Row) -> None:
@@ -42,6 +45,7 @@ class _OnlyGrowth:
         kind = row[KIND]
         if kind == "log":
             _, _, peer, first, entries, _, last = row
+            # The row cuts or overwrites a log, or is of a user's protocol, for which the argument above does not hold.
             if not entries or first <= self._last.get(peer, 0) or not self._is_raft:
                 self.holds = False
             self._last[peer] = last
@@ -110,6 +114,7 @@ def applied_of(recorder: Recorder, numbers: Iterable[int]) -> list[int | None]:
     if recorder in _INHERITED:
         return [_INHERITED[recorder].applied.get(number, 0) for number in numbers]
     writes = _read(recorder).writes
+    # A call at a peer that was down has the number 0, and no entry.
     return [writes.applied(writes.by_number[number]) if number else 0 for number in numbers]
 
 

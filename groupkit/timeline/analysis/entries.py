@@ -1,6 +1,9 @@
 """What became of each log entry: who held it, when it was committed, and which peers discarded it.
 
-``Entries`` follows the log of each peer through the rows "log", and counts the copies of each entry.
+``Entries`` follows the log of each peer through the rows "log", and counts the copies of each entry. A *row*
+is one recorded event (``schema.py``), and a *reader* gets the rows in order through ``take``. A run has either
+groupkit's Raft or *users' nodes*, with a protocol of their own. Raft's quorum is a majority of the *named voters*, or
+it is *bonded*: a majority of the connected peers, so that each side of a partition can commit.
 
 - Entries are the same if they have the same index, term and command. Under bonded quorum the term names its leader.
 - A user's node may edit a command in its log, in ``apply`` or to save memory. So a command that no client has sent and
@@ -208,6 +211,7 @@ class Entries:
         time, _, name, first, recorded, _, last = row
         peer = self.peers[name]
         from_disk, peer.reads_disk = peer.reads_disk == time, None
+        # A row without entries cuts the log, or installs a snapshot.
         if from_disk or first <= peer.last or not recorded:
             self._replace(peer, row, from_disk)
         else:  # the usual case, in short
@@ -254,6 +258,7 @@ class Entries:
             # A leader makes an equal entry again if all disks were wiped, and its term begins for the second time.
             if entry.matches(term, command) and (entry.held or from_disk or not peer.leads(term)):
                 return entry
+        # Only the leader of a term makes its entries. Without snapshots, this is a user's node, which may edit them.
         is_author = not from_disk and peer.leads(term)
         if not self._has_snapshots:
             own = peer.log.get(index)
@@ -283,6 +288,7 @@ class Entries:
         sources = [source] if source else [other for other in self.peers.values() if other.leader == other.name]
         fitting = [entry for entry in self._at.get(index, ()) if int(entry.term) == term]
 
+        # Prefer the entry of the source, then one that is new to this peer, then a committed one.
         def rank(entry: Entry) -> tuple[bool, bool, bool]:
             is_held = any(other.log.get(index) is entry for other in sources)
             return is_held, peer.log.get(index) is not entry, entry.committed is not None
@@ -339,8 +345,10 @@ class Entries:
     def _take_committed(self, row: Row) -> None:
         time, _, name, index = row
         peer, index = self.peers[name], int(index)
+        # A leader commits beyond the end of its log only if it has dropped the beginning.
         if peer.leadership is not None and index > peer.last and not self._has_snapshots:
             self.is_compacted = True
+        # Its log differs from the history, and it decides now. So its entries from the difference on are read again.
         if peer.agrees < peer.marked and self._decides(peer):
             peer.marked = peer.agrees
         if index == peer.marked + 1 and index in peer.log:  # the usual case, in short
@@ -367,6 +375,8 @@ class Entries:
             other = self.history.get(entry.index)
             if other is entry:
                 continue
+            # ``agrees == index``: the peer's log equals the history before this entry. Then it wins a conflict if the
+            # other entry is gone, or if it decides. Otherwise its own entry is the replaced one.
             if other is not None and agrees == index and (other.is_gone or self._decides(peer)):
                 self._replace_history(peer, entry.index, time)
             elif other is not None or agrees < index:

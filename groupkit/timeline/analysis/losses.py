@@ -2,10 +2,11 @@
 
 A command is lost when all of its entries are reverted (``entries.py``): their last copy has gone, or the history has
 other entries in their place. The cause makes no difference: a wiped disk, a rule that is off, or a wrong protocol.
+The *history* is the committed log of the group, and a *rule* is a part of Raft that users can turn off.
 
-Under bonded quorum both sides of a split have a history, and either may still win. There an entry counts as replaced
-when the last running peer with a copy takes another log, or the peer that acknowledged it does. That peer records this,
-too (``raft/acknowledged.py``).
+A *bonded quorum* is a majority of the connected peers only. Then both sides of a split have a history, and either may
+still win. There an entry counts as replaced when the last running peer with a copy takes another log, or the peer that
+acknowledged it does. That peer records this, too (``raft/acknowledged.py``).
 
 A lost command can come back, as when a peer with a copy restarts and wins an election.
 """
@@ -91,6 +92,7 @@ class Losses:
             elif entry not in self._reverted:
                 self._reverted.add(entry)
                 reverted.append(entry)
+            # While no write is lost, only an entry that is gone can change that.
             for write, position in self.writes.commands_of.get(entry, ()) if self._lost or entry.is_gone else ():
                 is_lost = self.writes.is_lost(write, position)
                 if is_lost and position not in self._lost.get(write, ()):  # it may be acknowledged after it has gone
@@ -104,6 +106,7 @@ class Losses:
         if id(row) in entries.discards:
             for entry in entries.changed[self._read :]:
                 holders = {peer.name for peer in entries.peers.values() if peer.holds(entry) and not peer.is_down}
+                # The entry was committed or acknowledged, and the peer of this row has discarded it.
                 if entry.was_promised and row[PEER] in entry.discarded_by and row[PEER] not in holders:
                     writes = [write for write, _ in self.writes.commands_of.get(entry, ()) if write.is_acknowledged]
                     if not holders or any(write.origin == row[PEER] for write in writes):
@@ -122,6 +125,7 @@ class Losses:
                         entries.set_replaced(entry, True, time)
 
     def _set_lost(self, write: Write, position: int, is_lost: bool, before: dict[Write, int]) -> None:
+        """Notes whether a command is lost. ``before`` gets the write's count of lost commands before this row."""
         if is_lost or write in self._lost:
             lost = self._lost.setdefault(write, set())
             before.setdefault(write, len(lost))
@@ -131,6 +135,7 @@ class Losses:
                 lost.discard(position)
 
     def _note_loss(self, row: Row, reverted: list[Entry], before: dict[Write, int]) -> None:
+        """Adds a ``Loss`` if ``row`` has reverted entries, or has changed a count in ``before``."""
         writes, more = [], 0
         for write, count in before.items():
             if len(self._lost[write]) != count:

@@ -44,4 +44,5 @@ class Present:
         return peers
 
 
+# ``present_of(recorder)`` returns the cached ``Present`` of a run, after it has taken all new rows.
 present_of = ReaderCache(Present, with_derived).of

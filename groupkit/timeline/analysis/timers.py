@@ -35,7 +35,7 @@ def election_timeouts(meta: Mapping[str, Any]) -> list[float]:
 
 
 def election_time(meta: Mapping[str, Any]) -> float:
-    """Returns about how long an election takes, in virtual seconds. Of users' protocols it is only a guess."""
+    """Returns the shortest election timeout, in virtual seconds. Of users' protocols it is only a guess."""
     _, highest_latency = Latencies.of_run(meta).extremes()
     return min(election_timeouts(meta), default=max(1.0, 20 * highest_latency))
 
@@ -60,7 +60,7 @@ def timer_settings(recorder: Recorder) -> list[TimerSetting]:
     for peer, (_, times) in recorder.waits.items():
         set_times, election_times = times[::2], elections[peer]
         for time, due, set_again in zip(set_times, times[1::2], [*set_times[1:], math.inf]):
-            position = bisect_left(election_times, due)  # a frozen peer stands later than its timer was due
+            position = bisect_left(election_times, due)  # a frozen peer may start its election after it was due
             ran_out = position < len(election_times) and election_times[position] <= set_again
             settings.append(TimerSetting(time, peer, due, ran_out))
     return sorted(settings)

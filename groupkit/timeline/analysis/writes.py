@@ -1,5 +1,8 @@
 """Finds the log entries of each write, also of one whose caller never learned their place.
 
+A *write* is one call of a client, with one or more commands. Its *place* is its term and index in the log. A *life* of
+a peer lasts from a start to the next restart. ``entries.py`` says when an entry is *gone*, and what the *history* is.
+
 In groupkit's Raft, a command that was forwarded has an identity: the life of its peer, such as "b#2", and a serial
 number, which counts the commands of that life. A leader appends those of its own clients without one, and records their
 place first.
@@ -24,7 +27,7 @@ from groupkit.timeline.schema import CALL_KINDS, KIND, PEER
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-WHOLE: Final = 100_000  # characters of an entry with several commands
+WHOLE: Final = 100_000  # the most characters of an entry's text in which a command is searched
 
 
 @dataclass(slots=True, eq=False)
@@ -88,7 +91,7 @@ class Writes:
 
     def _take_call(self, row: Row) -> None:
         time, _, peer, number, event, info = row
-        if not number:  # its peer was down
+        if not number:  # a call at a peer that was down has the number 0
             return
         if event in ("submitted", "pending"):
             submitted, commands = (time, info[1]) if event == "submitted" else info[:2]
@@ -109,6 +112,7 @@ class Writes:
             write.outcome = event
             self._acknowledge_place(write, info, time)
         elif event == "reverted":
+            # Only an acknowledged write can be reverted, and ``outcome`` is the first answer.
             write.outcome = "committed"
         elif write.outcome == "pending":
             write.outcome = event
@@ -131,6 +135,7 @@ class Writes:
     # -- groupkit's Raft
 
     def _find_in_raft(self, entry: Entry, peer: str) -> Command | None:
+        """Returns the command of a new entry: by its identity, or else by the place that its leader recorded."""
         placed = self._places.pop((entry.leader, int(entry.term), entry.index), None)
         if entry.identity is None:
             return placed or self._find_moved(entry, peer)
@@ -176,15 +181,18 @@ class Writes:
     # -- users' nodes
 
     def _find_in_nodes(self, entry: Entry) -> Command | None:
+        """Returns the request of a new entry of a user's node. The surest evidence is tried first."""
+        # The last request to the leader counts only if it came at this very moment, and can still need an entry.
         newest = self._newest.get(entry.leader)
         if newest is not None and (newest.entries or newest.submitted != entry.appended or newest.outcome == "refused"):
             newest = None
         equal = self._waiting.get(short_repr(entry.command), [])
         if newest is not None and newest in equal:
             return newest, 0
-        for other in self._entries.at(entry.index):
+        for other in self._entries.at(entry.index):  # the same command at this index, with a new term
             if other in self.commands_of and other.matches(other.term, entry.command):
                 return self.commands_of[other][0]
+        # Requests with an equal command that have no entry left.
         free = [write for write in equal if all(one.is_gone for one in write.entries.get(0, ()))]
         if free:
             return next((write for write in free if write.outcome == "pending"), free[-1]), 0
@@ -196,6 +204,7 @@ class Writes:
         return newest, 0
 
     def _end_request(self, write: Write, time: float) -> None:
+        """Applies the outcome of a request to a user's node. A success acknowledges one of its entries."""
         text = short_repr(write.commands[0])
         if write.outcome == "unknown":
             self._unanswered[text] = write
@@ -240,6 +249,7 @@ class Writes:
         """Returns how many commands of a write are in the history. None: the rows do not show that."""
         if not self._is_raft and (self._entries.is_compacted or not self._entries.history):
             return None
+        # If no entry was found although one may exist, the count is unknown, and not 0.
         may_have_entries = write.is_acknowledged or not (self._all_found or write.outcome in ("offline", "refused"))
         if may_have_entries and not write.entries:
             return None

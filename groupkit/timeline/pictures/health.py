@@ -51,13 +51,13 @@ class Health(NamedTuple):
     head: str
     rests: list[str]  # such as ``a is down``: first with all parts, and then with fewer and fewer
     leaders: list[str]  # the peers that lead. Another peer with the role "leader" has no majority
-    signs: dict[str, str]  # for the ring: what is wrong with a peer, such as "cut off"
+    signs: dict[str, str]  # for the ring of peers: what is wrong with a peer, such as "cut off"
     title: str = ""  # the role of the leaders if it is another word than "leader", such as "primary"
     blocked: bool = False  # no peer reaches a majority, so the faults themselves stop the group
     removed: Sequence[str] = ()  # the peers that were voters. What happens to them is no fault of the group
 
     def at_end(self, bands: Iterable[Band]) -> Health:
-        """Returns it with the bands that last. No row says that a client is stuck, or that an election is overdue."""
+        """Returns the verdict, adjusted for bands that are still open. No row shows a stuck client or late election."""
         lasting = [band for band in bands if band.open]
         if self.level == STOPPED or not lasting:
             return self
@@ -78,7 +78,7 @@ class HealthReader:
         meta = self.meta = recorder.meta
         self.state = RunState(sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta))
         self.kinds = {*PAST_KINDS, "fault", "voters", "leave", "loss"}  # of the rows that can change the verdict
-        self._bonded = meta.get("quorum") == "bonded"
+        self._bonded = meta.get("quorum") == "bonded"  # only connected peers count, so each side of a split may elect
         if self._bonded:
             self.kinds.add("bond")
         self._names_leaders = "leader" in attributes_of(recorder)
@@ -118,6 +118,7 @@ class HealthReader:
         else:
             level, head, rest = WELL, self._all_up().capitalize(), []
         former = "" if rivals or head.endswith(NO_MAJORITY) else self._former_leaders(leaders)
+        # ``foremost`` are the phrases that are dropped last when space is short.
         rest, foremost = [former, *rest] if former else rest, [former]
         harms = [f"{lost_text(self._lost)} lost"] if self._lost else []
         if past.violation:
@@ -242,6 +243,7 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
             signs.update(dict.fromkeys(names, word))
             phrases.append(_phrase(names, f"is {word}", f"are {word}"))
     if len(sides) > 1 and not main:
+        # Name the sides as the user gave them to ``partition``, if they still match the links.
         named = next((one.args for one in state.lasting_faults if one.verb == "partition"), sides)
         if sorted(filter(None, (sorted(set(side).intersection(awake)) for side in named))) != sorted(sides):
             named = sides  # other links have changed the sides of the partition

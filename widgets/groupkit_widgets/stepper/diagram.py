@@ -89,7 +89,10 @@ def arrows(way: Sequence[Position]) -> list[Arrow]:
     """Returns an arrow for each message of these steps, and one more for each extra delivery of a message."""
     messages: list[Arrow] = []
     model, actions = way[-1].judge.space.model, way[-1].actions
-    starts = [(0, start) for start in model.starts(actions) if not start.draws]  # a start with draws is a step
+    # A start is a peer's first handler. It runs in step 0, unless it makes random choices (``draws``): then the user
+    # picks their result in a step, so it is among the ``actions``. These include the actions that led to ``way[0]``,
+    # which get the numbers up to 0. Those only lose messages, so no handler needs a position before ``way[0]``.
+    starts = [(0, start) for start in model.starts(actions) if not start.draws]
     for step, action in [*starts, *enumerate(actions, 1 - len(way[0].actions))]:
         if action.sender:  # the action delivers, repeats or loses a message
             delivery = action.event._replace(kind="deliver")
@@ -99,12 +102,14 @@ def arrows(way: Sequence[Position]) -> list[Arrow]:
             else:
                 arrow.ended, arrow.lost = step, action.kind == "lose"
         if action.kind not in ("lose", "stop"):  # a handler runs, and may send
+            # -1 is a placeholder: for a start, ``outcome`` ignores the state.
             state_before = -1 if action.kind == "start" else way[step - 1].local_state(action.peer)
             sent = model.outcome(state_before, action).sent
             messages += [Arrow(Action("deliver", to, number, action.peer), step) for to, number in sent]
         for arrow in messages:
             if arrow.ended is None and arrow.delivery.peer in way[max(step, 0)].judge.space.down:
                 arrow.ended, arrow.lost = step, True
+    # Messages that ended before ``way[0]`` are left out. If no action led there, those of step 0 are shown.
     return [arrow for arrow in messages if arrow.ended is None or arrow.ended > 0 or not way[0].actions]
 
 

@@ -1,4 +1,8 @@
-"""The written runs on Paxos: those that ask for progress, and orders that ``generated_runs.py`` draws too rarely."""
+"""Hand-written Paxos scenarios: checks of progress, and message orders that ``generated_runs.py`` draws too rarely.
+
+``steps.py`` has the steps. In a ``turn``, only one proposer acts. ``phase_1`` and ``phase_2`` name the peers, one
+letter each, that its prepare and accept messages reach. ``outbid`` gives a proposer the highest number.
+"""
 
 from __future__ import annotations
 

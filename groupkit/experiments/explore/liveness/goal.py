@@ -34,7 +34,8 @@ class Goal:
         self.name = name_of(function).replace("<lambda>", "the goal")
         self.excused = False
         self._function = function
-        self._outside = Outside([], {self.name: function})
+        self._outside = Outside([], {self.name: function})  # notices if the function changes variables outside itself
+        # A goal may use ``assert`` in place of a result, unless ``python -O`` has removed the asserts.
         self.asserts = hasattr(function, "__code__") and returns_nothing(function.__code__) and not sys.flags.optimize
 
     def is_reached(self, nodes: Nodes, extra: Mapping[str, Any]) -> bool:
@@ -54,7 +55,8 @@ class Goal:
             return False
         if self.asserts:
             return True
-        if type(result).__name__ not in ("bool", "bool_"):  # None and 0 may mean "no" or "no peer waits"
+        # ``bool_`` is NumPy's. Other types are ambiguous: None and 0 may mean "no", or "no peer waits".
+        if type(result).__name__ not in ("bool", "bool_"):
             raise TypeError(
                 f"{self.name} must return True or False, not {short_repr(result)}: compare it, or use all(...)"
             )

@@ -342,7 +342,7 @@ class Settling:
                 del calm.unconfirmed[state]
         # The goal may be true only because the timers that start the protocol lie behind the limit.
         if not self._early and any(self._judge.space.model.seconds.values()):
-            indexes = [index for index, state in enumerate(firsts) if state >= 0]
+            indexes = [index for index, state in enumerate(firsts) if state >= 0]  # -1 stands for a duplicate
             for index in Random(0).choices(indexes, k=TIMED_RUNS_FROM_START):
                 yield self._calms[()], self._calms[()].adopt(firsts[index]), index, MIN_EVENTS_FROM_START
 
@@ -363,8 +363,9 @@ class Settling:
                     continue
                 most = (
                     MIN_STATES_TRIED if self.undecided else self.most
-                )  # it cannot hold any more, but a small trap says more
+                )  # "holds" is out of reach once undecided, so look only for a small trap
                 try:
+                    # The search has -1 in place of a duplicate, which is checked at its first index.
                     state = calm.adopt(states[index]) if states[index] >= 0 else -1
                     if state >= 0 and calm.is_stuck(state, most, poll):
                         endings[state] = Ending(index, calm.stops)

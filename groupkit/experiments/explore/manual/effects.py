@@ -1,4 +1,8 @@
-"""What one step by hand did, in sentences: messages, timers, replies to clients, printed lines, an exception."""
+"""What one step by hand did, in sentences: messages, timers, replies to clients, printed lines, an exception.
+
+A *way* is the list of positions of a ``Stepper``, from its beginning to the present one. A *start* is the first handler
+of a peer. It runs before the first step, unless it makes random choices (``draws``): then it is a step of its own.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ def effects(way: Sequence[Position]) -> list[Effect]:
 def _effects_of(model: ProtocolModel, action: Action, way: Sequence[Position]) -> Iterator[Effect]:
     """Yields the effects of an event that a peer handles. ``way`` ends with the position after it."""
     peer = action.peer
+    # -1 is a placeholder: a start has no state before it.
     before = -1 if action.kind == "start" else way[-2].local_state(peer)
     outcome = model.outcome(before, action)
     if action.kind == "restart":
