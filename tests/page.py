@@ -20,6 +20,7 @@ import { faultItems } from "$JS/faults.js";
 import { mergeWrites } from "$JS/feed_lines.js";
 import { healthOf } from "$JS/health_line.js";
 import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
+import { rowsOf } from "$JS/log_rows.js";
 import { wordsOf } from "$JS/ring_labels.js";
 import { Scale } from "$JS/shapes.js";
 import { sidesOf } from "$JS/state.js";
@@ -46,7 +47,8 @@ const logsOf = ({ peers }, [struck, widths, focus]) => {
   const difference = firstDifference(logs);
   const columns = columnsOf(logs, difference, struck, widths, focus);
   const pieces = Object.fromEntries(logs.map((log) => [log.name, columns.flatMap((one) => piecesOf(log, one))]));
-  return { difference, columns, pieces };
+  const [rows, busyRows] = [Infinity, 1].map((recent) => rowsOf(logs, difference, recent));
+  return { difference, columns, pieces, rows, busyRows };
 };
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);

@@ -76,7 +76,7 @@ def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
     )
     restart = "cluster.clock.pause()\ncluster.kill('d')\ncluster.restart('d');"  # the leader
     nb = led_dashboard(notebook, restart, build=build)
-    nb.wait_text(".gk-off", "^rules off: pre_vote$")
+    nb.wait_text(".gk-off", r"^rules off: pre_vote \(every election timeout starts a new term\)$")
     nb.run_cell(1)
     nb.wait_text(".gk-health[data-level=stopped]", "No leader all 5 up")
 
@@ -89,7 +89,7 @@ def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
 
 def test_long_names_and_rules_that_are_off_have_their_place(notebook):
     nb = led_dashboard(notebook, ALONE, build=LONG)
-    nb.wait_text(".gk-off", "^rules off: one_vote_a_term$")
+    nb.wait_text(".gk-off", "^rules off: one_vote_a_term ")
     assert nb.locator(".gk").first.evaluate(OUTSIDE) == []
     for select in nb.locator(".gk-feed-panel select").all():
         assert select.bounding_box()["y"] == nb.locator(".gk-feed-panel select").first.bounding_box()["y"]

@@ -211,7 +211,7 @@ def test_odd_names_one_peer_and_rules_off_are_shown_too(show):
     rules = Rules(one_vote_a_term=False)
     shown = show(a_run(["<b>x</b>", "</script>", "é"], rules=rules))
     assert set(shown.peers("role")) == {"<b>x</b>", "</script>", "é"}
-    assert shown.page.locator(".gk-off").inner_text() == "rules off: one_vote_a_term"
+    assert shown.page.locator(".gk-off").inner_text() == "rules off: one_vote_a_term (a peer may vote twice in a term)"
     assert shown.page.locator("b", has_text="x").count() == 0
     show(a_run(1, config=ConsensusConfig()))
 

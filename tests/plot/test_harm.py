@@ -188,15 +188,19 @@ async def test_what_has_just_begun_has_no_duration():
 def test_a_burst_is_one_bar_and_no_fault_is_left_out(seed):
     luck, names = random.Random(seed), "abcdefghijkl"
     story, short, long = Story(names).everybody(1, "a"), luck.randint(8, 40), luck.randint(0, 9)
+    kills = {}
     for number in range(short):
         name = luck.choice(names[-2:])
+        kills[name] = kills.get(name, 0) + 1
         story.at(100 + 2 * number).state(name, "down", 1).at(101 + 2 * number).state(name, "follower", 1)
     for number in range(long):
         story.at(300 + 5 * number).state(names[1 + number], "down", 1)
     layout, texts = laid_out(story.at(600).timeline, 700)
-    assert f"{short} short faults" in texts and len(layout.fault_rows) <= max(2, min(long + 1, MOST_ROWS))
-    counted = [int(match[1]) for text in texts if (match := re.fullmatch(r"(\d+) more faults", text))]
-    assert sum(counted) + sum(" down " in text for text in texts) == long
+    listed = "; ".join(f"{name} down {count} times" if count > 1 else f"{name} down" for name, count in kills.items())
+    assert {listed, f"{short} short faults: down", f"{short} short faults"} & set(texts)
+    assert len(layout.fault_rows) <= max(2, min(long + 1, MOST_ROWS))
+    counted = [int(match[1]) for text in texts if (match := re.fullmatch(r"(\d+) more faults: down", text))]
+    assert sum(counted) + len(re.findall(r"\b[b-j] down", " ".join(texts))) == long
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -1,11 +1,12 @@
-"""Many short faults in a row are a *burst*, and get one bar: "34 short faults". So do many discards of entries."""
+"""Many short faults in a row are a *burst*, and get one bar: "c isolated 8 times". So do many discards of entries."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 
-from groupkit.timeline.figure.bars import DISCARD, FAULT, MARK, Bar
-from groupkit.timeline.figure.measures import BURST_PAUSE, FEWEST_IN_BURST, SHORT_FAULT
+from groupkit.timeline.figure.bars import DISCARD, DURATION, FAULT, MARK, Bar
+from groupkit.timeline.figure.measures import BURST_PAUSE, FEWEST_IN_BURST, MOST_LISTED, SHORT_FAULT
 from groupkit.timeline.sentences import counted
 
 
@@ -50,7 +51,19 @@ def _merged(given: Iterable[Bar], start: float, end: float, merge: Callable[[Seq
 def as_one(faults: Sequence[Bar], noun: str) -> Bar:
     """Returns one bar that counts these faults. Peers or links that share a bar have a fault each."""
     members = tuple(member for bar in faults for member in bar.members)
-    labels = counted(len(members), noun, ","), counted(len(members), "fault", ",")
     start, end = min(bar.start for bar in faults), max(bar.end for bar in faults)
     stops = sorted({stop for bar in faults for stop in bar.stops})
-    return Bar(noun, start, end, FAULT, None, labels, members, stops)
+    return Bar(noun, start, end, FAULT, None, shared_labels(faults, noun), members, stops)
+
+
+def shared_labels(faults: Sequence[Bar], noun: str) -> list[str]:
+    """Returns the labels for faults that share one, the best first: what they are, their kinds, or only their count."""
+    phrases = Counter(next(label for label in bar.labels if DURATION not in label) for bar in faults)
+    kinds = sorted({bar.labels[-1] for bar in faults})
+    count = sum(len(bar.members) or 1 for bar in faults)
+    labels = []
+    if len(phrases) <= MOST_LISTED:
+        labels.append("; ".join(f"{text} {times:,} times" if times > 1 else text for text, times in phrases.items()))
+    if len(kinds) <= MOST_LISTED:
+        labels.append(f"{counted(count, noun, ',')}: {', '.join(kinds)}")
+    return [*labels, counted(count, noun, ","), counted(count, "fault", ",")]

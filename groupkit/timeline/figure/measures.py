@@ -22,6 +22,8 @@ EXPLAINED_BAR: Final = 84.0  # has room for "a: no majority"
 MOST_LEADER_ROWS: Final = 3
 MOST_FAULT_ROWS: Final = 4
 MOST_LABELLED: Final = 16  # faults or bands that try to get a label
+MOST_LISTED: Final = 4  # faults, or kinds of faults, in a label that they share
+FEW_BANDS: Final = 3  # of more bands of one colour, only the longest and one that lasts have a label
 FEWEST_INDEXES: Final = 3  # in the height of the lane, so that a single commit is a small step
 
 # Bursts of faults. The shares are of the time in the picture.

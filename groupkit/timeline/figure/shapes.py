@@ -103,7 +103,8 @@ def _mixed(colour: str, share: float, grey: int) -> str:
 class Scale:
     """Maps the values from ``low`` to ``high`` to the pixels from ``first`` to ``last``.
 
-    ``unit``: the difference of two places that are one pixel apart.
+    A value first becomes a *place*, which is linear in pixels. Here both are equal; a subclass overrides ``place`` and
+    ``value`` for a logarithmic axis. ``unit``: the difference of two places that are one pixel apart.
     """
 
     def __init__(self, low: float, high: float, first: float, last: float) -> None:
@@ -112,7 +113,7 @@ class Scale:
         self.unit = self._length / max(1.0, abs(last - first))
 
     def place(self, value: float) -> float:
-        """Returns the place of a value on the axis. It differs only where a user sets another scale in matplotlib."""
+        """Returns the place of a value on the axis."""
         return value
 
     def value(self, place: float) -> float:
@@ -128,7 +129,8 @@ class Scale:
         return self.pixel(min(max(value, self.low), self.high))
 
     def cuts(self, start: float, end: float) -> tuple[bool, bool]:
-        """Returns whether a period begins before the scale, and whether it ends after it. Pages round to 1e-6."""
+        """Returns whether a period begins before the scale, and whether it ends after it."""
+        # With a tolerance, since a browser gets times that are rounded to six digits, and must agree.
         return bool(start < self.low - 1e-6), bool(end > self.high + 1e-6)
 
     def apart(self, low: float, high: float) -> float:
@@ -145,8 +147,13 @@ def _round_values(low: float, high: float, rough: float, least: float) -> list[f
     power = 10.0 ** math.floor(math.log10(rough))
     step = power * next((factor for factor in (1, 2, 5) if factor * power >= rough), 10)
     values = [number * step for number in range(math.ceil(low / step - 1e-9), math.floor(high / step + 1e-9) + 1)]
-    middles = [math.floor((low + high) / 2 / step + 0.5) * step for step in (power, power / 10) if step >= least]
-    return values or [middle for middle in middles if low <= middle <= high][:1]
+    if values:
+        return values
+    for smaller in power, power / 10:
+        near_middle = math.floor((low + high) / 2 / smaller + 0.5) * smaller
+        if smaller >= least and low <= near_middle <= high:
+            return [near_middle]
+    return []
 
 
 def time_ticks(time: Scale, measure: Measure) -> list[float]:

@@ -1,10 +1,10 @@
 // Lays out the chart as shapes. groupkit/timeline/pictures/chart.py does the same for still pictures, and has the
 // explanations. A test compares both.
 
-import { NO_TERM, firstAfter, plural } from "./drawing.js";
+import { NO_TERM, firstAfter } from "./drawing.js";
 import {
-  APART, AXIS, BURST_PAUSE, EXPLAINED_BAR, FAULT_ROW, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS,
-  MOST_LABELLED, MOST_LEADER_ROWS, NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
+  APART, AXIS, BURST_PAUSE, EXPLAINED_BAR, FAULT_ROW, FEW_BANDS, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS,
+  MOST_LABELLED, MOST_LEADER_ROWS, MOST_LISTED, NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
 } from "./measures.js";
 import { BOLD, Scale, area, arrowDown, colourOfTerm, fitting, label, line, range, rectangle, textsOf, timeText, timeTicks } from "./shapes.js";
 
@@ -78,8 +78,13 @@ export class Chart {
 
   /** @type {(text: string, ends: Span) => Span} */
   centred(text, ends) {
+    return this.beginningAt(text, middle(ends) - this.measure(text, SIZE) / 2);
+  }
+
+  /** @type {(text: string, x: number) => Span} */
+  beginningAt(text, x) {
     const width = this.measure(text, SIZE);
-    const left = Math.max(this.time.first, Math.min(middle(ends) - width / 2, this.time.last - width));
+    const left = Math.max(this.time.first, Math.min(x, this.time.last - width));
     return [left, left + width];
   }
 
@@ -126,23 +131,32 @@ export class Chart {
     const { top, bottom } = this;
     for (const band of this.bands) {
       const [left, right] = this.ends(band.start, band.end);
-      const colour = band.look === "outage" ? "red" : "amber";
-      if (band.look === "outage") yield area(rectangle(left, top, right, bottom), colour, right - left > NARROW_BAND ? 0.18 : 0.45);
-      yield line([[left, top], [right, top]], colour, 2);
+      if (band.look === "outage") yield area(rectangle(left, top, right, bottom), "red", right - left > NARROW_BAND ? 0.16 : 0.45);
+      else yield line([[left, top], [right, top]], "amber", 2);
     }
     /** @type {Span[]} */
     const taken = [];
     yield* this.lossLabels(taken);
-    const ranked = sortedBy(this.bands, (band) => [band.look !== "outage", -lengthOf(band)]);
-    for (const band of ranked.slice(0, MOST_LABELLED)) {
+    for (const band of [...this.labelledBands("outage"), ...this.labelledBands("stuck")]) {
       const [ends, isRed] = [this.ends(band.start, band.end), band.look === "outage"];
-      const text = textsOf(band).find((one) => isFree(this.centred(one, ends), taken));
-      if (text) {
-        taken.push(this.centred(text, ends));
-        yield line([[middle(ends), top - 3], [middle(ends), top]], isRed ? "red" : "amber", 1);
-        yield label(text, middle(this.centred(text, ends)), top - 9, isRed ? "red" : "amber_text", "center", SIZE);
+      const text = textsOf(band).find((one) => this.roomAbove(one, ends, taken));
+      const room = text && this.roomAbove(text, ends, taken);
+      if (room) {
+        taken.push(room);
+        yield label(text, middle(room), top - 9, isRed ? "red" : "amber_text", "center", SIZE);
       } else if (!isRed) yield* this.labelBeside(band);
     }
+  }
+
+  /** @type {(text: string, ends: Span, taken: Span[]) => Span | undefined} */
+  roomAbove(text, ends, taken) {
+    return [this.centred(text, ends), this.beginningAt(text, ends[1] - 1 - this.measure(text, SIZE))].find((room) => isFree(room, taken));
+  }
+
+  /** @param {string} style */
+  labelledBands(style) {
+    const bands = sortedBy(this.bands.filter(({ look }) => look === style), (band) => [-lengthOf(band)]);
+    return bands.length <= FEW_BANDS ? bands : bands.filter((band) => band === bands[0] || band.open);
   }
 
   /** @param {Span[]} taken */
@@ -175,11 +189,11 @@ export class Chart {
     const visible = this.visible(this.content.faults);
     const faults = [...visible.filter((bar) => bar.lasts), ...withBursts(visible.filter((bar) => !bar.lasts), this.time.high - this.time.low, burstOf)];
     const rank = (/** @type {Bar} */ bar) => [bar.look !== "violation", !isWipe(bar), !bar.lasts, !bar.stops.length, -lengthOf(bar), Number(bar.start.toFixed(4))];
-    const marks = this.visible(this.content.marks);
-    const last = marks.filter(({ look }) => look === "violation" && this.losses.length);
+    const hasArrow = (/** @type {Bar} */ bar) => bar.look === "violation" && this.losses.some(([moment]) => Math.abs(this.time.apart(bar.start, moment)) < APART);
+    const marks = this.visible(this.content.marks).filter((bar) => !hasArrow(bar));
     const discards = withBursts(marks.filter(isDiscard), this.time.high - this.time.low, burstOfDiscards);
-    const ranked = sortedBy([...faults, ...marks.filter((bar) => !isDiscard(bar) && !last.includes(bar))], rank);
-    return this.placeAll([...ranked, ...last, ...discards.toReversed()], rows);
+    const ranked = sortedBy([...faults, ...marks.filter((bar) => !isDiscard(bar))], rank);
+    return this.placeAll([...ranked, ...discards.toReversed()], rows);
   }
 
   /** @type {(bars: Bar[], rows: number) => Placed[]} */
@@ -190,7 +204,9 @@ export class Chart {
       [placed, leftOver] = this.pack(bars, rows - 1);
       const faults = leftOver.filter(isFault);
       const ends = this.ends(Math.min(...faults.map(({ start }) => start)), Math.max(...faults.map(({ end }) => end)));
-      const text = plural(faults.reduce((sum, { members }) => sum + (members.length || 1), 0), placed.some(({ bar }) => isFault(bar)) ? "more fault" : "fault");
+      const noun = placed.some(({ bar }) => isFault(bar)) ? "more fault" : "fault";
+      const labels = sharedLabels(sortedBy(faults, ({ start }) => [Number(start.toFixed(4))]), noun);
+      const text = fitting(labels, this.time.last - this.time.first, this.measure, SIZE);
       placed.push({ bar: faults[0], row: rowsOf(placed), text, x: middle(this.centred(text, ends)) });
       leftOver = leftOver.filter((bar) => bar !== faults[0]);
     }
@@ -215,7 +231,7 @@ export class Chart {
   place(bar, taken) {
     const [left, right] = this.ends(bar.start, bar.end);
     for (const text of textsOf(bar)) {
-      const [first, last] = this.centred(text, [left, right]);
+      const [first, last] = this.beginningAt(text, left);
       /** @type {Span} */
       const needed = [Math.min(left, first), Math.max(right, last)];
       const row = last <= this.time.last + 1 ? taken.findIndex((spans) => isFree(needed, spans)) : -1;
@@ -230,15 +246,14 @@ export class Chart {
     for (const { bar, row, text, x } of this.faults) {
       const y = this.bottom + FAULT_ROW * (row + 1) - 3.5;
       const [left, right] = this.ends(bar.start, bar.end);
-      let [colour, ink] = bar.lasts ? ["amber", "amber_text"] : ["none", "quiet"];
-      if (bar.look === "violation") colour = ink = "red";
-      if (bar.lasts && bar.stops.some(([, end]) => end >= this.content.now)) ink = "red";
-      if (bar.look === "violation" && !this.losses.length) yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
-      yield line([[left, y], [right, y]], colour === "none" && right - left < NARROW_BAR ? "faint" : colour, 3);
+      const colour = bar.look === "violation" ? "red" : bar.lasts ? "amber" : "none";
+      const ink = bar.look === "violation" && !this.losses.length ? "red" : "quiet";
+      if (ink === "red") yield line([[left + 1, this.top], [left + 1, this.bottom]], "red", 1.5);
+      yield line([[left, y], [right, y]], colour === "none" && right - left < NARROW_BAR ? "faint" : colour, right - left > THINNEST + 1 ? 2 : 5);
       for (const [start, end] of bar.stops) {
         if (start > this.time.high || end < this.time.low) continue;
         const [first, last] = this.ends(start, end);
-        yield line([[first, y], [last, y]], "red", 3);
+        yield line([[first, y], [last, y]], "red", 2);
       }
       if (text) yield label(text, x, y - 8.5, ink, "center", SIZE);
     }
@@ -263,7 +278,6 @@ export class Chart {
     const index = new Scale(low, Math.max(low + FEWEST_INDEXES, ...all), bottom - 1, this.top + 4);
     const pointsOf = (/** @type {number[]} */ indexes) => indexes.map((value, step) => /** @type {Point} */ ([time.pixel(times[step]), index.pixel(value)]));
     const points = pointsOf(own);
-    yield area([...points, [points[points.length - 1][0], bottom], [time.first, bottom]], "ink", 0.05);
     if (other.some((value, step) => value !== own[step])) yield line(pointsOf(other), "quiet", 1, true);
     yield line(points, "ink", 1.5);
     yield* this.arrows(index);
@@ -340,10 +354,28 @@ function withBursts(faults, span, merge) {
 /** @type {(faults: Bar[]) => Bar} */
 function burstOf(faults) {
   const members = faults.flatMap((bar) => bar.members);
-  const count = members.length.toLocaleString("en");
   const stops = [...new Map(faults.flatMap((bar) => bar.stops).map((stop) => [String(stop), stop])).values()].sort((a, b) => a[0] - b[0] || a[1] - b[1]);
   const end = Math.max(...faults.map((bar) => bar.end));
-  return { subject: "burst", start: faults[0].start, end, look: "burst", term: null, labels: [`${count} short faults`, `${count} faults`], members, stops };
+  return { subject: "burst", start: faults[0].start, end, look: "burst", term: null, labels: sharedLabels(faults, "short fault"), members, stops };
+}
+
+/**
+ * See `shared_labels` in groupkit/timeline/figure/bursts.py.
+ * @type {(faults: Bar[], noun: string) => string[]}
+ */
+function sharedLabels(faults, noun) {
+  const phrases = new Map();
+  for (const { labels } of faults) {
+    const text = labels.find((one) => !one.includes("{duration}"));
+    phrases.set(text, (phrases.get(text) ?? 0) + 1);
+  }
+  const kinds = [...new Set(faults.map(({ labels }) => labels.at(-1)))].sort();
+  const count = faults.reduce((sum, { members }) => sum + (members.length || 1), 0);
+  const counted = (/** @type {string} */ word) => `${count.toLocaleString("en")} ${word}${count === 1 ? "" : "s"}`;
+  const labels = [];
+  if (phrases.size <= MOST_LISTED) labels.push([...phrases].map(([text, times]) => (times > 1 ? `${text} ${times.toLocaleString("en")} times` : text)).join("; "));
+  if (kinds.length <= MOST_LISTED) labels.push(`${counted(noun)}: ${kinds.join(", ")}`);
+  return [...labels, counted(noun), counted("fault")];
 }
 
 /** @type {(marks: Bar[]) => Bar} */

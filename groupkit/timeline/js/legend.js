@@ -103,9 +103,8 @@ const sampleBar = (colour) => (context, theme) => {
 
 const sampleBand = (colour) => (context, theme) => {
   context.fillStyle = theme[colour];
-  context.fillRect(18, 6, 20, 2);
-  context.globalAlpha = 0.18;
-  if (colour === "red") context.fillRect(18, 6, 20, 26);
+  context.globalAlpha = colour === "red" ? 0.16 : 1;
+  context.fillRect(18, 6, 20, colour === "red" ? 26 : 2);
 };
 
 function samplePaleBar(context, theme) {

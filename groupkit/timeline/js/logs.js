@@ -1,9 +1,11 @@
 // @ts-nocheck
-// The logs of all peers, one row each, with equal indexes below each other. log_columns.js folds those that are too long.
+// The logs of all peers, in the rows of log_rows.js, with equal indexes below each other. log_columns.js folds those that are too long.
 // The entries that a peer has discarded last stand struck through in a row below its own.
 
 import { CanvasPanel, clamp, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "./drawing.js";
 import { columnsOf, firstDifference, piecesOf } from "./log_columns.js";
+import { MOST_SINGLE_ROWS, rowsOf } from "./log_rows.js";
+import { SLOW_MOTION, recentIndex } from "./ring_labels.js";
 import { entryAt } from "./state.js";
 
 const FLASH = 700; // milliseconds that a newly committed entry is bright
@@ -23,8 +25,9 @@ export class LogsPanel extends CanvasPanel {
     this.flashes = new Map(); // peer -> {from, to, time}
     this.toggle = h("button", { type: "button", class: "gk-small", "aria-pressed": "false", title: "Show the term of each entry instead of its command", onclick: () => this.toggleTerms() }, "Show terms");
     this.difference = h("span", { class: "gk-difference" });
+    this.dash = h("span", { class: "gk-off" });
     this.addTip();
-    this.element = h("div", { class: "gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.difference, this.toggle), this.box);
+    this.element = h("div", { class: "gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.difference, this.dash, this.toggle), this.box);
     this.box.addEventListener("keydown", (event) => this.key(event));
   }
 
@@ -66,14 +69,15 @@ export class LogsPanel extends CanvasPanel {
 
   draw(theme) {
     const cluster = this.store.cluster();
-    const peers = [...cluster.peers.values()].filter((peer) => peer.entries);
-    const fullRow = peers.length <= 9 ? 24 : peers.length <= 26 ? READABLE : peers.length <= 50 ? 7 : 4;
+    const all = [...cluster.peers.values()].filter((peer) => peer.entries);
+    const difference = firstDifference(all);
+    const peers = rowsOf(all, difference, this.store.rate < SLOW_MOTION ? Infinity : recentIndex(this.store));
+    const fullRow = peers.length <= MOST_SINGLE_ROWS ? 24 : peers.length <= 26 ? READABLE : peers.length <= 50 ? 7 : 4;
     const width = this.box.clientWidth;
     const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, width * 0.3));
     const last = (this.last = Math.max(0, ...peers.map((peer) => peer.last)));
     const widths = this.widthsOf(theme, peers, fullRow, width - left - 4);
     const discards = peers.filter((peer) => this.showsDiscard(peer, Math.floor(widths.room / widths.cell)));
-    const difference = firstDifference(peers);
     const columns = columnsOf(peers, difference, discards.map(struckRange), widths, this.focus).map((column) => ({ ...column, left: left + column.left }));
     const rows = peers.flatMap((peer) => (discards.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
     const row = this.rowHeight(fullRow, peers.length, rows.length);
@@ -97,12 +101,14 @@ export class LogsPanel extends CanvasPanel {
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
     this.showTip(rows, grid);
     setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}`);
+    const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
+    setText(this.dash, hasDash && difference === null ? "“–”: a new leader's empty entry" : "");
     const texts = [...peers.slice(0, 12).map(logText), ...discards.slice(0, 12).map(discardText)];
     if (peers.length > 12) texts.push(`${peers.length - 12} more`);
     if (difference !== null) texts.unshift(this.difference.textContent);
     setAttribute(this.box, "aria-label", `Logs. ${texts.join("; ")}. Arrow keys scroll`);
     setAttribute(this.box, "data-discarded", discards.map((peer) => `${peer.name}:${peer.discard.first}–${struckRange(peer).last}`).join(" "));
-    setAttribute(this.box, "data-last", peers.map((peer) => `${peer.name}:${peer.last}`).join(" "));
+    setAttribute(this.box, "data-last", all.map((peer) => `${peer.name}:${peer.last}`).join(" "));
     setAttribute(this.box, "data-columns", columns.map(rangeText).join(" "));
   }
 
@@ -169,7 +175,7 @@ export class LogsPanel extends CanvasPanel {
   }
 
   // Newly committed entries flash.
-  noteCommitted({ name, committed }) {
+  noteCommitted({ names: [name], committed }) {
     const before = this.committed.get(name) ?? committed;
     if (committed > before && this.store.viewTime === null && !this.reducedMotion) {
       this.flashes.set(name, { from: before, to: committed, time: performance.now() });
@@ -178,7 +184,7 @@ export class LogsPanel extends CanvasPanel {
   }
 
   brightness(peer, index) {
-    const flash = this.flashes.get(peer.name);
+    const flash = this.flashes.get(peer.names[0]);
     if (!flash || index <= flash.from || index > flash.to) return 0;
     const left = 1 - (performance.now() - flash.time) / FLASH;
     if (left > 0) this.requestDraw();
@@ -192,7 +198,7 @@ export class LogsPanel extends CanvasPanel {
     const text = peer && column ? (struck ? struckTip : entriesTip)(peer, column) : "";
     setAttribute(this.tip, "data-open", text ? "yes" : "no");
     if (!text) return;
-    setText(this.tip, text);
+    setText(this.tip, peer.names.length > 1 ? `${text}. This row: ${peer.names.join(", ")}` : text);
     const side = x > this.width / 2 ? `right:${this.width - x + 8}px` : `left:${x + 8}px`;
     setAttribute(this.tip, "style", `${side};top:${y + 14}px`);
   }
@@ -225,9 +231,9 @@ function writeInto(context, theme, text, { first, last, left, width }, y, tall, 
 }
 
 // With the signs of the ring: a crown, a hollow one for a former leader, a cross for a peer that is down.
-function drawName(context, theme, { name, role }, leads, y, { left, row, tall }) {
+function drawName(context, theme, { name, role, isCounted }, leads, y, { left, row, tall }) {
   if (row < 8) return;
-  const sign = leads ? "♛ " : ({ leader: "♕ ", down: "× " }[role] ?? "");
+  const sign = leads ? "♛ " : ({ leader: "♕ ", down: isCounted ? "" : "× " }[role] ?? "");
   const font = (context.font = `600 ${Math.min(13, row - 2)}px ${theme.font}`);
   const shown = shorten(context, name, left - 10 - context.measureText(sign).width);
   const before = left - 6 - context.measureText(shown).width;
@@ -276,10 +282,11 @@ function discardText(peer) {
 }
 
 function entriesTip(peer, column) {
+  const who = peer.names.length > 1 ? "each" : peer.name;
   const texts = [];
   for (const piece of piecesOf(peer, column).filter(({ look }) => look !== "missing")) {
     const command = countOf(piece) === 1 ? entryAt(peer, piece.first)?.[1] : null;
-    const notes = { committed: "committed", uncommitted: `not committed, as far as ${peer.name} knows`, down: `${peer.name} is down` };
+    const notes = { committed: "committed", uncommitted: `not committed, as far as ${who} knows`, down: `${who} is down` };
     const state = hasValue(peer.committed) ? ` (${notes[piece.look]})` : "";
     const facts = piece.look === "unknown" ? "in a snapshot, or too old to show" : `term ${piece.term}${command ? `: ${command}` : ""}${state}`;
     texts.push(`${indexText(piece)}, ${facts}`);

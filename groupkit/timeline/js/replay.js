@@ -34,11 +34,11 @@ export class Replay extends Picture {
       player: new PlayerPanel(store),
     };
     const box = (name, panel) => h("div", { class: name }, panel.element);
-    const { off } = data.meta;
+    const { settings } = data.meta;
     this.root.append(
       h("div", { class: "gk-facts" },
-        off.length ? h("span", { class: "gk-off" }, `rules off: ${off.join(", ")}`) : null,
-        h("span", {}, data.line.split(", rules off: ")[0]),
+        settings ? h("span", { class: "gk-off" }, settings) : null,
+        h("span", {}, data.line.split(/, (?:bonded quorum|rules off: )/)[0]),
         legend.button, fullScreenButton(),
         data.origin ? h("em", {}, data.origin) : null,
         data.note ? h("em", {}, data.note) : null),

@@ -13,7 +13,7 @@ import { cutDirections, latencyOf } from "./state.js";
 // of the longest name, in units of the font size.
 export function layoutRing({ width, height, names, groups, widest, widestName }) {
   const count = names.length;
-  const order = contiguous(names, groups) ? rotated(names, groups) : groups.flat();
+  const order = contiguous(names, groups) ? names : groups.flat();
   const gap = groups.length > 1 ? Math.min(0.6, 2.4 / count) : 0; // as a part of one peer's place
   const places = count + gap * (groups.length > 1 ? groups.length : 0);
   const big = count <= 12;
@@ -53,13 +53,6 @@ function contiguous(names, groups) {
   if (groups.length < 2) return true;
   const changes = names.filter((name, i) => groupOf(groups, name) !== groupOf(groups, names[(i + 1) % names.length]));
   return changes.length === groups.length;
-}
-
-// The same order, but it begins where a group begins.
-function rotated(names, groups) {
-  if (groups.length < 2) return names;
-  const first = names.findIndex((name, i) => groupOf(groups, name) !== groupOf(groups, names.at(i - 1)));
-  return [...names.slice(first), ...names.slice(0, first)];
 }
 
 // A common background behind the peers of each place. `places`: lists of names.
@@ -123,7 +116,7 @@ export function drawWalls(context, ring, theme, sides) {
   context.setLineDash([5, 6]);
   // A wall between two sides is bent, so that it passes between two neighbours at either end.
   const lines = ends.length === 2 ? [curve(ends[0], centre, ends[1])] : ends.map((end) => curve(centre, centre, end));
-  strokeLines(context, theme.harm, 2, ...lines);
+  strokeLines(context, theme.harm, 1.5, ...lines);
   context.restore();
   return lines.flat();
 }
@@ -144,8 +137,9 @@ function curve(from, middle, to) {
 export function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, odd, spoke, walled }) {
   const [from, to] = [ring.spots.get(a), ring.spots.get(b)];
   const cuts = cutDirections(cluster, a, b);
-  const idle = !cuts && (!cluster.bonded(a, b) || [a, b].some((name) => cluster.peers.get(name).role === "down"));
-  if (!hovered && (cuts ? walled && cluster.cut(a, b) === "partition" : idle && ring.spots.size > 7)) return;
+  const down = [a, b].some((name) => cluster.peers.get(name).role === "down");
+  const idle = !cuts && (!cluster.bonded(a, b) || down);
+  if (!hovered && (cuts ? walled : down || (idle && ring.spots.size > 7))) return;
   context.save();
   if (cuts) {
     context.globalAlpha = hovered ? 1 : clamp(alpha * 5, 0.4, 1);
@@ -172,9 +166,9 @@ export function drawCut(context, theme, src, dst, oneWay, colour) {
   const bar = (pixels, half) => [half, -half].map((side) => [at(pixels)[0] - side * Math.sin(angle), at(pixels)[1] + side * Math.cos(angle)]);
   const middle = length / 2;
   if (!oneWay) return strokeLines(context, colour, 1.75, [at(0), at(middle - 6)], [at(middle + 6), at(length)], bar(middle - 6, 4), bar(middle + 6, 4));
-  strokeLines(context, colour, 1.75, [at(0), at(middle)]);
+  strokeLines(context, colour, 1, [at(0), at(middle)]);
   drawArrow(context, at(middle), angle, 6, colour);
-  strokeLines(context, colour, 2.5, bar(middle + 9, 7));
+  strokeLines(context, colour, 2, bar(middle + 9, 6));
   context.globalAlpha *= 0.3;
   strokeLines(context, theme.faint, 1, [at(middle + 9), at(length)]);
 }
@@ -271,7 +265,7 @@ function tracePeer(context, peer, x, y, r) {
 function drawOutline(context, theme, { peer, x, y, r, down }) {
   const stands = peer.role === "candidate";
   tracePeer(context, peer, x, y, r - 0.75);
-  context.strokeStyle = down ? theme.down : stands ? theme.ink : termColour(theme, peer.term);
+  context.strokeStyle = down ? theme.down : stands ? theme.faint : termColour(theme, peer.term);
   context.lineWidth = 1.5;
   if (stands) context.setLineDash([Math.max(3, r * 0.24), Math.max(2, r * 0.17)]);
   context.stroke();
@@ -282,8 +276,8 @@ function drawTimer(context, theme, { peer, x, y, r, down, time, timer }) {
   if (!peer.timer || down || !timer) return;
   const [, due, longest] = peer.timer;
   const left = clamp((due - time) / longest, 0, 1);
-  context.globalAlpha = 0.8;
-  context.lineWidth = clamp(r * 0.085, 1, 2.5);
+  context.globalAlpha = clamp(1 - left, 0.45, 0.9);
+  context.lineWidth = clamp(r * 0.06, 1, 2);
   context.lineCap = "round";
   context.strokeStyle = theme.faint;
   context.beginPath();

@@ -4,7 +4,7 @@
 
 import { TAU, clamp, firstAfter, hasValue, label, plural, shorten } from "./drawing.js";
 import { crownOf } from "./ring_drawing.js";
-import { votersOf } from "./state.js";
+import { sidesOf, votersOf } from "./state.js";
 
 /** @typedef {{x: number, y: number, angle: number}} Spot */
 /** @typedef {{spots: Map<string, Spot>, radius: number, cx: number, cy: number, rx: number, ry: number, width: number, height: number, big: boolean, namesInside: boolean}} Ring */
@@ -18,7 +18,7 @@ const MOST_NAMES = 26; // beside the ring
 const LONGEST_NAMES = 16; // letters, of a list of peers
 const MOST_ALIKE = 2; // peers with the same fault or count of votes beside them
 const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
-const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind is shown too
+export const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind is shown too
 const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
 const TOUCH = 40; // the cost of a place whose corner touches something
 const DIRECTIONS = Array.from({ length: 24 }, (_, step) => (step * TAU) / 24);
@@ -60,14 +60,17 @@ function ballotText(peer, meta) {
 }
 
 /**
- * Whether a peer lacks what the group had committed a good while ago. A moment's lag is no news.
- * @type {(store: any, peer: any) => boolean}
+ * The index that the group had committed a good while ago. A peer that has it is not behind: a moment's lag is no news.
+ * @type {(store: any) => number}
  */
-function isBehind(store, peer) {
+export function recentIndex(store) {
   const { group } = store.history;
   const [then, now] = [store.clock() - store.meta.election * 0.75, store.clock()].map((time) => group[firstAfter(group, time) - 1]?.[1] ?? 0);
-  return hasValue(peer.committed) && peer.committed < Math.min(then, now);
+  return Math.min(then, now);
 }
+
+/** @type {(store: any, peer: any) => boolean} */
+const isBehind = (store, peer) => hasValue(peer.committed) && peer.committed < recentIndex(store);
 
 /**
  * What more than half of `values` are, if anything.
@@ -88,6 +91,7 @@ export function wordsOf(store, cluster, namesInside, changing) {
   const absent = new Set(store.history.absences.filter((/** @type {any} */ { start, end }) => start <= time && time < end).map((/** @type {any} */ { peer }) => peer));
   const up = peers.filter(({ name, role }) => role !== "down" && role !== "left" && !absent.has(name) && !removed.includes(name));
   const crowd = peers.length > MOST_WITH_FACTS;
+  const hasWall = sidesOf(cluster).length > 1;
   const first = cluster.peers.get(leaders[0]) ?? up[0];
   const term = leaders.length ? first.term : usualOf(up.map((peer) => peer.term));
   const textOf = (/** @type {any} */ peer, /** @type {string} */ name) => factsOf(peer).find(([other]) => other === name)?.[1];
@@ -126,14 +130,16 @@ export function wordsOf(store, cluster, namesInside, changing) {
     if (up.includes(peer) && (!crowd || peer === first)) {
       const role = ROLES_WITH_SIGNS.has(peer.role) ? (leads ? title : "") : peer.role;
       if (role) lines.push({ text: role, look: leads ? "bold" : "plain" });
+      if (peer.role === "observer" && changing) lines.push({ text: "observer", look: "quiet" });
       if (peer.role === "leader" && !leads && !signs[peer.name]) lines.push({ text: "no majority", look: "quiet" });
       if (peer.ballot && !crowd) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
       lines.push(...factLines(peer));
       if (peer.term > 0 && peer.term !== term) lines.push({ text: `term ${peer.term}`, look: "quiet" });
       if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "voters"} ${text}`, look: "quiet" }));
-      if (!signs[peer.name] && leaders.length < 2 && isBehind(store, peer)) lines.push({ text: "behind", look: "plain" });
+      if (!signs[peer.name] && leaders.length < 2 && isBehind(store, peer)) lines.push({ text: "behind", look: "quiet" });
     }
-    if (signs[peer.name] && (!crowd || Object.keys(signs).length <= FEW_SIGNS)) lines.push({ text: signs[peer.name], look: "harm" });
+    const isWalledOff = hasWall && signs[peer.name] === "cut off"; // the wall says that
+    if (signs[peer.name] && !isWalledOff && (!crowd || Object.keys(signs).length <= FEW_SIGNS)) lines.push({ text: signs[peer.name], look: "harm" });
     if (absent.has(peer.name) && !crowd) lines.push({ text: peer.role === "left" ? "has left" : "joins later", look: "quiet" });
     else if (removed.includes(peer.name) && !crowd) lines.push({ text: "no voter", look: "quiet" });
     return lines;
@@ -235,12 +241,15 @@ export class FreeRoom {
  * @type {(context: CanvasRenderingContext2D, room: FreeRoom, theme: any, texts: string[]) => void}
  */
 export function drawShared(context, room, theme, texts) {
-  texts.forEach((text, row) => {
+  let top = 0;
+  for (const text of texts) {
+    if (top && text.endsWith(":")) top += LINE / 2; // other peers follow
     context.font = `${room.ring.big ? 12 : 11}px ${theme.font}`;
     const shown = shorten(context, text, room.ring.width * 0.35);
-    room.taken.push([0, LINE * row, context.measureText(shown.replace(/\d/g, "0")).width + 6, LINE * (row + 1) + 4]);
-    label(context, shown, 0, LINE * (row + 0.5) + 1, context.font, text.endsWith(":") ? theme.faint : theme.ink, "left", theme.paper);
-  });
+    room.taken.push([0, top, context.measureText(shown.replace(/\d/g, "0")).width + 6, top + LINE + 4]);
+    label(context, shown, 0, top + LINE / 2 + 1, context.font, theme.faint, "left", theme.paper);
+    top += LINE;
+  }
 }
 
 /**

@@ -4,7 +4,7 @@ Start with ``json_data.py`` for pictures that move, and with ``still.py`` for th
 
 - ``json_data.py``: converts a run to JSON, for widgets and pages.
 - ``outline.py``: the older part of a run in short, for the chart of a live widget.
-- ``health.py``: decides the health line.
+- ``health.py``: decides the health line. ``settings.py``: the line above it, about the quorum and the rules.
 - ``bands.py``: the outages in the chart, and the sentence below it.
 - ``chart.py``: lays out the chart. ``titles.py``: its bars for roles such as "primary".
 - ``feed.py``: chooses the sentences that stand beside a picture.

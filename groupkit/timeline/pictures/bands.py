@@ -26,6 +26,7 @@ from groupkit.timeline.recording import Recording
 from groupkit.timeline.sentences import counted
 
 SIDES = re.compile(r"(?<=split into ).+?(?=,| and | while |$)")  # of a split, in the cause of an outage
+RIVALS = "two sides merged, which needs a new election"  # ``outages()`` keeps its released text
 
 
 class Band(NamedTuple):
@@ -112,7 +113,8 @@ def bands_of(run: Recording, most: int | None = None) -> list[Band]:
 
 def _red_band(outage: Outage) -> Band:
     duration = f"at least {DURATION}" if outage.reason == "earlier" else DURATION
-    return Band(outage.start, outage.end, outage.open, OUTAGE, outage.why, [f"outage {duration}"])
+    why = RIVALS if outage.reason == "rivals" else outage.why
+    return Band(outage.start, outage.end, outage.open, OUTAGE, why, [f"outage {duration}"])
 
 
 def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:

@@ -13,14 +13,15 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from groupkit.timeline.figure.bars import DURATION, LEADS, MINORITY, OUTAGE, VIOLATION, WIPE, Bar
-from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
+from groupkit.timeline.figure.bars import DURATION, LEADS, MINORITY, OUTAGE, STUCK, VIOLATION, WIPE, Bar
+from groupkit.timeline.figure.bursts import discards_among, shared_labels, with_bursts, without_discards
 from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.measures import (
     APART,
     AXIS,
     EXPLAINED_BAR,
     FAULT_ROW,
+    FEW_BANDS,
     FEWEST_INDEXES,
     LABEL_ROW,
     LEADER_ROW,
@@ -52,7 +53,6 @@ from groupkit.timeline.figure.shapes import (
     time_ticks,
 )
 from groupkit.timeline.pictures.bands import Band
-from groupkit.timeline.sentences import counted
 
 Span = tuple[float, float]  # left and right
 
@@ -97,8 +97,11 @@ class Chart:
 
     def _centred(self, text: str, ends: Span) -> Span:
         """Returns the room of a label above these ends, moved into the chart."""
+        return self._beginning_at(text, sum(ends) / 2 - self.measure(text, SIZE) / 2)
+
+    def _beginning_at(self, text: str, x: float) -> Span:
         width = self.measure(text, SIZE)
-        left = max(self.time.first, min(sum(ends) / 2 - width / 2, self.time.last - width))
+        left = max(self.time.first, min(x, self.time.last - width))
         return left, left + width
 
     # -- leaders
@@ -148,28 +151,35 @@ class Chart:
     def _bands(self) -> Iterator[Shape]:
         for band in self.bands:
             left, right = self._ends(band.start, band.end)
-            colour = "red" if band.style == OUTAGE else "amber"
-            if band.style == OUTAGE:  # beside a stuck client the group works, which a fill would cover
-                opacity = 0.18 if right - left > NARROW_BAND else 0.45
-                yield Area(rectangle(left, self.top, right, self.bottom), colour, opacity)
-            yield Line([(left, self.top), (right, self.top)], colour, 2.0)
+            if band.style == OUTAGE:
+                opacity = 0.16 if right - left > NARROW_BAND else 0.45
+                yield Area(rectangle(left, self.top, right, self.bottom), "red", opacity)
+            else:  # beside a stuck client the group works, which a fill would cover
+                yield Line([(left, self.top), (right, self.top)], "amber", 2.0)
         taken: list[Span] = []
         yield from self._loss_labels(taken)
-        ranked = sorted(self.bands, key=lambda band: (band.style != OUTAGE, -round(band.duration, 4)))
-        for band in ranked[:MOST_LABELLED]:
+        for band in [*self._labelled_bands(OUTAGE), *self._labelled_bands(STUCK)]:
             ends, is_red = self._ends(band.start, band.end), band.style == OUTAGE
             for label in band.labels:
                 text = label.replace(DURATION, duration_text(band.duration))
-                room = self._centred(text, ends)
-                if _is_free(room, taken):
+                if room := self._room_above(text, ends, taken):
                     taken.append(room)
-                    x = sum(ends) / 2
-                    yield Line([(x, self.top - 3), (x, self.top)], "red" if is_red else "amber", 1.0)
                     yield Label(text, sum(room) / 2, self.top - 9, "red" if is_red else "amber_text", size=SIZE)
                     break
             else:
                 if not is_red:
                     yield from self._label_beside(band)
+
+    def _room_above(self, text: str, ends: Span, taken: Sequence[Span]) -> Span | None:
+        """Returns free room for the label of a band: centred, or else ending with the band, as before a loss."""
+        _, right = ends
+        rooms = self._centred(text, ends), self._beginning_at(text, right - 1 - self.measure(text, SIZE))
+        return next((room for room in rooms if _is_free(room, taken)), None)
+
+    def _labelled_bands(self, style: str) -> list[Band]:
+        """Returns the bands of one colour that may have a label, the longest first. The sentence sums up the others."""
+        bands = sorted((band for band in self.bands if band.style == style), key=lambda band: -round(band.duration, 4))
+        return bands if len(bands) <= FEW_BANDS else [band for band in bands if band is bands[0] or band.open]
 
     def _loss_labels(self, taken: list[Span]) -> Iterator[Label]:
         """Yields the count above the arrow of each loss. It begins at the arrow, since an outage often ends there."""
@@ -196,21 +206,20 @@ class Chart:
     def _place_faults(self, rows: int) -> list[Placed]:
         """Puts faults and marks into at most ``rows`` rows. Those that find no room share the last row and a label.
 
-        Other marks are no faults, and are not counted. Those of discarded entries come last, and so does a violation
-        beside lost writes: the sentence names it. Without room they have no label, and move no fault."""
+        Other marks are no faults, and are not counted. Those of discarded entries come last. Without room they have no
+        label, and move no fault."""
         content = self.content
         lasting = [bar for bar in self._visible(content.faults) if bar.lasts]  # no burst may hide these
         over = [bar for bar in self._visible(content.faults) if not bar.lasts]
-        marks = self._visible(without_discards(content.marks))
+        marks = [bar for bar in self._visible(without_discards(content.marks)) if not self._has_arrow(bar)]
         faults = [*lasting, *with_bursts(over, self.time.low, self.time.high)]
-        last = [bar for bar in marks if bar.style == VIOLATION and self.losses]
 
         def rank(bar: Bar) -> tuple[bool, bool, bool, bool, float, float]:
             length, start = round(bar.end - bar.start, 4), round(bar.start, 4)
             return bar.style != VIOLATION, bar.subject != WIPE, not bar.lasts, not bar.stops, -length, start
 
-        ranked = sorted([*faults, *(bar for bar in marks if bar not in last)], key=rank)
-        bars = [*ranked, *last, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
+        ranked = sorted([*faults, *marks], key=rank)
+        bars = [*ranked, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
         placed, left_over = self._pack(bars, rows)
         names_lasting = rows == 1 and any(fault.bar.lasts for fault in placed)  # that says more than a count
         if any(map(_is_fault, left_over)) and not names_lasting:
@@ -219,11 +228,17 @@ class Chart:
             more = [bar for bar in left_over if _is_fault(bar)]
             ends = self._ends(min(bar.start for bar in more), max(bar.end for bar in more))
             noun = "more fault" if any(_is_fault(fault.bar) for fault in placed) else "fault"
-            text = counted(sum(len(bar.members) or 1 for bar in more), noun)
+            labels = shared_labels(sorted(more, key=lambda bar: round(bar.start, 4)), noun)
+            text = fitting(labels, self.time.last - self.time.first, self.measure, SIZE)
             placed.append(Placed(more[0], row, text, sum(self._centred(text, ends)) / 2))
             left_over.remove(more[0])
         row = max((fault.row for fault in placed), default=0)
         return placed + [Placed(bar, row, "", 0.0) for bar in left_over]
+
+    def _has_arrow(self, mark: Bar) -> bool:
+        """Whether ``mark`` is a violation at the arrow of a loss. Then the arrow is its mark; the sentence names it."""
+        distances = (abs(self.time.apart(mark.start, loss.time)) for loss in self.losses)
+        return mark.style == VIOLATION and any(pixels < APART for pixels in distances)
 
     def _pack(self, bars: Sequence[Bar], rows: int) -> tuple[list[Placed], list[Bar]]:
         """Gives each bar the longest label for which a row has room. Also returns the bars that found none."""
@@ -240,7 +255,7 @@ class Chart:
     def _place(self, bar: Bar, taken: list[list[Span]]) -> Placed | None:
         left, right = self._ends(bar.start, bar.end)
         for text in bar.texts():
-            first, last = self._centred(text, (left, right))
+            first, last = self._beginning_at(text, left)
             needed = min(left, first), max(right, last)
             for row, spans in enumerate(taken):
                 if last <= self.time.last + 1 and _is_free(needed, spans):
@@ -253,20 +268,19 @@ class Chart:
         for bar, row, text, x in self.faults:
             y = self.bottom + FAULT_ROW * (row + 1) - 3.5
             left, right = self._ends(bar.start, bar.end)
-            colour, ink = ("amber", "amber_text") if bar.lasts else ("none", "quiet")
+            colour, ink = "amber" if bar.lasts else "none", "quiet"
             if bar.style == VIOLATION:
-                colour = ink = "red"
-            if bar.lasts and any(end >= self.content.now for _, end in bar.stops):
-                ink = "red"
+                colour = "red"
             if bar.style == VIOLATION and not self.losses:  # beside an arrow, it would look like another loss
+                ink = "red"
                 yield Line([(left + 1, self.top), (left + 1, self.bottom)], "red", 1.5)
             if colour == "none" and right - left < NARROW_BAR:
                 colour = "faint"
-            yield Line([(left, y), (right, y)], colour, 3.0)
+            yield Line([(left, y), (right, y)], colour, 2.0 if right - left > THINNEST + 1 else 5.0)  # a bar, or a tick
             for start, end in bar.stops:
                 if start <= self.time.high and end >= self.time.low:
                     first, last = self._ends(start, end)
-                    yield Line([(first, y), (last, y)], "red", 3.0)
+                    yield Line([(first, y), (last, y)], "red", 2.0)
             if text:
                 yield Label(text, x, y - 8.5, ink, size=SIZE)
 
@@ -282,7 +296,6 @@ class Chart:
         indexes = [*own, *other, *(index for fall in self.losses for index in (fall.before, fall.after))]
         index = Scale(min(indexes), max(min(indexes) + FEWEST_INDEXES, *indexes), self.bottom - 1, self.top + 4)
         points = [(time.pixel(moment), index.pixel(value)) for moment, value in zip(times, own)]
-        yield Area([*points, (points[-1][0], self.bottom), (time.first, self.bottom)], "ink", 0.05)
         if other and other != own[: len(other)]:
             yield Line([(x, index.pixel(value)) for (x, _), value in zip(points, other)], "quiet", 1.0, dashed=True)
         yield Line(points, "ink", 1.5)

@@ -32,7 +32,6 @@ HURT: Final = "hurt"  # amber: something is broken, and the group works
 STOPPED: Final = "stopped"  # red: an outage, a split brain, lost writes, or a violated safety property
 
 MOST_NAMED: Final = 3  # peers in one phrase; more are counted
-MOST_TROUBLES: Final = 3  # phrases in the line
 AT_THE_LIMIT: Final = "one more failure stops it"
 NO_MAJORITY: Final = "has no majority"
 
@@ -127,8 +126,6 @@ class HealthReader:
         if harms:
             foremost = [f"now: {head}", former]
             level, head, rest = STOPPED, harms[0], [foremost[0], *rest, *harms[1:]]
-        if self._bonded:
-            rest.append("bonded quorum")
         title = "" if past.title == "leader" else past.title
         return Health(level, head, _wordings(rest, foremost), leaders, signs, title, blocked, list(past.removed))
 
@@ -228,7 +225,7 @@ def _wordings(parts: Sequence[str], foremost: Sequence[str]) -> list[str]:
 
 
 def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -> tuple[dict[str, str], list[str]]:
-    """Returns the sign of each broken peer, and all that is broken as a few phrases, the gravest first."""
+    """Returns the sign of each broken peer, and all that is broken as phrases, the gravest first."""
     roles = {name: peer.role for name, peer in state.peers.items() if peer.role and name not in removed}
     awake = [name for name in roles if roles[name] != "down" and "freeze" not in state.peers[name].faults]
     down = [name for name in roles if roles[name] == "down"]
@@ -263,8 +260,6 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
         phrases += _of_links([pair for pair in tuned if tuned[pair][setting] > built(pair)[setting]], word)
     if any(fault.verb == "drop" for fault in state.lasting_faults):
         phrases.append("a rule drops messages")
-    if len(phrases) > MOST_TROUBLES:
-        phrases[MOST_TROUBLES - 1 :] = [f"{len(phrases) - MOST_TROUBLES + 1} more faults"]
     return signs, phrases
 
 

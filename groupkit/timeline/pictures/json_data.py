@@ -47,6 +47,7 @@ from groupkit.timeline.pictures.bands import outages_as_json, stops_as_json
 from groupkit.timeline.pictures.clients import Clients, client_stops
 from groupkit.timeline.pictures.feed import whole_feed
 from groupkit.timeline.pictures.health import Health, HealthReader
+from groupkit.timeline.pictures.settings import settings_line
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME
@@ -140,6 +141,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "menu": [_menu_item(verb, described) for verb, described in protocol.verbs.items() if described.menu],
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(rules_off(meta)),
+        "settings": settings_line(meta),
         "fork": fork_facts(meta),
         "machine": str(meta.get("machine", "")),
         "latency": list(built.default),

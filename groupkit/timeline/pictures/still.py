@@ -24,10 +24,11 @@ from groupkit.timeline.pictures.clients import Clients, ClientSign, client_stops
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.health import HURT, STOPPED, WELL, Health, HealthReader
 from groupkit.timeline.pictures.outline import MAX_OUTAGES
+from groupkit.timeline.pictures.settings import settings_line
 from groupkit.timeline.pictures.still_ring import HEIGHT, RING, ring_elements
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import recorded
-from groupkit.timeline.recording import Recording, rules_note
+from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import SENT_AT
 from groupkit.timeline.sentences import counted
 
@@ -49,9 +50,7 @@ def headline(timeline: Recording) -> str:
         parts.append(f"{committed:,} committed")
     messages = len(timeline.recorder.sent) + timeline.dropped.messages
     parts += [counted(messages, "message", ","), f"seed {meta.get('seed')}"]
-    if meta.get("quorum") == "bonded":
-        parts.append("bonded quorum")
-    return ", ".join(filter(None, [*parts, rules_note(meta)]))
+    return ", ".join(filter(None, [*parts, settings_line(meta, explained=False)]))
 
 
 WIDTH = 900  # pixels, of a picture with the chart
@@ -109,8 +108,8 @@ def still(
 
 
 def _health_line(health: Health, timeline: Recording, width: int) -> Iterator[Shape]:
-    """Yields the health line with its time, and the rules that are off. A narrow picture needs several lines."""
-    colour, off = LEVEL_COLOURS.get(health.level, "quiet"), rules_note(timeline.meta)
+    """Yields the health line with its time, and the settings. A narrow picture needs several lines."""
+    colour, off = LEVEL_COLOURS.get(health.level, "quiet"), settings_line(timeline.meta, explained=False)
     is_calm = len(health.leaders) == 1 and health.level != STOPPED
     yield Label(health.head, 8, 14, "ink" if is_calm else colour, "left", 14, bold=True)
     yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")

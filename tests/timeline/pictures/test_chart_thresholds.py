@@ -9,6 +9,8 @@ from tests.page import Page
 from tests.timeline.pictures.test_chart import shapes_of
 from tests.timeline.test_outages import story
 
+VIEW = 0, 60, 3000, 260  # start, end, width and height
+
 
 def drifts(*spans, end=60):
     """Returns a run in which the clock of c is a little fast in each span."""
@@ -20,9 +22,8 @@ def drifts(*spans, end=60):
 
 def labels_of_faults(timeline):
     """Returns text and colour of these labels, after checking that a page has the same."""
-    view = 0, 60, 3000, 260
-    still = [(shape.text, shape.colour) for shape in shapes_of(timeline, *view) if isinstance(shape, Label)]
-    page = Page({**whole_run(timeline), "chart": view}).shapes
+    still = [(shape.text, shape.colour) for shape in shapes_of(timeline, *VIEW) if isinstance(shape, Label)]
+    page = Page({**whole_run(timeline), "chart": VIEW}).shapes
     assert [(shape["text"], shape["colour"]) for shape in page if "text" in shape] == still
     return [(text, colour) for text, colour in still if "clock" in text or "fault" in text or "drift" in text]
 
@@ -40,13 +41,35 @@ def labels_of_faults(timeline):
 )
 def test_a_burst_is_four_short_faults_with_short_pauses(last, is_burst):
     texts = [text for text, _ in labels_of_faults(drifts((10, 11), (12, 13), (14, 15), *last))]
-    assert texts == ["4 short faults"] if is_burst else len(texts) == 3 + len(last)
+    assert [text.endswith(" 4 times") for text in texts] == ([True] if is_burst else [False] * (3 + len(last)))
 
 
 def test_a_fault_that_has_ended_at_this_moment_does_not_last():
     lasting = story(50, lambda c: c.drift("c", 1.01), end=60)
-    assert [colour for _, colour in labels_of_faults(lasting)] == ["amber_text"]
-    assert [colour for _, colour in labels_of_faults(drifts((50, 60)))] == ["quiet"]
+    for timeline, lasts in (lasting, True), (drifts((50, 60)), False):
+        assert len(labels_of_faults(timeline)) == 1
+        assert any(shape.colour == "amber" for shape in shapes_of(timeline, *VIEW)) == lasts
+        page = Page({**whole_run(timeline), "chart": VIEW})
+        assert any(shape["colour"] == "amber" for shape in page.shapes) == lasts
+
+
+@pytest.mark.parametrize(("count", "labelled"), [(3, 3), (4, 1)])
+def test_of_many_outages_only_the_longest_has_a_label(count, labelled):
+    steps = []
+    for number in range(1, count + 1):
+        steps += [11 * number, lambda c: c.kill("a", "b", "c"), 12 * number, lambda c: c.recover()]
+    timeline = story(*steps, end=60)
+    labels_of_faults(timeline)
+    texts = [shape.text for shape in shapes_of(timeline, *VIEW) if isinstance(shape, Label) and "outage" in shape.text]
+    assert len(texts) == labelled and f"outage {timeline.outages().duration.max():.1f} s" in texts
+
+
+def test_faults_without_a_row_of_their_own_are_named():
+    timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
+    for width, text in (600, "c frozen; c isolated"), (100, "2 faults"):
+        view = 0, 60, width, 100
+        assert text in [shape.text for shape in shapes_of(timeline, *view) if isinstance(shape, Label)]
+        assert text in [shape.get("text") for shape in Page({**whole_run(timeline), "chart": view}).shapes]
 
 
 def test_the_figure_has_every_outage_however_many_there_are():

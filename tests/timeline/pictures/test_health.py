@@ -181,7 +181,7 @@ def test_both_sides_of_a_bonded_group_lead():
         cluster.partition({"a", "b"})
         await cluster.clock.advance(30)
         level, head, rest = line(cluster)
-        assert level == "hurt" and "both lead" in head and rest == "split a b | c d e, bonded quorum"
+        assert level == "hurt" and "both lead" in head and rest == "split a b | c d e"
 
     run(main)
 

@@ -160,3 +160,28 @@ def test_a_page_has_the_terms_of_the_live_logs(kind, seed, monkeypatch):
                 assert index <= peer["base"], "only a snapshot hides terms"
             else:
                 assert (known, "".join(filter(None, more))) == (term, leader)
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_in_a_large_group_equal_logs_share_a_row(seed):
+    luck = Random(seed)
+    leader, *followers = names = [f"p{number:02}" for number in range([9, 10, 25, 40][seed % 4])]
+    story, truth = Story(names).everybody(1, leader), {}
+    logs = [((1, "x"), (1, "y")), ((1, "x"), (1, "z")), ((1, "x"), (2, "y")), ((1, "x"),), ((1, "w"),)]
+    for name in names:
+        log, committed, is_down = luck.choice(logs), luck.randint(0, 1), name in followers and luck.random() < 0.2
+        story.put(name, 1, *log).committed(committed, [name])
+        if is_down:
+            story.state(name, "down", 1)
+        truth[name] = name if name == leader or len(names) <= 9 else (log, "down" if is_down else committed)
+    (shown,) = page_of(story.at(1), ([], 480, None))
+    expected = {tuple(name for name in names if truth[name] == one) for one in truth.values()}
+    assert [tuple(row["names"]) for row in shown["rows"]] == sorted(expected)
+
+
+def test_beside_a_busy_client_peers_that_keep_up_share_the_shortest_of_their_logs():
+    story = Story("abcdefghijkl").everybody(1, "a")
+    for name in "abcdefghijkl":
+        story.put(name, 1, *[(1, "write")] * (2 if name in "ef" else 3))
+    (shown,) = page_of(story.committed(1, "abcdefghij").at(1), ([], 480, None))
+    assert [(row["name"], row["last"]) for row in shown["busyRows"]] == [("a", 3), ("9 peers", 2), ("k, l", 3)]

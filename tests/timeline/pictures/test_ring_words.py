@@ -86,3 +86,15 @@ def test_a_vote_is_shown_only_during_an_election():
         assert words(cluster) == {}
 
     run(main, seed=1)
+
+
+@pytest.mark.parametrize("one_way, sides", [(False, [["a", "b"], ["c"]]), (True, [["a", "b", "c"]])])
+def test_a_wall_stands_wherever_no_message_can_pass(one_way, sides):
+    async def main():
+        cluster = Cluster(3)
+        cluster.cut("a", "c")
+        cluster.cut("b", "c", one_way=one_way)
+        await cluster.clock.advance(1)
+        assert Page(whole_run(cluster.timeline)).sides == sides
+
+    run(main)

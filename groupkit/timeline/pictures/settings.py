@@ -1,0 +1,44 @@
+"""The line above a picture that says how a group differs from plain Raft: its quorum, and the rules that are off."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from groupkit.timeline.recording import rules_off
+
+BONDED: Final = "a majority of the reachable peers is enough"
+
+WITHOUT_RULE: Final = {  # for each field of ``Rules``: what peers do if it is off
+    "votes_persisted": "a restart forgets term and vote",
+    "one_vote_a_term": "a peer may vote twice in a term",
+    "log_up_to_date": "a peer with an old log can be elected",
+    "own_term_commit": "a majority commits entries of old terms",
+    "log_matching": "followers do not check the previous entry",
+    "conflicts_removed": "followers keep conflicting entries",
+    "matched_before_ack": "followers acknowledge unchecked entries",
+    "commit_bounded": "followers commit unchecked entries",
+    "higher_term_steps_down": "a higher term unseats no leader",
+    "stale_ignored": "messages of old terms count",
+    "pre_vote": "every election timeout starts a new term",
+    "check_quorum": "a cut-off leader does not step down",
+    "read_index": "a former leader may answer reads",
+    "applied_once": "a command that is sent twice is applied twice",
+    "timers_randomised": "all election timeouts are equal",
+    "one_change_at_a_time": "changes of the voters may overlap",
+    "own_term_before_change": "a new leader changes voters at once",
+    "joint_consensus": "several voters change in one step",
+    "newcomers_catch_up": "a new peer is a voter at once",
+}
+MOST_EXPLAINED: Final = 2  # rules; more would take the room of the picture, so they are only named
+
+
+def settings_line(meta: dict[str, Any], explained: bool = True) -> str:
+    """Returns a text such as ``rules off: stale_ignored (messages of old terms count)``; "" for plain Raft."""
+    parts, off = [], list(rules_off(meta))
+    if meta.get("quorum") == "bonded":
+        parts.append(f"bonded quorum ({BONDED})" if explained else "bonded quorum")
+    if explained and len(off) <= MOST_EXPLAINED:
+        off = [f"{rule} ({WITHOUT_RULE[rule]})" if rule in WITHOUT_RULE else rule for rule in off]
+    if off:
+        parts.append(f"rules off: {', '.join(off)}")
+    return ", ".join(parts)
