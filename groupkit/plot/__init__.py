@@ -19,6 +19,7 @@ The files of this package; start with ``over_time.py``:
 - ``scene.py``: axes with a lane for each peer, for ``spacetime``, ``logs`` and ``elections``.
 - ``distributions.py``: ``cdf`` and ``heatmap``.
 - ``drawing.py``: paints a drawing of a fixed size, such as the sequence diagram of ``explore``.
+- ``glyphs.py``: escapes the characters of users' values that matplotlib's fonts lack.
 - ``alternative.py``: the text alternative of a figure, in a notebook and in an SVG.
 - ``checks.py``, ``axes.py``: the checks of arguments, and the theme and title of any axes.
 """

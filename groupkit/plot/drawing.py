@@ -22,6 +22,7 @@ from matplotlib.transforms import Affine2D
 
 from groupkit.plot.alternative import describe
 from groupkit.plot.axes import theme_of
+from groupkit.plot.glyphs import drawable
 from groupkit.plot.lanes import unit_width
 from groupkit.timeline.figure.shapes import Area, Label, Line, Shape, palette
 
@@ -31,7 +32,7 @@ POINTS: Final = 72 / PIXELS  # to a pixel
 
 def text_width(text: str, size: float) -> float:
     """Returns the width of a text in matplotlib's present font."""
-    return unit_width(text, FontProperties()) * size
+    return unit_width(drawable(text), FontProperties()) * size
 
 
 def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alternative: str) -> Axes:
@@ -54,7 +55,8 @@ def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alter
                 line.set(linewidth=thickness * POINTS, linestyle=(0, (5, 3)) if dashed else "-", solid_capstyle="butt")
                 ax.add_artist(line).set(**common)
             case Label(words, x, y, colour, align, size, bold):
-                text = ax.text(x, y + 0.35 * size, words, color=colours[colour], parse_math=False, usetex=False)
+                drawn = drawable(words, bold)
+                text = ax.text(x, y + 0.35 * size, drawn, color=colours[colour], parse_math=False, usetex=False)
                 text.set(ha=align, size=size * POINTS, weight="bold" if bold else "normal", **common)
                 sizes[text] = size
     ax.add_artist(_Letters(ax, sizes, width, height))

@@ -39,7 +39,7 @@ def logs(
 ) -> Axes:
     """Draws the logs at one moment, with a row for each peer and a column for each index.
 
-    The colour of a cell is the term of its entry. Its text is the term too, in a bonded group with the leader. A solid
+    Colour and text of a cell give the term of its entry. Under bonded quorum, the text also names the leader. A solid
     border means that this peer knows that the entry is committed, and a dashed one that it does not yet. A dotted,
     empty cell is an entry that only other peers have. A grey cell with a dot is no longer recorded.
 
@@ -70,7 +70,8 @@ def logs(
     scene = make_scene(timeline, ax, None, None, height=height_of(len(timeline.peers)) * 0.9)
     log_of = entries_at(scene.rows, scene.peers, moment)
     longest = max((log.last for log in log_of.values()), default=0)
-    most_columns = max(4, int(scene.width / (84 if commands else 24)))
+    least_cell_pixels = 84 if commands else 24
+    most_columns = max(4, int(scene.width / least_cell_pixels))
     first, last = _index_range(scene, longest, most_columns, start, moment, indexes)
 
     scene = scene._replace(start=first - 0.6, end=max(last, first + 3) + 0.6)  # from here on x is the log index

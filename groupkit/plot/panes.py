@@ -95,6 +95,7 @@ def draw(timeline: Timeline, make_pane: PaneMaker, request: Request) -> Axes:
     heights = [_height(whole, middle_height, width - SIDE_MARGINS)]  # of the whole run, and of the row of close-ups
     limit = _closeup_limit(asked, width)
     bars = whole.content.bars() if limit else []
+    # Given the commits, ``choose`` leaves out the close-ups in which their line is flat.
     commits = whole.content.commits if is_automatic and whole.middle.line is not None else None
     time = Scale(start, end, 0, width - SIDE_MARGINS)
     closeups = choose(bars, time, election_time(timeline.meta), limit, timeline.end, commits)
@@ -160,7 +161,8 @@ def _axes(ax: Axes | FigureBase, count: int, heights: Sequence[float]) -> list[A
     figure: Any = whole.figure
     place: Any = whole.get_subplotspec()
     spaces = {} if figure.get_constrained_layout() else {"hspace": 0.25, "wspace": 0.45}  # for names and ticks
-    grid = place.subgridspec(2, count, height_ratios=heights, **spaces)  # the tight layout refuses spaces in a top grid
+    # A nested grid, since ``tight_layout`` refuses a figure whose own grid has ``hspace`` or ``wspace``.
+    grid = place.subgridspec(2, count, height_ratios=heights, **spaces)
     for twin in twins_of(whole):
         twin.set_subplotspec(grid[0, :])
     below = [figure.add_subplot(grid[1, column]) for column in range(count)]

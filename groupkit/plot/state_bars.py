@@ -13,6 +13,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.plain import cut, short_repr
+from groupkit.plot.glyphs import drawable
 from groupkit.plot.scene import roles_of
 from groupkit.timeline.analysis.spans import RoleSpan
 from groupkit.timeline.figure.bars import Bar
@@ -57,10 +58,13 @@ class ShownStates:
         self._periods = {peer: _periods(moments, restless) for peer, moments in visible.items()}
         self._next = {peer: next((time for time in recorded[peer] if time > end), math.inf) for peer in recorded}
         self._colours = _colours(list(self._periods.values()))
-        self.caption = f"changes too often to be shown: {', '.join(restless)}" if restless else ""
+        self.caption = f"changes too often to be shown: {drawable(', '.join(restless))}" if restless else ""
 
     def bars(self, span: RoleSpan) -> list[Bar]:
         """Returns the bars of a peer while it is up; none if it shows nothing."""
+        return [bar._replace(labels=[drawable(label) for label in bar.labels]) for bar in self._bars(span)]
+
+    def _bars(self, span: RoleSpan) -> list[Bar]:
         periods, bars = self._periods.get(span.peer, []), []
         for place, (start, key, values) in enumerate(periods):
             end = periods[place + 1].start if place + 1 < len(periods) else self._next[span.peer]
@@ -74,7 +78,7 @@ class ShownStates:
 
     def in_words(self) -> str:
         """Returns the bars as sentences, for the text alternative of the figure."""
-        bars = [bar for span in self._spans for bar in self.bars(span)]
+        bars = [bar for span in self._spans for bar in self._bars(span)]
         bars = [bar for bar in bars if bar.end >= self._start and bar.start <= self._end]
         bars.sort(key=lambda bar: bar.start)
         sentences = [f"From {max(bar.start, self._start):.4g} s, {bar.subject} has {bar.labels[0]}." for bar in bars]

@@ -9,8 +9,10 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Node, run
 from groupkit.plot.alternative import alternative
+from groupkit.plot.drawing import figure_of_shapes, text_width
 from groupkit.plot.scene import roles_of
 from groupkit.plot.state_bars import ShownStates
+from groupkit.timeline.figure.shapes import Label
 
 
 class Replica(Node):
@@ -94,3 +96,12 @@ def test_the_figure_and_its_alternative_have_the_states():
     texts = {text.get_text() for text in figure.findobj(Text)}
     assert {"view=0, status=normal", r"view=1, status=\$x^\$", "changes too often to be shown: ticks"} <= texts
     assert "up" not in texts and "From 2 s, a has view=1, status=$x^$." in alternative(figure)
+
+
+@pytest.mark.parametrize("status, drawn", [("提交", "\\u63d0\\u4ea4"), ("ok ✅", "ok \\u2705"), ("Ärger ж", "Ärger ж")])
+def test_a_character_that_the_font_lacks_is_escaped_without_a_warning(status, drawn):
+    figure = views(2, 1, status).plot().figure
+    diagram = figure_of_shapes([Label(status, 50, 10, "ink")], text_width(status, 11) + 100, 20, status).figure
+    for one in figure, diagram:
+        one.canvas.draw()
+        assert any(drawn in text.get_text() for text in one.findobj(Text)) and status in alternative(one)
