@@ -18,6 +18,7 @@ def no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
         raise RuntimeError("can't start new thread")
 
     monkeypatch.setattr(pyodide, "IN_BROWSER", True)
+    monkeypatch.setattr("tqdm.auto.tqdm.monitor_interval", 0)  # ``progress_bar`` does that by ``sys.platform``
     monkeypatch.setattr("threading.Thread.start", refuse)
 
 
