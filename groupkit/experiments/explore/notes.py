@@ -1,4 +1,11 @@
-"""The sentences in a result of ``explore`` besides its verdict: assumptions, notes and warnings."""
+"""The sentences in a result of ``explore`` besides its verdict: assumptions, notes and warnings.
+
+The verdict "holds" of the model checker covers only what it has tried. After a search, its result stores
+``assumptions`` and ``notes`` for printing. After "holds", ``explore`` also issues each of the ``doubts`` as a warning.
+
+The *goal* is the user's ``settled``. A *way* is a list of steps. *Walks* are the random walks of a search that gave up.
+``search.earlier`` has the steps of the result that ``explore(start=...)`` continues.
+"""
 
 from __future__ import annotations
 
@@ -108,7 +115,7 @@ def _only_writes(search: Search) -> bool:
     requests = search.limits.requests
     values = [value for _, value in (requests.items() if isinstance(requests, Mapping) else requests)]
     asked = set(map(kind_of_call, [*values, *[operation.input for history in histories for operation in history]]))
-    unread = [
+    unread = [  # for each model: the kinds of writes, such as "put", whose effect no answer has shown
         {kind_of_call(one.input) for history in histories for one in unread_writes(history, model)} for model in models
     ]
     return bool(asked) and all(asked <= kinds for kinds in unread)
@@ -131,9 +138,9 @@ class _TimerBounds(NamedTuple):
 def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
     """Yields a note about the first step in which a timer runs out while one that is due earlier still waits.
 
-    A search lets timers run out in any order, so its ``way`` may need a drifting clock. A timer that runs out proves
-    that its least seconds have passed since it was set. If that is more than an older timer has at most, it has
-    overtaken it. A ``way`` is the list of steps from the beginning to a state.
+    A search has no clock, and lets timers run out in any order. So its ``way`` may need a drifting clock. For example,
+    step 1 sets timer A to 1-2 s, and step 2 sets timer B to 3-4 s. If B runs out, at least 3 s have passed since A was
+    set. If A is still running then, B has overtaken it.
     """
     starts = [(0, action) for action in model.starts(way)]
     states: dict[str, int] = {}
@@ -142,6 +149,7 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
     for step, action in [*starts, *later]:
         peer, fired = action.peer, timers.pop(action.event, None)
         for other, timer in timers.items():
+            # A lower bound of the age of ``timer``. A message from its peer adds an instant, which breaks ties.
             passed = max(timer.passed.values()) + (INSTANT if action.sender == other.peer else 0)
             if fired is not None and fired.step >= timer.step:
                 passed = max(passed, timer.passed[fired.step] + fired.least)
@@ -161,6 +169,7 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
             if outcome.error:
                 return
             states[peer] = outcome.state
+            # Forget the timers that this step has cancelled, and start those that it has set.
             due = dict(model.timers(outcome.state))
             timers = {event: timer for event, timer in timers.items() if event.peer != peer or event in due}
             timers |= {event: _TimerBounds(step, *seconds, {step: 0.0}) for event, seconds in outcome.timers.items()}

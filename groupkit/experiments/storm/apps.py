@@ -1,10 +1,14 @@
 """Apps in storms, ``storm(setup=)``: starts them, checks the end, and finds out whether the run can be repeated.
 
-``setup(cluster)`` starts the apps, and may return a check. After the faults the apps go on for some seconds. Then
-the check runs, exceptions that no app has read are reported, and apps, clients and random faults are stopped.
+A *storm* is a test that plays a *plan* of random faults. Its result, ``Storm``, is true if it has passed. An *app* is
+the user's coroutine that runs on a peer. The user's ``setup(cluster)`` starts the apps, and may return a check.
+
+``play.py`` makes an ``Apps`` before the faults, and awaits ``finish`` after them. The apps go on for some seconds. Then
+the check runs, *unread* exceptions (of tasks whose result no app has retrieved) are reported, and all apps are stopped.
+A failure has a ``culprit``, with the source lines that show it again in an exported cell, where the cluster is ``c``.
 
 Apps are ordinary Python, so they can use things that the seed does not decide. ``play_watched`` looks for these, and
-plays the plan a second time if the run may differ. A storm that does not repeat is not shrunk.
+plays the plan a second time if the run may differ. A storm that does not repeat is not shrunk to fewer faults.
 """
 
 from __future__ import annotations
@@ -48,9 +52,7 @@ DIFFERS: Final = (
 )
 RANDOM_WORDS: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
 LONGEST_CHECK: Final = 600  # virtual seconds
-MAX_IDLE_ITERATIONS: Final = (
-    1000  # iterations of the event loop, after which a check that awaits nothing of the cluster is stuck
-)
+MAX_IDLE_ITERATIONS: Final = 1000  # of the event loop; then a check that awaits nothing of the cluster counts as stuck
 
 
 class CheckFailed(GroupkitError):
@@ -99,7 +101,7 @@ class Apps:
             if self.check is not None:
                 await self._check_end(self.check)
         except CheckFailed:
-            await self._check_unread()  # the likely cause
+            await self._check_unread()  # report an unread exception instead, if there is one: it is the likely cause
             raise
         await self._check_unread()
         for app in self._cluster.apps.values():
@@ -118,6 +120,7 @@ class Apps:
             return
         await self._cluster.clock.advance(APP_SECONDS_AFTER_FAULTS)
         for name, app in self._cluster.apps.items():
+            # An exception from the extra seconds may yet be read. It counts only if it is like a failed ``assert``.
             if any(raised in earlier or not is_excusable(raised.error) for raised in unread_errors(app)):
                 try:
                     app.stop(strict=True)
@@ -130,6 +133,7 @@ class Apps:
         """Calls the check of ``setup``. Raises ``CheckFailed`` if it raises an exception or returns False."""
         failed, call = f"{self.checked} does not hold at the end", "check_end()"
         try:
+            # If the cluster was ``given`` a ``VirtualTime``, ``time.time()`` is simulated in the check, too.
             result = check() if self._clocks.given is None else self._cluster.clock.call(check)
             if isawaitable(result):
                 call = "await check_end()"
@@ -162,7 +166,9 @@ class Apps:
             except SystemExit as error:  # asyncio would end the real process
                 raise BaseExceptionGroup("the check has called sys.exit()", [error]) from None
 
-        check, pump, idle = asyncio.create_task(awaited()), run_of(self._cluster).pump, 0
+        check = asyncio.create_task(awaited())
+        pump = run_of(self._cluster).pump  # advances the simulation while one of the cluster's futures is awaited
+        idle = 0  # iterations of the event loop in a row in which no such future was awaited
         pump.world.alarm(pump.world.now + LONGEST_CHECK, partial(pump.call, check.cancel))
         while not check.done() and idle < MAX_IDLE_ITERATIONS:
             idle += 1
@@ -170,11 +176,11 @@ class Apps:
             if pump.waiters.awaited:
                 await asyncio.wait([check, *pump.waiters.awaited], return_when=asyncio.FIRST_COMPLETED)
                 idle = 0
-        if check.cancelled():
+        if check.cancelled():  # by the alarm above
             raise WrongSetup(
                 f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
             )
-        if check.cancel():  # it is not done
+        if check.cancel():  # True if the task is still pending, so the loop has ended at ``MAX_IDLE_ITERATIONS``
             raise WrongSetup(
                 f"{self.checked} waits for something other than the cluster, so virtual time stands still: await "
                 "cluster.clock.sleep(seconds), and then assert what must be true"
@@ -204,6 +210,7 @@ def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -
     if setup is None:
         return clocks.play(plan, play)
     given = [getattr(setup, name, None) for name in ("args", "keywords", "__self__")]  # of a partial or a method
+    # ``Outside`` takes a snapshot of the globals, closures and class attributes that ``setup`` can reach.
     outside, random_before = Outside([setup], {"an argument of setup": given}), random.getstate()
     result = clocks.play(plan, play)
     doubts = [result.doubt]
@@ -215,10 +222,8 @@ def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -
     if may_draw or not result:  # a second run takes as long as the first, so most storms that held have none
         first_course = _course_of(result), random.getstate()
         with silence(logs=True):
-            repeats = first_course == (
-                _course_of(play(replace(plan, app_time=result.plan.app_time))),
-                random.getstate(),
-            )
+            second_course = _course_of(play(replace(plan, app_time=result.plan.app_time))), random.getstate()
+            repeats = first_course == second_course
     if not repeats:
         doubts.append(DIFFERS)
     return replace(result, doubt="\n".join(filter(None, doubts)), repeats=repeats)

@@ -3,6 +3,10 @@
 Python hashes texts with a secret that is drawn for each process, so the order of a set of texts differs between
 processes. A process cannot change its secret, and no ``PYTHONHASHSEED`` gives one that was drawn. So if the user's code
 has sets, the storm is run again in new processes with the hash seeds 0, 1, 2 and so on, until it fails in one.
+
+A *storm* is a test with random faults. Its result, ``Storm``, is true if the test has passed (*held*). A failed one may
+have been shrunk: ``smallest`` is the shortest failing list of faults that was found, and ``shown`` the run of that.
+``Storm.hashing`` calls ``hash_seed_of`` for the report and the script. ``storm(hash_seed=)`` calls ``in_new_process``.
 """
 
 from __future__ import annotations
@@ -36,8 +40,9 @@ if TYPE_CHECKING:
 AT_ONCE: Final = 3  # hash seeds that are tried together
 MAX_HASH_SEEDS: Final = 12  # hash seeds that are tried
 PROCESS_TIMEOUT: Final = 300  # seconds of wall time that a new process may take
-_VARIABLE: Final = os.environ.get("PYTHONHASHSEED", "")  # a later change has no effect on this process
-_is_new_process = False  # it may import a module that prints a storm, and must not start further processes
+_SEED_AT_IMPORT: Final = os.environ.get("PYTHONHASHSEED", "")  # a later change has no effect on this process
+# True in a child process. If that imports a module which prints a failed storm, it must not start children itself.
+_is_new_process = False
 
 
 class HashSeed(NamedTuple):
@@ -45,13 +50,17 @@ class HashSeed(NamedTuple):
 
     seed: int | None = None
     note: str = ""
-    decides: bool = False  # the storm went another way in some process
+    decides: bool = False  # the outcome of the storm depends on the hash seed
 
 
 def own_hash_seed() -> int | None:
     """Returns the ``PYTHONHASHSEED`` of this process, or None if its secret was drawn."""
-    given = "" if sys.flags.ignore_environment else _VARIABLE
-    return int(given) if given.isdecimal() and bool(int(given)) == sys.flags.hash_randomization else None
+    given = "" if sys.flags.ignore_environment else _SEED_AT_IMPORT
+    if not given.isdecimal():
+        return None
+    # Only the seed 0 turns randomization off. If the flag disagrees, Python has not used the variable at its start.
+    agrees_with_flag = bool(int(given)) == sys.flags.hash_randomization
+    return int(given) if agrees_with_flag else None
 
 
 def start(call: Callable[[], Any], hash_seed: int, stack: ExitStack) -> Future[bytes]:
@@ -89,29 +98,31 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     unchecked = HashSeed(own, "not checked whether the failure depends on the order of a set" if own is None else "")
     if failed.note == INTERRUPTED:  # the user does not want to wait
         return unchecked
-    outcomes: dict[int, tuple[str, ...]] = {}
+    outcomes: dict[int, tuple[str, ...]] = {}  # by hash seed: the ``_failure_text`` of the whole and the shrunk run
     try:
         for first in range(0, MAX_HASH_SEEDS, AT_ONCE):
             with ExitStack() as stack:
                 call = partial(_outcome, again, None if failed.shown is None else failed.smallest)
                 runs = {seed: start(call, seed, stack) for seed in range(first, first + AT_ONCE)}
                 outcomes |= {seed: pickle.loads(run.result(PROCESS_TIMEOUT)) for seed, run in runs.items()}
-            if own is not None or any(map(all, outcomes.values())):
+            reproduced = any(all(failures) for failures in outcomes.values())
+            if reproduced or own is not None:  # our own seed fails already, so one batch is enough to compare with
                 break
     except KeyboardInterrupt:
         return unchecked
     except Exception as error:  # such as an argument that cannot be pickled
         return HashSeed(own, unchecked.note and f"{unchecked.note}: a new process gave {error!r}")
-    ours = tuple(map(_verdict, [failed, *([] if failed.shown is None else [failed.shown])]))
+    ours = tuple(map(_failure_text, [failed, *([] if failed.shown is None else [failed.shown])]))
     if own is not None:
         outcomes = {own: ours, **outcomes}
-    failing = [seed for seed, verdicts in outcomes.items() if all(verdicts)]
-    holding = [seed for seed, verdicts in outcomes.items() if not all(verdicts)]
+    failing = [seed for seed, failures in outcomes.items() if all(failures)]
+    holding = [seed for seed, failures in outcomes.items() if not all(failures)]
     if not failing:
         return HashSeed(
             None, f"none of {MAX_HASH_SEEDS} new processes has repeated the failure: it needs something of this one"
         )
-    if ours in outcomes.values() and len(set(outcomes.values())) == 1:
+    same_everywhere = ours in outcomes.values() and len(set(outcomes.values())) == 1
+    if same_everywhere:
         return HashSeed(failing[0])
     how = f"holds with {holding[0]}" if holding else "fails in another way with others"
     note = f"the run depends on the order of a set, or on hash(): it fails with PYTHONHASHSEED={failing[0]}, and {how}"
@@ -119,12 +130,14 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
 
 
 def _outcome(again: Callable[[], Storm], smallest: Any) -> tuple[str, ...]:
-    """Returns the verdicts of a whole storm, and of its ``smallest`` plan if it has one."""
+    """Returns the ``_failure_text`` of a whole storm, and of its ``smallest`` plan if it has one."""
     first = again()
-    return tuple(map(_verdict, [first, *([] if smallest is None else [replace(first, smallest=smallest).shrunk()])]))
+    runs = [first] if smallest is None else [first, replace(first, smallest=smallest).shrunk()]
+    return tuple(map(_failure_text, runs))
 
 
-def _verdict(storm: Storm) -> str:
+def _failure_text(storm: Storm) -> str:
+    """Returns when and where the storm has failed, or "" if it has passed."""
     return "" if storm else f"{storm.time:.6f} {storm.trace.where}"
 
 

@@ -1,7 +1,8 @@
 """Checks that a user's state machine is deterministic, and that its snapshots hold all of its state.
 
-A storm compares the snapshots of its peers. That does not show results that differ, or state outside of snapshots. So
-the commands are applied again here, to new machines without a cluster.
+A storm (a test with random faults) compares the snapshots of its peers. That does not show results that differ, or
+state outside of snapshots. So after a run that has passed, ``storm`` has the commands applied again here, to new
+machines without a cluster. A ``harm`` fails the storm, and a ``warning`` does not.
 """
 
 from __future__ import annotations
@@ -89,7 +90,11 @@ def _read_by_query(machine: StateMachine) -> set[str]:
 
 
 def shared_state(changed: str, machine: StateMachine, make: Callable[[], StateMachine]) -> str:
-    """Returns a warning if ``changed``, a class attribute or global variable, is state and not a cache or a log."""
+    """Returns a warning if ``changed``, a class attribute or global variable, is state and not a cache or a log.
+
+    ``changed`` names what the run has changed: "Bank.accounts", "accounts", or "" for nothing. It counts as state if
+    ``query`` reads it. A class attribute also counts if ``machine``, after the run, has the same snapshot as a new one.
+    """
     owner, _, name = changed.rpartition(".")
     if name in _read_by_query(machine) or (owner and fingerprint(machine.snapshot()) == fingerprint(make().snapshot())):
         return f"all peers share {changed}, so it is not replicated: set self.{name} in __init__"

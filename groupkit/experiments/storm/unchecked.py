@@ -1,4 +1,9 @@
-"""Warnings that a storm which held has checked too little: idle invariants, no answers, or only writes."""
+"""Warnings for a storm (a test with random faults) that has passed, but that a broken system would pass, too.
+
+There are three cases: an invariant cannot fail, requests are never answered, or no client reads what was written.
+``storm`` calls these functions after a run without a failure, and issues their texts as ``StormWarning``. The *plan*
+has the faults and requests of that run, and ``cluster.history()`` has the clients' calls with their answers.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,8 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue, NodePlan, Plan
 
 ONLY_WRITES: Final = "no answer has shown the state, so a system that stores nothing would pass, too: add reads"
-CHANGES: Final = frozenset({"write", "put", "delete", "reset"})  # no reads, also where they leave the state as it is
+# These calls never count as reads, even if they change nothing, as a "delete" of a missing key does.
+CHANGES: Final = frozenset({"write", "put", "delete", "reset"})
 FURTHER_VALUES: Final = 200  # that are drawn to see whether the clients of other seeds read
 
 
@@ -47,6 +53,8 @@ def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
     answered = _answered(cluster)
     if not plan.requests:
         return "" if answered else "no request was answered: give requests, a function that makes one"
+    # One request for each name, such as "put" for ("put", "x", 1). If anything was answered, only the standard calls of
+    # histories (``NAMES``) need an answer of their own.
     examples = {name_of_call(value): value for action in plan.requests for value in action.sent_values}
     missing = [name for name in examples if not answered or name in NAMES - answered]
     if not missing:
@@ -54,10 +62,10 @@ def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
     peers = [str(peer.id) for peer in cluster if hasattr(peer.node, "on_client_request")]
     start = max(plan.length, 10.0)  # time for an election
     more = [(start + place, "request", peer, examples[name]) for place, peer in enumerate(peers) for name in missing]
-    calm = replace(
+    without_faults = replace(
         plan, actions=plan.requests + as_actions(more), length=start + len(peers), invariants=(), settled=None
     )
-    answered |= _answered(play(calm).cluster)
+    answered |= _answered(play(without_faults).cluster)
     never = sorted(NAMES.intersection(missing) - answered)
     if answered and not never:
         return ""
@@ -69,16 +77,23 @@ def only_writes(plan: Plan | NodePlan, cluster: Cluster, make_value: MakeValue |
     """Returns a warning if the history is checked, but the clients only write; else "".
 
     Clients that also read get no warning if this seed has drawn no read, or if faults have prevented its answer.
+    ``make_value`` wraps the user's function that makes a random command or request.
     """
     models = [check.model for check in plan.invariants if isinstance(check, Linearizable)]
     if not models or cluster.recorder.dropped_rows:  # the reads may be among those rows
         return ""
-    history, end = cluster.history(), plan.length if plan.setup is None else inf  # later calls are the storm's own
+    history = cluster.history()
+    # Leave out the calls with which the storm itself checks recovery after ``plan.length``. But the user's apps, which
+    # ``setup`` starts, go on calling after that time.
+    end = plan.length if plan.setup is None else inf
     asked = {kind_of_call(operation.input) for operation in cluster.history(failed=True) if operation.call <= end}
     for model in models:
+        # ``unread_writes`` is empty as soon as one answer shows the state.
         writes = {kind_of_call(operation.input) for operation in unread_writes(history, model)}
-        if not writes or asked - writes - CHANGES:
+        possible_reads = asked - writes - CHANGES
+        if not writes or possible_reads:
             return ""
+    # This run has only writes. Do not warn if the user's function can also make another kind of call.
     sent = {kind_of_call(value) for action in plan.actions for value in action.sent_values}
     random = Random(plan.seed)
     if make_value is not None and any(kind_of_call(make_value(random, 0.0)) not in sent for _ in range(FURTHER_VALUES)):

@@ -1,5 +1,9 @@
 """Checks ``settled``: from each state of a search, the goal can be reached once the faults have ended.
 
+This is the liveness check of ``explore``. The *goal* is the user's function ``settled``, such as "all peers have
+decided". After the invariants, ``Search`` calls ``Settling.run`` and ``confirm``, and reports an ``Ending`` as a
+counterexample. A state is an ``int`` that only its own ``Space`` can decode. A ``way`` is a list of events.
+
 How it works
 ------------
 A state from which no order of events leads to the goal is *stuck*. Each stuck state leads into a *trap*: states that
@@ -79,7 +83,7 @@ class Calm:
         self._goal = goal
         self._space = Space(old.model, old.ordered, "history" in goal.wanted, (*old.down, *down))
         self._judge = Judge(self._space, before.invariants)
-        self._rests: dict[int, int] = {}  # ``Left`` and ``Past`` in the search -> the same here
+        self._rests: dict[int, int] = {}  # a cache for ``adopt``: the bits for limits and history, there -> here
         self._good: set[State] = set()  # from which the goal can be reached
         self._busy: set[State] = set()  # in which timers do not wait for messages
         self._random = Random(0)
@@ -88,7 +92,7 @@ class Calm:
         self.stops = [Action("stop", peer) for peer in down]  # the steps from the search to this system
         self.stuck: Steps = {}
         self.traps: dict[State, Sequence[State]] = {}  # for each state in a trap, all states of that trap
-        self.cleared = 0  # so many first states of the search are good
+        self.cleared = 0  # all states of the search before this index are known to be good
 
     def adopt(self, state: State) -> State:
         """Returns what a state of the search becomes when the faults end."""
@@ -111,6 +115,7 @@ class Calm:
                 if self._follow(state, most, poll, breadth_first=True):
                     raise
                 return False
+            # Empty ``steps``: ``_follow`` has reached the goal and added ``state`` to ``_good``, which ends the loop.
             traps = [trap for trap in _traps(steps) if trap[0] not in self.stuck] if steps else []
             unfair = [member for trap in traps if self._starves_a_timer(trap) for member in trap]
             self._busy.update(unfair)  # the next round lets their timers run out
@@ -166,7 +171,7 @@ class Calm:
         return bool(always - {option.action for state in trap for option in self._options(state)})
 
     def _follow(self, first: State, most: int, poll: Callable[[], None], breadth_first: bool) -> Steps:
-        """Follows the events from ``first``. If they lead to the goal, notes the way as good and returns nothing.
+        """Follows the events from ``first``. If they lead to the goal, notes the way as good and returns ``{}``.
 
         Otherwise it returns all steps that can follow. It goes depth first, but tries the states after a timer last.
         With ``breadth_first`` it goes breadth first, and no timer waits for messages.
@@ -321,7 +326,7 @@ class Settling:
                 if not self._judge.space.model.seconds:
                     poll()
                     if not live(ending, self._goal):
-                        raise TooManyStates
+                        raise TooManyStates  # one live run is no proof: the state counts as undecided, below
                 elif self._early:
                     if trap := calm.certain_trap(state, self.most, poll):
                         return calm.explain(state, ending, trap)
@@ -340,7 +345,8 @@ class Settling:
             for state, index in list(calm.unconfirmed.items()):
                 yield calm, state, index, 0
                 del calm.unconfirmed[state]
-        # The goal may be true only because the timers that start the protocol lie behind the limit.
+        # With ``timers=0``, a protocol that begins with a timer never starts, and the goal may be true for that reason
+        # alone. So add some runs from the first states, which go on even though the goal is true.
         if not self._early and any(self._judge.space.model.seconds.values()):
             indexes = [index for index, state in enumerate(firsts) if state >= 0]  # -1 stands for a duplicate
             for index in Random(0).choices(indexes, k=TIMED_RUNS_FROM_START):
@@ -361,9 +367,8 @@ class Settling:
             for index in waiting.popleft() if waiting else ():
                 if index < calm.cleared:
                     continue
-                most = (
-                    MIN_STATES_TRIED if self.undecided else self.most
-                )  # "holds" is out of reach once undecided, so look only for a small trap
+                # After an undecided state the verdict cannot be "holds", so look only for a small trap.
+                most = MIN_STATES_TRIED if self.undecided else self.most
                 try:
                     # The search has -1 in place of a duplicate, which is checked at its first index.
                     state = calm.adopt(states[index]) if states[index] >= 0 else -1

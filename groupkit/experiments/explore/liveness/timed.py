@@ -1,11 +1,13 @@
 """Runs after the faults in which timers take their time, to confirm that the goal of ``settled`` is reached.
 
-The search lets a timer run out at any moment. That finds more violations, but it also reaches a goal by a timeout that
-each heartbeat puts off. A timed run does not. It is a small simulation with a clock, random latencies and random
-timeouts. It uses the outcomes that the model has computed, so it is much faster than a live cluster.
+The model checker lets a timer run out at any moment. So it may reach the user's goal through an election timeout that
+in reality never comes, because each heartbeat resets the timer. ``settle.py`` checks such states with a ``TimedRun``: a
+small simulation with a clock, random latencies and random timeouts. It uses the model's cached outcomes of handlers, so
+it is much faster than a live cluster. If it ends in a *trap*, a deadlock or a livelock, that is a counterexample.
 
-An event is *new* if it has not led its peer to the same local state before. A run in which nothing is new for a long
-time counts as a trap, unless a timer is still to come or another draw could end it.
+An event is *new* if it has not led its peer to the same local state (node and timers) before. A run in which nothing is
+new for a long time counts as a livelock. There are two exceptions: a timer has been running for all that time, or
+another result of a *draw*, a call of ``self.random``, could lead to the goal.
 """
 
 from __future__ import annotations
@@ -96,7 +98,7 @@ class TimedRun:
         """
         seen: set[tuple[Action, int]] = set()  # events, each with the state that its peer had afterwards
         last_new = last_good = 0  # the count of events when something was last new, and when the goal was last true
-        repeating_since = 0.0
+        repeating_since = 0.0  # the time of the last new event, or of the last call of ``_skip_ahead``
         for events in range(10 * max_states + EVENTS_IN_A_TRAP):
             nothing_left = not (self._timers or self._arrivals)
             if reached(self._state):
@@ -122,14 +124,16 @@ class TimedRun:
 
     def _endless_trap(self, first: int) -> Trap | None:
         """Returns the events since ``first`` as a trap; None if a timer is still to come or a draw may end them."""
-        if len(self._steps) - first < EVENTS_IN_A_TRAP or any(timer.event <= first for timer in self._timers.values()):
+        if len(self._steps) - first < EVENTS_IN_A_TRAP:
             return None
-        steps = self._steps[-EVENTS_IN_A_TRAP // 2 :]
+        if any(timer.event <= first for timer in self._timers.values()):  # the cycle does not reset this timer
+            return None
+        steps = self._steps[-EVENTS_IN_A_TRAP // 2 :]  # these latest steps are taken as the cycle
         if any(action.draws for action, _ in steps) and not self._stuck(self._state):
             return None
         states, actions = {state for _, state in steps}, {action for action, _ in steps}
-        entry = next(state for state in self._before if state in states)
-        again = [action for action in dict(self._steps) if action in actions]
+        entry = next(state for state in self._before if state in states)  # where the run first entered the cycle
+        again = [action for action in dict(self._steps) if action in actions]  # in the order of first occurrence
         never_run_out = sorted(self._timers.keys() - dict(self._steps[first:]).keys())
         return Trap(entry, self._path_to(entry), again, never_run_out)
 
@@ -168,7 +172,7 @@ class TimedRun:
             share = min(1.0, max(0.0, self._random.uniform(-0.1, 1.1)))  # the bounds themselves are drawn, too
             seconds = least + share * (most - least)
             self._timers[action] = _RunningTimer(self._now + seconds, seconds, len(self._steps))
-            self._latency = min(self._latency, most / 4 or MAX_LATENCY)
+            self._latency = min(self._latency, most / 4 or MAX_LATENCY)  # keep messages faster than timers above 0 s
 
     def _send(self, events: Iterable[Action]) -> None:
         """Gives these messages or requests a random time of arrival. Those to a peer that is down are lost."""

@@ -1,4 +1,14 @@
-"""One moment of a run by hand: its state, what is broken in it, and what can happen next."""
+"""Computes the positions of ``Stepping``, in which the user chooses each event of a protocol by hand.
+
+As in a board game, a ``Position`` is immutable: a state, its violations, and the possible next events. ``Stepping``
+calls ``Board.first`` once and ``Board.after`` for each step, and keeps the positions for undo.
+
+The work is done by parts of the model checker. A ``Space`` encodes each state as one ``int`` and computes its
+successors. A ``Judge`` checks the invariants in it. The *goal* is the user's ``settled``, which must stay reachable.
+
+A *draw* is a call of ``self.random``, whose result the user chooses, too. If a peer draws when it starts, that start
+is a step of its own. While such a start is *open* (not chosen yet), no other event is offered and nothing is checked.
+"""
 
 from __future__ import annotations
 
@@ -64,8 +74,9 @@ class Board:
         self.left = left
         self.checks = limits.checks(model)
         self.goal = None if limits.settled is None else Goal(limits.settled)
-        self._each = [Invariants([check], model.shared) for check in self.checks]  # for a verdict of each
-        self._calms: dict[Judge, Calm] = {}
+        # A judge reports only the first violation. ``Position.verdicts`` needs all, so each check also runs alone.
+        self._each = [Invariants([check], model.shared) for check in self.checks]
+        self._calms: dict[Judge, Calm] = {}  # the cache of ``why_goal_unreachable``
 
     def titled(self, text: str) -> str:
         """Returns the name of an invariant, or a violation, with the name that Raft's property has in the paper."""
@@ -92,7 +103,7 @@ class Board:
         sentence = next(text for text, choice in before.choices.items() if choice == action)
         moved = before._replace(actions=(*before.actions, action), sentence=sentence, choices={})
         try:
-            if action.kind == "start":
+            if action.kind == "start":  # build the first state again, with all starts chosen so far
                 state = space.started(moved.actions, self.left)
             elif action.kind == "stop":
                 space, state = space.stopped(state, action.peer)
@@ -110,7 +121,10 @@ class Board:
         return [starts for peer, starts in begun.items() if peer not in chosen and next(iter(starts)).draws]
 
     def origins(self, position: Position) -> Iterator[tuple[list[Action], State]]:
-        """Yields the states in which a search from here begins, each with its starts. Raises ``HandlerFailed``."""
+        """Yields the states in which the search for a hint begins, each with the steps from ``position`` to it.
+
+        That is the position's own state, or one state for each combination of open starts. Raises ``HandlerFailed``.
+        """
         for starts in product(*self.open_starts(position)):
             all_starts = [*position.actions, *starts]
             yield list(starts), position.judge.space.started(all_starts, self.left) if starts else position.state
@@ -122,17 +136,20 @@ class Board:
         judge, space = position.judge, position.judge.space
         why, state = judge.check(position.state)
         nodes, extra = judge.nodes(state), judge.extra_arguments(state, judge.invariants.wanted)
-        of_step, _ = space.checked_step(position.state)
+        # No single state shows that the last step has overwritten a committed entry, so the space detects that.
+        # It is listed under the invariant ``committed_entries_equal``.
+        step_violation, _ = space.checked_step(position.state)
         verdicts = []
         for check, invariant, (_, memory) in zip(self.checks, self._each, position.verdicts):
-            if invariant.of_history:
+            if invariant.of_history:  # a check of linearizability: ``broken`` skips it, and it has no memory
                 verdicts.append((why_violated(invariant.of_history[0], nodes, {"history": extra["history"]}), 0))
             else:
                 text, remembered = invariant.broken(nodes, extra, memory)
-                verdicts.append((text or (of_step if check is committed_entries_equal else ""), remembered))
+                verdicts.append((text or (step_violation if check is committed_entries_equal else ""), remembered))
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
         if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
+        # Rewrite "(called 2.0, returned 3.0)" in the texts as "(called in step 3, answered in step 5)".
         with_steps = partial(self.model.with_steps, way=position.actions, of_history=judge.invariants.of_history)
         violation = position.violation or with_steps(why)
         verdicts = [(with_steps(text), memory) for text, memory in verdicts]
@@ -154,7 +171,9 @@ class Board:
     def why_goal_unreachable(self, position: Position, most: int) -> str | None:
         """Returns why the goal cannot be reached any more; "" if it can; None if ``most`` states do not show it.
 
-        It asks a ``Calm``, the system after all faults have ended. ``liveness/settle.py`` explains that, and traps.
+        It asks a ``Calm``, the system after all faults have ended. The goal is lost if no order of events reaches it
+        (``is_stuck``), or if several runs with real timer lengths all end in an endless cycle (``certain_trap``).
+        It also returns None without a goal, after an exception, and while a start is open.
         """
         if self.goal is None or position.error or self.open_starts(position):
             return None

@@ -3,6 +3,11 @@
 It keeps a list of positions and its place in that list, so undo and redo only move the place. A ``Board`` makes the
 next position. A hint is a ``Search`` from the present one. The widget ``Stepper`` is a subclass, which also uses the
 private methods.
+
+The user plays the adversary, and tries to reach a violation: a broken invariant, or a state from which the *goal*
+(``settled``) is unreachable. A *dead end* is a position from which no violation can be reached. To show dead ends, the
+widget calls ``_look_ahead`` again and again. That runs a *glance*: a search in short slices, so that clicks get their
+turn. A ``way`` is a list of steps. ``Left`` has the faults, timers and requests that the limits still allow.
 """
 
 from __future__ import annotations
@@ -181,13 +186,13 @@ class Stepping:
         self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
         self._glance: _Glance | None = None  # of ``_look_ahead``, while it is paused
         with self._in_time():
-            self._positions = [self._board.first()]  # those behind ``_place`` are for ``redo``
+            self._positions = [self._board.first()]  # those after the index ``_place`` are for ``redo``
         for action in way:
             with self._in_time():
                 self._positions.append(self._board.after(self._positions[-1], action))
         self._place = earlier
         self._story = result.story if isinstance(result, Story) else []
-        self._start = 0  # the place behind which ``undo`` does not go back
+        self._start = 0  # ``undo`` stops at this index; ``Stepper`` raises it to skip lost heartbeats
         self._opened()
 
     @contextmanager
@@ -263,7 +268,8 @@ class Stepping:
             for step in steps:
                 positions.append(self._board.after(positions[-1], _chosen(positions[-1], step)))
             place = len(positions) - 1
-            if self._positions[-1].actions[:place] != positions[-1].actions:  # else ``redo`` can go on
+            only_redoes = self._positions[-1].actions[:place] == positions[-1].actions
+            if not only_redoes:  # a new step discards the positions that were kept for ``redo``
                 self._positions = positions
             self._place = place
         self._moved()
@@ -332,9 +338,10 @@ class Stepping:
             if glance is None or glance.actions != self._now.actions:
                 glance = _Glance(self._now.actions)
             glance.resume()
-            known = self._dead_end()
+            dead_end = self._dead_end()
+            undecided = self._positions[: self._place + 1 if dead_end is None else dead_end]
             try:
-                for position in reversed(self._positions[: self._place + 1 if known is None else known]):
+                for position in reversed(undecided):  # go back as long as ``_search`` adds each one to ``_safe``
                     if not position.violation and position.actions not in self._hints:
                         self._search(position, glance)
                     if position.actions not in self._safe:
@@ -348,7 +355,7 @@ class Stepping:
         """Keeps a hint for each position on ``way``, so that these need no search. Returns the one for ``now``."""
         positions = [now]
         for action in way:
-            if action not in positions[-1].choices.values():  # the way to the goal goes on behind the limits
+            if action not in positions[-1].choices.values():  # the check of the goal may take steps beyond the limits
                 break
             positions.append(self._board.after(positions[-1], action))
         for place, position in enumerate(positions):
@@ -458,6 +465,7 @@ def _board_for(
 ) -> Board:
     """Returns a board on which ``left`` may happen after the ``earlier`` steps, and on which ``way`` is possible."""
     model = result._model
+    # Raise each limit by what the earlier steps have used. ``free`` has the timers that count towards no limit.
     free = {action for state in model.states.values for action, cost in state.due if not cost}
     before, needed = [Counter(action.kind for action in steps if action not in free) for steps in (earlier, way)]
     kinds = {"losses": "lose", "duplicates": "repeat", "crashes": "restart", "timers": "timer", "down": "stop"}

@@ -1,8 +1,15 @@
 """Notices when users' code changes global variables, class attributes, or variables of outer functions.
 
-All branches of a search share these, and so do all runs of a storm. ``Outside`` follows the names in the bytecode of
-the user's functions, and notes the value of each variable or attribute (``Place``) that it finds. ``changed`` compares
-these values later.
+All branches of a search (``explore``) share these, and so do all runs of a storm (a test with random faults). So what
+one branch or run stores there leaks into the next. Callers raise an error or warn if that happens::
+
+    outside = Outside([handler])    # before the user's code runs
+    handler()                       # does votes.append(...) on a global list
+    outside.changed()               # "votes"
+
+``Outside`` follows the names in the bytecode of the user's functions. For each variable or attribute (``Place``) that
+it finds, it takes a snapshot with ``content(value, seen)``. That also adds each mutable object in the value to
+``seen``. The functions at the end of this file list the user's code, for callers that inspect its bytecode.
 """
 
 from __future__ import annotations
@@ -34,7 +41,8 @@ class Outside:
     ``common`` has further objects to watch, by name. Without ``variables``, what belongs to the functions themselves is
     left out: their defaults, and the variables of the functions around them.
 
-    ``shared`` has the objects that were found, by their ids. ``many`` says whether a comparison takes long.
+    ``shared`` has the objects that were found, by their ids. ``many`` says that there are too many to call
+    ``changed`` after every event.
     """
 
     def __init__(self, functions: Iterable[Any], common: Mapping[str, Any] = {}, variables: bool = True) -> None:
@@ -44,7 +52,7 @@ class Outside:
         self._visited: dict[int, Any] = {}
         self._classes: set[type] = set()
         self._set: set[str] = set()  # names of variables and attributes that some function sets
-        self._found: dict[tuple[str, int], Place] = {}
+        self._found: dict[tuple[str, int], Place] = {}  # by name and id of the owner, such as a class or a cell
         self.shared: dict[int, Any] = {}
         for function in functions:
             self._visit(function)
@@ -61,7 +69,7 @@ class Outside:
         """Whether some function assigns to ``name``, or the value at ``place`` is an object that can change."""
         seen: dict[Any, Any] = {}
         _content(place, seen)
-        return name in self._set or len(seen) > 1  # one is the list that ``read`` makes
+        return name in self._set or len(seen) > 1  # ``seen`` always has the list that ``read`` returns
 
     @property
     def is_constant(self) -> bool:
@@ -109,7 +117,8 @@ class Outside:
                 for name, value in list(vars(owner).items()):
                     if not name.startswith("__") and not name.startswith("_abc_") and not hasattr(value, "__get__"):
                         self._add(f"{owner.__name__}.{name}", name, value, partial(_item, owner, name))
-                    if name != "__annotate_func__":  # of Python 3.14: it holds the class's dict, in which Python caches
+                    # Skip this function of Python 3.14. It refers to the class's dict, which Python itself changes.
+                    if name != "__annotate_func__":
                         self._visit(value)
 
     def _visit_function(self, function: FunctionType) -> None:
@@ -141,6 +150,11 @@ class Outside:
             owner = value
 
     def _add(self, shown: str, name: str, value: Any, read: Callable[[], list[Any]]) -> None:
+        """Watches a variable unless it holds code, and looks for further places in its ``value``.
+
+        ``shown`` is for errors, such as "Paxos.votes" for the ``name`` "votes". ``read`` must be a ``partial`` whose
+        first argument is the owner of the variable.
+        """
         if not isinstance(value, type | FunctionType | BuiltinFunctionType | ModuleType | property):
             self._found[name, id(read.args[0])] = Place(shown, read)  # type: ignore[attr-defined]
         self._visit(value)
@@ -186,5 +200,5 @@ def code_of(roots: Sequence[Any]) -> Iterator[CodeType]:
 
 
 def takes_elements(cls: type) -> bool:
-    """Whether a method of ``cls`` may take single elements out of a set."""
+    """Whether a method of ``cls`` may depend on a set's order, as ``votes.pop()`` does. A guess from its names."""
     return any(not {"pop", "next", "iter", "list", "tuple"}.isdisjoint(code.co_names) for code in _methods(cls))

@@ -1,4 +1,9 @@
-"""``NodeModel``: users' protocols, subclasses of ``Node``, as a search sees them.
+"""``NodeModel``: users' protocols, subclasses of ``Node``, as the model checker (``explore``) sees them.
+
+The search asks what one peer does in one event (``act``). A *local state* is one node with its timers. Local states,
+messages and timers are interned (``Numbers``), and the search sees only their numbers; -1 stands for no state. A *draw*
+is a call of ``self.random``, and a ``way`` is a list of steps. ``content(value, seen)`` returns a hashable snapshot of
+a value, and notes in ``seen`` its mutable objects and the size of its largest set.
 
 How it works
 ------------
@@ -87,7 +92,7 @@ class _NodeState(NamedTuple):
 
     node: Node
     timers: dict[Any, Any]
-    keys: int  # how many keys the node has given to requests of its own
+    keys: int  # the counter from which the node's own requests, as a client, get their ids
     unordered: bool  # it has a set whose order may matter
     due: Sequence[tuple[Action, int]]  # its timers, as ``ProtocolModel.timers`` returns them
 
@@ -104,7 +109,9 @@ class _Host(NodeHost):
 class _Shared(Shared):
     """What the hosts of a search share. It knows only the present event, since the history is part of a state."""
 
-    changes: dict[tuple[str, Any], RequestOperation]  # by client and key: what the event adds to ``held``, ``refused``
+    # What the present event did to each request, by client and key. ``held`` is +1 for each copy that the node has
+    # received, and -1 for each that it has refused or forwarded.
+    changes: dict[tuple[str, Any], RequestOperation]
 
     def _operation(self, request: Request) -> RequestOperation:
         return self.changes.setdefault((request.client, request.key), RequestOperation(request.client, None, 0.0))
@@ -130,7 +137,7 @@ class NodeModel(ProtocolModel):
             self._shared.first_start, self.down = node._start, node.down
         self._hosts: dict[str, _Host] = {}
         self._ran: set[tuple[str, str]] = set()  # (peer, kind of message) of the handlers that have run
-        self._making: dict[str, ScriptedEvent] = {}  # the first start of each peer, which begins with ``__init__``
+        self._making: dict[str, ScriptedEvent] = {}  # the draws of each node's ``__init__``, until ``_start`` goes on
         for peer in self.peers:
             near = next((names for names in groups.values() if peer in names), Names(self.peers))
             with ScriptedEvent(self.peers, {}) as self._making[peer]:
@@ -138,10 +145,10 @@ class NodeModel(ProtocolModel):
         self.name = ", ".join(sorted({host.protocol for host in self._hosts.values()}))
         self.invariants = default_invariants(type(host.node) for host in self._hosts.values())
         self._begun: dict[str, Mapping[Action, StepOutcome]] = {}  # the result of ``begin``
-        self.known = {}
+        self.known = {}  # the cache of ``act``
         self._clock_readers: set[str] = set()  # names of the classes that have read ``self.now``
         self._samples = {host.protocol: Samples(host.protocol, self._other_numbers) for host in self._hosts.values()}
-        self.seconds: dict[int, dict[Action, tuple[float, float]]] = {}
+        self.seconds: dict[int, dict[Action, tuple[float, float]]] = {}  # local state -> timer -> (shortest, longest)
         self._to_itself = False  # a node has sent a message to itself
         self.states = Numbers()
         self._messages = Numbers()
@@ -150,12 +157,13 @@ class NodeModel(ProtocolModel):
         self._attempts: dict[int, Attempt] = {}  # the same requests, as hosts know them
         self._calls = Numbers()  # each ``_Call``, for ``operations``
         # What the present event has done:
-        self._now: Action | None = None
+        self._now: Action | None = None  # the event itself
         self._running = ""  # its peer
         self._sent: list[tuple[str, int]] = []
         self._replies: list[_Call] = []
         self._error = ""
-        # The order of a set may matter from this size on. Even an empty one counts in ``next(iter(others - asked))``.
+        # ``_least`` is the size from which a set causes the second run in the opposite order: usually 2. It is 0 if the
+        # code picks elements, as in ``next(iter(others - asked))``: a large set may be computed from an empty one.
         self._least = 0 if any(map(takes_elements, {type(host.node) for host in self._hosts.values()})) else 2
         self._checking = False  # the present event is the second run, with sets in the opposite order
         self._outside = Outside(makes.values(), self._shared_attributes())
@@ -168,10 +176,10 @@ class NodeModel(ProtocolModel):
         """Returns the objects that several nodes have in their attributes, by the name of such an attribute."""
         owners: dict[int, str] = {}
         shared: dict[str, Any] = {}
-        kept = []  # or another object could get the same id
+        kept = []  # keeps temporary objects alive, so that their ids are not reused
         for host in self._hosts.values():
             for name, value in attributes_of(host.node).items():
-                parts: dict[Any, Any] = {id(host.node): (-1, host.node)}
+                parts: dict[Any, Any] = {id(host.node): (-1, host.node)}  # marked as seen: ``content`` stops there
                 content(value, parts)
                 kept.append(parts)
                 for key, part in seen_objects(parts).items():
@@ -195,7 +203,7 @@ class NodeModel(ProtocolModel):
         """Runs ``__init__`` and ``on_start`` of a peer with the draws of ``action``."""
         host, made = self._hosts[action.peer], self._making.pop(action.peer, None)
         self._now = action
-        if made is None:  # once more, with other draws
+        if made is None:  # an earlier start has used the first node: ``restart`` makes a new one, with an empty disk
             host.keys, host.timers = 0, {}
             host.stand_still(lives=0)
         with made or ScriptedEvent(self.peers, {host.id: action.draws}) as event:
@@ -454,7 +462,9 @@ class NodeModel(ProtocolModel):
                 (peer, tuple([(other, value) for other, value in attributes if other != name]), *rest)
                 for peer, attributes, *rest in states
             }
-            if len(values) >= MIN_GROWING_VALUES and len(values) + 3 * len(states_without_it) < 2 * len(states):
+            # A heuristic. With a new value in every state, ignoring the attribute must leave less than a third of them.
+            multiplies_states = len(values) + 3 * len(states_without_it) < 2 * len(states)
+            if len(values) >= MIN_GROWING_VALUES and multiplies_states:
                 way_out = f"if nothing depends on it, leave it out with ignore={name!r}"
                 if name in checked:
                     way_out = "an invariant or the goal reads it, so give smaller limits"
@@ -506,7 +516,7 @@ class NodeModel(ProtocolModel):
         return StepOutcome(-1 if self._checking else self._state_number(host), self._sent, calls, notes=notes)
 
     def _new_calls(self, arrived: Sequence[_Call]) -> Iterator[tuple[int, _Call]]:
-        """Yields what the present event changes in the history, each with its turn."""
+        """Yields what the present event changes in the history, each with the tag that ``with_call`` takes."""
         for call in arrived:
             yield REPLY, call
         for (_, client, key), operation in self._shared.operations.items():
@@ -531,7 +541,7 @@ class NodeModel(ProtocolModel):
 
     def _ask(self, host: NodeHost, number: int) -> None:
         self._ran.add((host.id, "client_request"))
-        self._shared.tried = number - 1
+        self._shared.tried = number - 1  # ``ask`` adds 1, so the attempt has the request's number in every branch
         host.ask(plain_copy(self._requests[number]), number, self._attempts[number].done)
 
     def _failed(self, host: NodeHost, where: str, error: BaseException) -> None:
@@ -553,7 +563,7 @@ class NodeModel(ProtocolModel):
         key = (message.kind, content(message.fields, seen))
         number = self._messages.find(key)
         if number is None:
-            if self._checking:  # a stored message has usual sets
+            if self._checking:  # turn the reversed sets back into plain ones before the message is stored
                 message = NodeMessage(message.kind, self._copier.copy(message.fields, {}))
             number = self._messages.number_of(key, message)
             if seen.get(LARGEST_SET, -1) >= self._least:
@@ -610,7 +620,9 @@ class NodeModel(ProtocolModel):
                 other_key, _ = self._key(host.node, host.timers, host.keys, ordered)
                 if first == (other_key, self._visible_effects(other, ordered)):
                     return
-                self._other_order.dicts = True  # a dict got its order from a set: nothing may depend on it either
+                # Perhaps a dict was filled from a set, and only its order differs. That is allowed unless a later event
+                # depends on this order. So from now on, second runs reverse dicts, too.
+                self._other_order.dicts = True
         raise TypeError(
             f"{self._hosts[action.peer].protocol} depends on the order of a set, which is another one in each process "
             f"(when {self.sentence(action.event)}): sort it first, such as min(...) or sorted(...)"
