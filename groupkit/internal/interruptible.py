@@ -39,7 +39,9 @@ class _Indivisible:
 
 
 class _Notebook:
-    """Two functions of ``runtime/notebook/cells.py``, which sets them. The checker must not import an event loop."""
+    """Two hooks that ``runtime/notebook/cells.py`` sets when it is imported. The defaults hold outside notebooks.
+
+    This module cannot import that one: ``groupkit.check`` uses ``interruptible``, and must not import an event loop."""
 
     def __init__(self) -> None:
         # Whether the caller runs in a task that the cell does not wait for.
@@ -89,7 +91,9 @@ def handled_by(handler: Handler) -> Iterator[None]:
 
 
 class FirstPressForCell:
-    """The handler of SIGINT during a computation in the background."""
+    """The handler of SIGINT during a computation in the background.
+
+    The first interrupt goes to ``before``, the cell's handler. The second one is raised in the computation."""
 
     def __init__(self, before: Any) -> None:
         self.before, self._pressed = before, False
@@ -107,6 +111,7 @@ def needs_first_press_for_cell(handler: Any) -> bool:
 
 
 def _defers(handler: Any) -> bool:
+    """Whether this handler of SIGINT may return without raising, so that a computation would go on."""
     return isinstance(handler, DeferringHandler) or cancels_task(handler)
 
 

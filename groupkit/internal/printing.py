@@ -1,10 +1,15 @@
 """Captures or silences what users' code prints, without an effect on other threads.
 
+A ``Capture`` collects the output of a node's handler or of an *app* (a user's coroutine on a peer), for the recording
+of the run. ``silence`` hides the output of code that groupkit runs many times, as in a search.
+
 All threads share ``sys.stdout``, so ``contextlib.redirect_stdout`` would mix up their lines. Here they share one
 stand-in, which looks up the capture of the thread that writes. It is in place only while a thread needs it.
 
 The records of ``logging`` go to handlers that have their own streams. For these, ``Logger.callHandlers`` gets a wrapper
-when the first app starts, and keeps it. Timelines are shared, so a capture gets only what a handler has let through.
+when the first app starts, and keeps it. Users pass recordings on to other people, so a secret that their logging
+filters or formatters remove must not be captured either. The wrapper therefore adds a temporary last filter to each
+handler, which sees a record as the user's own filters have left it.
 """
 
 from __future__ import annotations
@@ -64,7 +69,8 @@ def with_stand_in(function: Callable[[], None]) -> None:
 def silence(logs: bool = False) -> Iterator[None]:
     """Prints nothing inside this block, nor on the thread of a ``groupkit.run`` inside it. Captures get their text.
 
-    With ``logs``, no handler gets what is logged. Each capture gets it, and outside of captures ``other_logs``."""
+    With ``logs``, no handler gets what is logged. The line goes to the current capture, or else to the function in
+    ``other_logs``, if one is set."""
     if logs:
         _wrap_logging()
     stdout = _acquire()
@@ -97,20 +103,20 @@ def _wrap_logging() -> None:
             usual_call_handlers(logger, record)
             return
         handlers, thread = _handlers_of(logger), threading.get_ident()
-        # pytest's handlers have no filters, and stand beside those of the program.
-        own = [handler for handler in handlers if not type(handler).__module__.startswith("_pytest.")]
-        passed: list[tuple[logging.Handler, logging.LogRecord]] = []
+        # Ignore what pytest's handlers let through: they lack the user's filters.
+        users_handlers = [handler for handler in handlers if not type(handler).__module__.startswith("_pytest.")]
+        passed: list[tuple[logging.Handler, logging.LogRecord]] = []  # the record after each handler's filters
 
         def last_filter(handler: logging.Handler, filtered: logging.LogRecord) -> bool:
             if threading.get_ident() != thread:
                 return True
-            if handler in own and filtered.created == record.created:  # a handler may log, too
+            if handler in users_handlers and filtered.created == record.created:  # not a record that a handler logs
                 passed.extend(_written_by(handler, filtered))
-            return not _no_logs.get()
+            return not _no_logs.get()  # False keeps the handler from writing the record
 
         filters = [(handler, partial(last_filter, handler)) for handler in handlers]
         try:
-            _thread.capture = None  # a handler may print
+            _thread.capture = None  # or a handler that writes to stdout would add the record a second time
             for handler, added in filters:
                 handler.addFilter(added)
             if handlers or not _no_logs.get():
@@ -119,7 +125,7 @@ def _wrap_logging() -> None:
             _thread.capture = capture
             for handler, added in filters:
                 handler.removeFilter(added)
-        if passed or not own:
+        if passed or not users_handlers:
             with suppress(Exception):  # the handlers report a wrong format
                 line = _as_line(passed[-1][1] if passed else record, [handler.format(seen) for handler, seen in passed])
                 if capture is not None:
@@ -137,8 +143,8 @@ def _handlers_of(logger: logging.Logger) -> list[logging.Handler]:
 
 
 def _written_by(handler: logging.Handler, record: logging.LogRecord) -> list[tuple[logging.Handler, logging.LogRecord]]:
-    """Returns the handler that writes a record which ``handler`` has let through, with the record as it gets it."""
-    target = getattr(handler, "target", None)  # a ``MemoryHandler`` asks its target only later
+    """Returns ``[(final handler, filtered record)]`` for a record that has passed ``handler``; [] if it is dropped."""
+    target = getattr(handler, "target", None)  # a ``MemoryHandler`` runs its target's filters only when it flushes
     if not isinstance(target, logging.Handler):
         return [(handler, record)]
     verdict: object = target.filter(record := copy(record))
@@ -146,7 +152,7 @@ def _written_by(handler: logging.Handler, record: logging.LogRecord) -> list[tup
 
 
 def _as_line(record: logging.LogRecord, outputs: list[str]) -> str:
-    """Returns a record as a line, without the words that are missing in one of the handlers' ``outputs``."""
+    """Returns a record as a line. A word that a formatter has removed from one of the ``outputs`` becomes "***"."""
     message = record.getMessage()
     _, error, _ = record.exc_info or (None, None, None)
     raised = "" if error is None else f" ({error!r})"
@@ -163,7 +169,8 @@ class _ThreadCapture(threading.local):
     """The state of capturing, separately for each thread."""
 
     capture: Capture | None = None  # the innermost one
-    held_stand_in: object = False  # the stand-in that ``with_stand_in`` keeps in place; not None, as sys.stdout may be
+    # The stand-in that ``with_stand_in`` keeps in place, or False. None would match a ``sys.stdout`` that is None.
+    held_stand_in: object = False
 
 
 class _StdoutStandIn:
@@ -201,7 +208,7 @@ _silent: Final = ContextVar("groupkit_silent", default=False)
 _no_logs: Final = ContextVar("groupkit_no_logs", default=False)
 other_logs: Final[ContextVar[Callable[[str], None] | None]] = ContextVar("groupkit_other_logs", default=None)
 _lock: Final = threading.RLock()
-# Stand-ins outlive their use: in Python 3.11, a print on another thread holds no reference to its sys.stdout.
+# Keeps old stand-ins alive: in Python 3.11, a print on another thread holds no reference to its sys.stdout.
 _recent_stand_ins: Final = deque([_StdoutStandIn(None)], maxlen=8)
 
 

@@ -1,4 +1,8 @@
-"""What surrounds each turn of a pump: where its events print, which clock they see, and their exceptions."""
+"""What surrounds each turn of a pump: where its events print, which clock they see, and their exceptions.
+
+The *pump* (``pump.py``) runs the events of a simulation in batches, called *turns*. For each turn it schedules one of
+the callbacks of ``AroundTurns`` on the event loop. Both call ``_run_turn``, which wraps ``Pump.turn``.
+"""
 
 from __future__ import annotations
 
@@ -49,9 +53,9 @@ def _run_turn(pump_ref: weakref.ref[Pump]) -> None:
         if pump.clocks.given is not None and pump.world.after_event is not None:  # invariants see the virtual time
             turn = partial(pump.clocks.outside_apps().call, turn, watched=False)
         pump.around.event_context.copy().run(indivisibly, pump, turn)
-    except Stopped:
-        pass  # ``abort_event`` has ended the simulation
-    except (KeyboardInterrupt, SystemExit):  # the simulation goes on, unless an event was torn
+    except Stopped:  # a repeated Ctrl-C inside an event
+        pass  # ``indivisibly`` has already ended the simulation
+    except (KeyboardInterrupt, SystemExit):  # the simulation goes on, unless an event was left half done
         pump.plan_turn_again()
         raise
     except BaseException as error:

@@ -1,4 +1,4 @@
-"""Finds out until when the calls from outside may have reacted to the simulation, so that a fork can say so.
+"""Tracks until when a user's calls may have depended on results of the simulation, so that a fork can warn of it.
 
 A *fork* plays a recorded run again with a change, such as one fault less. A *request* is a call of a client.
 
@@ -11,6 +11,11 @@ between two requests counts from then on, even if no call follows. Such a way is
 
 For example, a loop awaits each answer before its next request. Without the fault, the answers would come earlier, and
 so would the requests. The fork still makes them at their recorded times.
+
+Futures and reading methods call ``begin_wait``, ``learn`` and ``note_read``. ``cluster/run.py`` calls ``request`` or
+``other_call`` when it records a call. If a fork's change comes before a time in ``Reactions.found``, then
+``cluster/replays/origin.py`` adds a caveat to the fork's description. ``playback.py`` also reads these times, to order
+a recorded call and an event that have the same virtual time.
 """
 
 from __future__ import annotations
@@ -32,9 +37,13 @@ AFTER_FAULT: Final = 3e-9
 class Reactions:
     """What the code outside one world has learned, and which of its calls have followed.
 
-    ``found`` is the ``meta["reactions"]`` of the recording. Its ``requests`` is the latest time of learning that
-    requests may depend on, and ``faults`` the latest end of a wait before any other call. ``waiting`` counts the waits
-    that may hold back a request now.
+    ``found`` is saved as ``meta["reactions"]`` of the recording. Its keys:
+
+    - ``requests``: the latest virtual time at which the code learned something that a request may depend on.
+    - ``faults``: the latest virtual time at which a wait ended that another call, such as ``kill``, has followed.
+    - ``waiting``: the number of pending waits whose way is steering. Each may hold back a request.
+
+    A ``way`` is ``ANSWER``, ``CONDITION`` or ``READ``.
     """
 
     __slots__ = ("_learned", "_requested", "_steering", "_used", "_waited", "_world", "fault_at", "found", "repeating")
@@ -50,7 +59,7 @@ class Reactions:
         self._steering: set[str] = set()  # those that a request has followed
 
     def moment(self) -> float:
-        """Returns the time, or a little more after a fault of this moment."""
+        """Returns the virtual time, plus ``AFTER_FAULT`` if a fault has already come at this same time."""
         now = self._world.now
         return now + AFTER_FAULT if now - self.fault_at < AFTER_FAULT else now
 

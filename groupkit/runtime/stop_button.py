@@ -5,9 +5,14 @@ or a client without its next write, and the run could not be replayed.
 
 How it works
 ------------
-Everything that changes a simulation runs through ``indivisibly``: a turn of the pump, a step of an app, and a call from
-outside, such as ``execute``. If an interrupt comes meanwhile, the handler ``StopButton`` only notes it, and ends the
-turn after the present event. Then the interrupt is passed on to the handler that it was meant for.
+Three kinds of work change a simulation, and all of them run through ``indivisibly``:
+
+- a *turn*: a batch of events. The *pump* (``pump.py``) runs the simulation in turns, as callbacks of the event loop;
+- a *step* of an app: a user's coroutine on a peer runs up to its next ``await``;
+- a *call from outside*: the user's code calls a method such as ``execute``.
+
+If an interrupt comes meanwhile, the handler ``StopButton`` only counts it, and ends the turn after the present event.
+Then the interrupt is passed on to the handler that was installed before.
 
 A user's ``apply`` may never return. So a second interrupt raises ``Stopped`` inside the user's function. The event is
 then half done (*torn*), and the simulation ends. Inside groupkit's own code it takes a third interrupt, so that a
@@ -104,10 +109,11 @@ class StopButton(DeferringHandler):
 def needs_handler() -> bool:
     """Whether a simulation that begins to run here needs a ``StopButton`` while none is installed."""
     handler = signal.getsignal(signal.SIGINT)
-    if run_seed.get() is not None or handler is signal.SIG_DFL or handler is None:
+    inside_groupkit_run = run_seed.get() is not None
+    if inside_groupkit_run or handler is signal.SIG_DFL or handler is None:
         return False
-    is_harmless = handler is signal.SIG_IGN or cancels_task(handler)
-    return not is_harmless or in_notebook()  # a kernel has another handler for each cell
+    may_raise = not (handler is signal.SIG_IGN or cancels_task(handler))
+    return may_raise or in_notebook()  # a kernel installs a handler for each cell, and that of a later cell may raise
 
 
 def indivisibly(pump: Pump, function: Callable[[], T], is_step: bool = False) -> T:
@@ -158,10 +164,11 @@ def indivisible(pump_path: str) -> Callable[[F], F]:
         @wraps(function)
         def call(*arguments: Any, **named: Any) -> Any:
             pump = pump_of(arguments[0])
-            # A repeated call is part of a turn, or of a replay that an interrupt discards.
+            # ``repeating``: a replay or a fork makes this call from a recording. That needs no protection: either the
+            # turn around the call has it already, or an interrupt discards the whole replay.
             if (pump.needs_handler or _presses.handlers) and not pump.reactions.repeating:
                 return indivisibly(pump, partial(function, *arguments, **named))
-            try:  # the short way, for ``asyncio.run`` and ``groupkit.run``
+            try:  # the fast path, as inside ``asyncio.run`` and ``groupkit.run``
                 return function(*arguments, **named)
             except KeyboardInterrupt as cause:
                 if not pump.reactions.repeating:

@@ -1,5 +1,8 @@
 """Makes the callbacks of an app a part of it: those of ``call_soon``, ``call_later`` and ``add_done_callback``.
 
+An *app* is a user's coroutine on a simulated peer. Its code runs in *steps* (``tasks.py``): what a step prints, the
+tasks that it creates and its exception belong to the app. A plain callback of the event loop would escape that.
+
 A loop that runs apps gets stand-ins for the methods that plan a callback. The context of a callback shows whether an
 app has planned it. If so, it runs as a step of that app. All others reach the loop's own method unchanged.
 """

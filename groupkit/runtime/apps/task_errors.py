@@ -1,7 +1,10 @@
 """Notes whether an app reads the exception of one of its tasks.
 
-asyncio has a flag for this, but ``cancel``, ``wait`` and ``gather`` clear it although the app has seen nothing. So this
-module looks at the ways in which an exception reaches the app:
+An *app* is a user's coroutine on a peer. When one of its tasks raises, ``tasks.py`` makes a ``TaskError``. If that is
+still ``unread`` when the app drops the task, the app fails. If it is unread when the app ends, it is reported.
+
+asyncio has a flag for an unread exception, but ``cancel``, ``wait`` and ``gather`` clear it although the app has seen
+nothing. So this module looks at the ways in which an exception reaches the app:
 
 - ``await task`` and ``task.result()`` raise it there. That adds a frame of the app to its traceback.
 - ``task.exception()`` returns it. The task gets a stand-in for that method, which looks at its caller.
@@ -56,7 +59,8 @@ class TaskError:
             self._asked_by(sys._getframe(1))
             return error
 
-        # The garbage collector runs at other moments in each run. What only it can free counts as kept by the app.
+        # Call ``dropped`` only if reference counting frees the stand-in. The garbage collector runs at other moments in
+        # each run, so a failure that it triggers could not be repeated.
         collector = _collector_phase()
         self._stand_in = weakref.ref(exception, lambda _: None if collector.running else dropped(self))
         self._watch(task)
@@ -105,7 +109,7 @@ class TaskError:
         """Gives the stand-in to ``future``, which is about to get the exception."""
         future.exception = self._stand_in()
         if any(asyncio_internals.task_of(callback) for callback, _ in asyncio_internals.callbacks_of(future)):
-            self.excuse()  # a task awaits it, but a cancellation at this same moment would take its place
+            self.excuse()  # a task awaits the future; if that task is cancelled now, it gets only ``CancelledError``
         self.excuse_if_expected([future])
         future.add_done_callback(keep_from_log)
 
@@ -131,7 +135,7 @@ class TaskError:
     def _watch_chained(self, values: Iterable[Any]) -> None:
         """Follows the exception to the future among ``values`` that a thread can wait for, and settles it otherwise."""
         waiting = [value for value in values if isinstance(value, concurrent.futures.Future) and not value.done()]
-        # asyncio gives the thread a copy of these two, so that a reading cannot be seen.
+        # For these two classes, asyncio gives the thread a copy of the exception. A raise of the copy cannot be seen.
         if waiting and not isinstance(self.error, TimeoutError | concurrent.futures.InvalidStateError):
             vars(waiting[0])["exception"] = self._stand_in()
         else:

@@ -1,5 +1,8 @@
 """The asyncio tasks of an app on one peer: they stand still and end together with their process.
 
+An *app* is a user's async function that runs on a simulated peer. ``cluster/apps.py`` makes an ``AppTasks`` each time
+it starts one. A fault can kill the peer's process, or *freeze* it until a *thaw*. The *pump* runs the simulation.
+
 How it works
 ------------
 An app runs in *steps*: a coroutine up to its next ``await``, or a callback. Its tasks are ordinary asyncio tasks, but

@@ -1,7 +1,10 @@
-"""The modules ``time`` and ``random`` as simulated code sees them: an app, or a query, invariant or check of a storm.
+"""Patches the modules ``time`` and ``random``, so that users' code sees virtual time and seeded random numbers.
 
-While such code takes a step, the functions in the two modules are stand-ins. Other threads share these modules, and
-the code calls other code that needs the real clock, so a stand-in looks at its caller. A name that was imported
+That code is an *app* (a user's coroutine on a peer), a query, an invariant or a check. groupkit runs it through
+``TimeAndRandom.call`` or ``wait``. One such call is a *step*, for example an app up to its next ``await``.
+
+During a step, the functions in the two modules are ``StandIn`` objects. Other threads share these modules, and a step
+calls code that needs the real clock, such as ``logging``. So a stand-in checks who calls it. A name that was imported
 earlier, as by ``from time import time``, keeps the real function.
 """
 
@@ -42,11 +45,13 @@ class TimeAndRandom:
         self.used = False  # whether a stand-in has called one of these functions
         self._clocks, self._name, self._now = clocks, name, now
         self._readings = 0  # in this step
-        self._first_reading = self._last_reading = 0.0  # their wall times
-        self._read_at = 0.0  # ``now`` at the last reading
+        self._first_reading = self._last_reading = 0.0  # the wall times of the first and the last reading
+        self._read_at = 0.0  # the virtual time of the last reading; only for ``TRUE_CLOCK``
 
     def call(self, function: Callable[..., Any], *arguments: Any, watched: bool = True) -> Any:
-        """Calls ``function``, which is one step, with the stand-ins in place. ``watched``: by a ``clock_watcher``."""
+        """Calls ``function`` as one step, with the stand-ins in place.
+
+        If ``watched``, it runs inside the ``clock_watcher``, if any: a profiler that finds calls of the real clock."""
         outer, step = _current.step, self._begin_step()
         try:
             _install_stand_ins(step)
@@ -78,7 +83,10 @@ class TimeAndRandom:
         return self, self.place()
 
     def place(self) -> object:
-        """Returns a value that changes when other code runs inside a step, such as a state machine's ``apply``."""
+        """Identifies the running code by its thread, its app, and whether it is inside a simulated event.
+
+        A stand-in simulates only while this value is the same as at the start of the step. So if a step causes an
+        event, a state machine's ``apply`` in that event gets the real functions."""
         return threading.get_ident(), current_app.get(), self._clocks.world.busy
 
     def time(self) -> float:
@@ -105,17 +113,19 @@ class TimeAndRandom:
     def _read_clock(self) -> float:
         """Returns the time on this clock, after adding the time that this reading takes."""
         if self._name == TRUE_CLOCK and (passed := self._now() - self._read_at) > 0:
-            # Invariants read it after every event, so it has to fall back to the virtual time.
+            # Invariants read this clock after every event, and each reading puts it further ahead of the virtual time.
+            # So that this lead does not grow for ever, subtract the virtual time that has passed, down to a lead of 0.
             self._read_at, self._readings = self._now(), 0
-            self._spend(-min(passed, self._clocks.ahead.get(TRUE_CLOCK, 0.0)))
-        before, self._last_reading = self._last_reading, time.perf_counter()
+            lead = self._clocks.ahead.get(TRUE_CLOCK, 0.0)
+            self._spend(-min(passed, lead))
+        previous_reading, self._last_reading = self._last_reading, time.perf_counter()
         self._readings += 1
         if self._readings == 1:
             self._first_reading = self._last_reading
         if self._readings > MANY_READINGS:
             return self._spend(1e-3)
-        if self._readings > POLLS and before > self._first_reading + LONG_STEP:
-            return self._spend(self._last_reading - before)
+        if self._readings > POLLS and previous_reading > self._first_reading + LONG_STEP:
+            return self._spend(self._last_reading - previous_reading)
         return self._spend(READING)
 
     def _spend(self, seconds: float) -> float:
@@ -172,15 +182,15 @@ class _Current(threading.local):
 _current: Final = _Current()
 _awaiting: Final[ContextVar[_Step | None]] = ContextVar("groupkit_awaiting", default=None)  # see ``wait``
 _lock: Final = threading.Lock()
-# The ids of the steps on all threads; the stand-ins stay in place while there is one. A count could go wrong for good
-# when an interrupt ends a step before it has begun.
+# The ids of the steps on all threads; the stand-ins stay in place while there is one. This is no counter, because after
+# an interrupt ``_remove_stand_ins`` may run for a step that ``_install_stand_ins`` has not added.
 _running_steps: Final[set[int]] = set()
 _stand_ins: Final = [
     *[StandIn(time, name) for name in ("time", "time_ns", "monotonic", "monotonic_ns", "sleep")],
     *[StandIn(random, name) for name in random.__all__ if hasattr(random.Random, name)],
 ]
 # Looked up once, since each step goes through them twice.
-_places: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in _stand_ins]
+_patch_targets: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in _stand_ins]
 
 
 def _install_stand_ins(step: _Step) -> None:
@@ -188,7 +198,7 @@ def _install_stand_ins(step: _Step) -> None:
         _running_steps.add(id(step))
         if len(_running_steps) > 1:
             return
-        for namespace, name, stand_in in _places:
+        for namespace, name, stand_in in _patch_targets:
             if namespace[name] is stand_in.real or stand_in.adopts(namespace[name]):  # a mock of the user's stays
                 namespace[name] = stand_in
 
@@ -198,6 +208,6 @@ def _remove_stand_ins(step: _Step) -> None:
         _running_steps.discard(id(step))
         if _running_steps:
             return
-        for namespace, name, stand_in in _places:
+        for namespace, name, stand_in in _patch_targets:
             if namespace[name] is stand_in:
                 namespace[name] = stand_in.real

@@ -1,4 +1,8 @@
-"""``VirtualTime``, and the clocks that users' code sees in one simulation: one for each peer, and the true one."""
+"""``VirtualTime``, and the clocks that users' code sees in one simulation: one for each peer, and the true one.
+
+The clock of a peer can drift. The *true* clock belongs to no peer, and follows the simulation's virtual time.
+``time_and_random.py`` patches the modules ``time`` and ``random``, so that users' code reads these clocks.
+"""
 
 from __future__ import annotations
 
@@ -21,16 +25,17 @@ FRACTION: Final = 0.123457
 
 @dataclass(frozen=True)
 class VirtualTime:
-    """A value for ``Cluster(app_time=...)``: like ``"virtual"``, but not only for apps.
+    """A value for ``Cluster(app_time=...)``: simulates the modules ``time`` and ``random`` for more of your code.
 
-    ``query``, invariants and conditions also see the simulated ``time`` and ``random``, as in a storm.
-    ``apply`` and the handlers of nodes never do.
+    With ``app_time="virtual"``, only apps (your coroutines on peers) see the simulated modules. With a ``VirtualTime``,
+    a state machine's ``query``, invariants and conditions see them too, as they do in ``storm()``.
+    A state machine's ``apply`` and the handlers of a ``Node`` always see the real modules.
 
     Parameters
     ----------
     time, monotonic : float, optional
         What ``time.time()`` and ``time.monotonic()`` show at the virtual time 0. By default they begin at the real
-        time, so that a deadline from outside the simulation is of use.
+        time, so that a deadline such as ``time.time() + 60``, computed before the simulation, also works inside it.
 
     Notes
     -----

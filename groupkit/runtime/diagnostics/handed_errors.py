@@ -1,11 +1,17 @@
-"""``HandedError``: whether an exception that futures have got has reached the main task, or only other tasks.
+"""``HandedError``: finds out whether the user's script, test or cell has seen an exception that was set on a future.
 
-asyncio does not report who takes an exception, and other tasks may pass it on. The main task *holds* it in these cases:
+When a state machine raises, the future of a command fails with ``ApplyFailed``. A task in the background may catch
+that error, and the bug would stay hidden. So ``cluster/machine_errors.py`` makes a ``HandedError`` just before it is
+set on the future, and later reads two properties. Unless the error was ``raised``, it is logged. Unless it is ``held``,
+a test gets a warning, or a run with ``strict=True`` may fail.
 
-- It is raised there. ``pending_errors.py`` notices that.
-- The main task asks groupkit's future for it, as with ``exception()``.
-- It is in the result of what the main task awaits, as with ``gather(..., return_exceptions=True)``.
-- It ends a task or a ``gather`` for which no task in the background waits, and is taken from there later.
+The *main task* runs the script, test or cell. asyncio does not report which task retrieves an exception, so this module
+watches four paths. The main task *holds* the error if:
+
+- the error is raised in the main task, as by ``await future`` (``raised``);
+- the main task calls ``exception()`` or ``result()`` of the future (``_read_by_main``);
+- the main task awaits a result that contains the error, as from ``gather(return_exceptions=True)`` (``_in_result``);
+- the error ends another task or a ``gather``, and is retrieved from there later (``_left_to_main``).
 """
 
 from __future__ import annotations
@@ -20,41 +26,48 @@ from groupkit.runtime.futures import RevealingWait, Wait
 
 
 class HandedError:
-    """Follows ``error``, which ``wait`` is about to get; without ``wait``, all futures that are awaited get it.
+    """Tracks ``error``, which is about to be set on the future ``wait``, or on all awaited futures if that is None.
 
     ``main`` counts as a main task, besides those of ``run`` and ``run_sync``. If there is none, every task counts.
     """
 
     def __init__(self, error: BaseException, wait: Wait[Any] | None, main: asyncio.Task[Any] | None) -> None:
         self._error, self._main = error, main
-        self._asked = False  # whether a main task has asked ``wait`` for it
+        self._read_by_main = False  # whether a main task has retrieved the error from ``wait``
         self._in_result = False  # whether it was in a future that a main task has awaited
-        with pending_errors():  # it is only watched, and must not fail the run
+        # A ``PendingError`` detects a raise in a main task. It also registers itself to be raised at the end of the
+        # run. To prevent that, this block collects it in a list that is thrown away.
+        with pending_errors():
             self._pending = PendingError(error)
         self._pending.track_delivery(error, main)
         self._watch_awaited()
 
         # The tasks and gathers that the error will end, and that no task in the background waits for. The main task may
         # take the error from them later.
-        self._loose: list[Any] = []
+        self._left_to_main: list[Any] = []
         awaited_by_mains = set(map(asyncio_internals.awaited_by, mains_of(main)))
         for future in asyncio_internals.all_waiting_for(wait):
-            takers = asyncio_internals.waiting_for(future)
-            if awaited_by_mains.issuperset(takers) and not any(map(asyncio_internals.is_task, takers)):
-                self._loose.append(future)
-        if isinstance(wait, RevealingWait):
+            waiters = asyncio_internals.waiting_for(future)
+            # Either nothing waits for it, or only futures that a main task awaits, such as that of ``asyncio.wait``.
+            if awaited_by_mains.issuperset(waiters) and not any(map(asyncio_internals.is_task, waiters)):
+                self._left_to_main.append(future)
+        if isinstance(wait, RevealingWait):  # only this subclass reports when its outcome is retrieved
             wait.on_read = self._note_read
 
     @property
     def raised(self) -> bool:
         """Whether the error was raised in a main task."""
-        # ``_pending`` knows only the functions in which the task was at first. It may have called another one since.
-        return self._pending.error is None or (self._asked and self._error.__traceback__ is not None)
+        raised_in_known_frame = self._pending.error is None  # a ``PendingError`` drops its error after such a raise
+        # ``_pending`` has only the frames that the main tasks had during ``__init__``, and misses a raise in a function
+        # that was called later. So the error also counts if a main task has read it, and a raise has left a traceback.
+        return raised_in_known_frame or (self._read_by_main and self._error.__traceback__ is not None)
 
     @property
     def held(self) -> bool:
-        """Whether a main task has got hold of the error, in any way."""
-        return self.raised or self._asked or self._in_result or any(map(self._was_taken_from, self._loose))
+        """Whether a main task has seen the error, by any of the four paths."""
+        return (
+            self.raised or self._read_by_main or self._in_result or any(map(self._was_taken_from, self._left_to_main))
+        )
 
     def _was_taken_from(self, future: Any) -> bool:
         if asyncio_internals.exception_of(future) is self._error:
@@ -62,12 +75,13 @@ class HandedError:
         return self._is_in(future)  # a task that returns the error has passed it on, and not swallowed it
 
     def _note_read(self) -> None:
-        if current_app.get() is not None:
+        """Notes which task retrieves the error from ``wait``."""
+        if current_app.get() is not None:  # an app, a user's coroutine on a peer, is never a main task
             return
         mains = mains_of(self._main)  # none in a test without async
         if not mains or asyncio.current_task() in mains:
-            self._asked = True
-        else:  # perhaps for a gather that the main task has begun since
+            self._read_by_main = True
+        else:  # the reader may pass the error to a ``gather`` that the main task has begun to await after ``__init__``
             self._watch_awaited()
 
     def _watch_awaited(self) -> None:

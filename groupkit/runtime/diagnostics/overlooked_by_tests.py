@@ -1,5 +1,8 @@
 """What a test has not looked at: failed storms, failed tasks, violations, and an ``advance`` that was not awaited.
 
+Such a test passes although something went wrong. For example, it has ``storm(...)`` in place of ``assert storm(...)``.
+A *storm* is a run with random faults, and a *violation* is a broken safety property or invariant.
+
 groupkit's code reports to ``oversights`` and ``unread_violations`` at any time. Both collect only while the pytest
 plugin runs a test, which turns what is left into warnings.
 """
@@ -47,7 +50,7 @@ class UnreadErrors:
         if raised and asyncio_internals.FAILED_TASKS.lost:
             loss = f"a task has raised {raised[0]!r}, and it is not known whether the test has seen that"
             raise RuntimeError(asyncio_internals.FAILED_TASKS.text(loss))
-        if raised:  # a gather has read the exception of its task, and holds it
+        if raised:  # a ``gather`` marks its task's exception as read, so check the future of the ``gather``, too
             futures += [holder for holder in gc.get_referrers(*raised) if asyncio.isfuture(holder)]
         unread = [future.exception() for future in futures if asyncio_internals.has_unread_exception(future)]
         errors = [*unread, *self._logged]
@@ -74,7 +77,8 @@ class Oversights:
     def failed(self, result: object, text: str) -> None:
         """Notes that the test gets a failed ``result``, such as a storm. ``text`` is the warning if it is never used.
 
-        To notice its first use, the result belongs to a subclass until then."""
+        ``result.__class__`` becomes a subclass that intercepts the first access to an attribute. That access removes
+        the warning, and restores the class."""
         if not self._in_test:
             return
         cls = type(result)
@@ -93,7 +97,7 @@ class Oversights:
             self._last_checks[check] = None
 
     def must_end(self, wait: asyncio.Future[None], call: str) -> None:
-        """Notes that the test has made a ``call`` that is of no use unless ``wait`` ends."""
+        """Notes the future of a ``call`` such as "advance(5)". ``report`` warns if the test has dropped it."""
         if self._marked:
             dropped = [(earlier, its_call) for earlier, its_call in self._waits if _is_dropped(earlier)]
             self._waits = [*dropped[:MOST_WAITS], (wait, call)]

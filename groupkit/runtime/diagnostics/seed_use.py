@@ -1,4 +1,10 @@
-"""Notes how one run of a sweep uses its seed, so that the sweep can warn if its seeds make no difference."""
+"""Notes how one run of a sweep uses its seed, so that the sweep can warn if its seeds make no difference.
+
+A *sweep* runs a user's scenario with many seeds. Two mistakes defeat that: ``Cluster(seed=7)`` in the scenario, and
+``random_faults()`` without a seed. ``experiments/sweep/runs.py`` puts a new ``SeedUse`` into ``seed_use`` for each run,
+and each new network (or cluster) calls ``add``. The sweep warns if all seeds give the same ``fingerprint``, or if
+several have ``default_faults``.
+"""
 
 from __future__ import annotations
 
@@ -10,34 +16,35 @@ from groupkit.plain import full_repr
 
 
 class _Default(int):
-    """A number that the caller has not given."""
+    """The default value of a parameter. ``is`` distinguishes it from an equal number that the caller has given."""
 
 
-FAULT_SEED: Final[int] = _Default(1)  # of ``random_faults()``
+FAULT_SEED: Final[int] = _Default(1)  # the default seed of ``random_faults()``
 
 
 class SeedUse:
-    """What the networks of the run with this ``seed`` do. ``default_faults``: it has called ``random_faults()``."""
+    """Hashes the seeds and calls of the networks in the run that the sweep has given this ``seed``."""
 
     def __init__(self, seed: int) -> None:
-        self.default_faults = False
+        self.default_faults = False  # whether the run has called ``random_faults()`` without a seed
         self._seed = seed
         self._taken = False  # whether a network has got the seed of the run by default
         self._digest = sha1()
-        self._last: Any = None  # the ``Run`` of the newest network. To keep all of them could take much memory
+        # The ``Run`` of the newest network. It is hashed and dropped when the next one is made, to save memory.
+        self._last: Any = None
 
     def add(self, run: Any, seed_given: bool) -> None:
-        """Notes the ``Run`` of a new network."""
+        """Notes a new network. ``run`` has its simulation and its recorded calls (``inputs``)."""
         self._taken |= not seed_given and run.world.seeds.seed == self._seed
-        self._add_last()
-        self._last = None if self._taken else run
+        self._hash_last_network()
+        self._last = None if self._taken else run  # a run that uses its seed needs no fingerprint
 
-    def _add_last(self) -> None:
+    def _hash_last_network(self) -> None:
         run, self._last = self._last, None
         if run is not None:
-            self._add_text((run.world.seeds.seed, run.world.events, run.world.now, run.inputs))
+            self._hash((run.world.seeds.seed, run.world.events, run.world.now, run.inputs))
 
-    def _add_text(self, value: Any) -> None:
+    def _hash(self, value: Any) -> None:
         self._digest.update(full_repr(value).encode(errors="replace"))
 
     def fingerprint(self, result: Any) -> str:
@@ -46,8 +53,8 @@ class SeedUse:
         It is "" if the run has no network, or one with the seed of the run by default."""
         if self._last is None:
             return ""
-        self._add_last()
-        self._add_text(result)
+        self._hash_last_network()
+        self._hash(result)
         return self._digest.hexdigest()
 
 

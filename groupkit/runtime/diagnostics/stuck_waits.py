@@ -1,6 +1,7 @@
 """Waits that cannot end: an error where that is certain, else a hint in the log.
 
-The pump calls one of the ``check_`` methods after a turn. A wait cannot end in three cases:
+A *wait* is a future of groupkit, such as that of ``leader_elected()``. The *pump* runs the simulation's events in
+batches, called *turns*, and calls one of the ``check_`` methods after a turn. A wait cannot end in three cases:
 
 - ``check_paused``: the clock is paused.
 - ``check_idle``: the simulated world has no event left.
@@ -11,9 +12,12 @@ A user, a task or another thread may still change any of this. So the futures fa
 act (``_nothing_can_happen``), or if a script has waited for an hour of virtual time. Otherwise the waiting cell gets
 one hint, after about two seconds.
 
-Many waits have no known reason. For all of them, a script has one rule. After an hour of virtual time it says once what
-its main task waits for, and which faults are in force. It fails only if the run has been at a standstill for an hour:
-nothing was planned or running, no other thread lived, and no group has made progress (``cluster/waits/standstill.py``).
+Often no reason is known why a wait goes on. Then a script logs once, after an hour of virtual time, what its main task
+waits for and which faults are in force. The wait fails only after an hour of *standstill*: nothing was planned or
+running, no other thread lived, and no group has made progress (``cluster/waits/standstill.py``).
+
+A wait has three methods that return a reason, or "": ``stuck`` gives only a certain one, ``_overdue`` also a likely
+one, and ``why`` the text for the user.
 """
 
 from __future__ import annotations
@@ -42,11 +46,11 @@ if TYPE_CHECKING:
     from groupkit.sim.world import World
 
 CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``pump.LONGEST_SLEEP``
-CHECKS_BEFORE_HINT: Final = 8  # of any hint: about two seconds, longer than a menu of the dashboard holds the time
-MOST_ASKED: Final = 100  # of the oldest waits are asked for a reason: a gather may have thousands
+CHECKS_BEFORE_HINT: Final = 8  # about two seconds, which is longer than a menu of the dashboard pauses the clock
+MOST_ASKED: Final = 100  # only so many waits, the oldest, are checked for a hint: a gather may have thousands
 MOST_FAULTS: Final = 8  # that a text lists
 SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
-OVERDUE: Final = 3600.0  # an app may still repair a fault, and a client's write may end a wait: a script waits longer
+OVERDUE: Final = 3600.0  # virtual seconds before a script gives up a wait that users' code or a client might still end
 POLL_EVERY: Final = 60.0  # virtual seconds between two looks for waits that are overdue
 AN_HOUR: Final = "has not ended within an hour of virtual time"
 HINTS: Final = PrivateNameGuard("Python", "a wait that cannot end may get no hint and no error")
@@ -72,10 +76,12 @@ class StuckWaits:
         self._oldest_since = 0.0  # the virtual time at which a check first saw that future
         self._next_check = 0.0  # the wall time before which ``check_waiting`` does nothing
 
-        self._next_poll = OVERDUE  # the virtual time before which ``_name_overdue`` does nothing
-        self._named: weakref.WeakSet[Wait[Any]] = weakref.WeakSet()  # the waits that a script has called overdue
-        self.standstill: Callable[[], object] = lambda: None  # the network sets it, see ``cluster/waits/standstill.py``
-        self._state: object = None  # its last result
+        self._next_poll = OVERDUE  # the virtual time before which ``_log_overdue`` does nothing
+        self._named: weakref.WeakSet[Wait[Any]] = weakref.WeakSet()  # the waits that ``_log_overdue`` has logged
+        # The network sets this function. Its result changes when a group makes progress, and is None while anything
+        # but Raft's own timers and messages could end a wait.
+        self.standstill: Callable[[], object] = lambda: None
+        self._state: object = None  # the last result of ``standstill``
         self._state_since = 0.0  # the virtual time of the first check with that result
 
     def reset_pause(self) -> None:
@@ -113,8 +119,9 @@ class StuckWaits:
         pump = self._pump()
         if pump is None or pump.loop is None or not pump.waiters.awaited:
             return
-        waited = min(self._longest_wait(pump), pump.world.now - pump.reactions.fault_at)  # a fault may be planned
-        settled = waited > SETTLED and pump.pace.infinite and not pump.world.alarms
+        # Count from the last fault, if one has come during the wait: the group needs time to react to it.
+        waited = min(self._longest_wait(pump), pump.world.now - pump.reactions.fault_at)
+        settled = waited > SETTLED and pump.pace.infinite and not pump.world.alarms  # alarms: sleeps and timeouts
         if settled and in_script() and _nothing_can_happen(pump.loop, self._older_threads):
             _fail_if_stuck(pump, "cannot end, since nothing more can happen", Wait.stuck)
             if waited > OVERDUE:
@@ -136,7 +143,7 @@ class StuckWaits:
             for wait in list(awaited):
                 wait.fail(RuntimeError(f"{wait.what} {AN_HOUR}: {text}. To wait longer, give timeout="))
 
-    def _name_overdue(self, pump: Pump) -> None:
+    def _log_overdue(self, pump: Pump) -> None:
         """In a script: logs one line for the main task's waits that have no timeout and have lasted for an hour."""
         now, awaited = pump.world.now, pump.waiters.awaited
         self._next_poll = now + POLL_EVERY
@@ -155,11 +162,11 @@ class StuckWaits:
         if pump is None or pump.loop is None or not pump.waiters.awaited:
             return
         if pump.world.now >= self._next_poll:
-            self._name_overdue(pump)
+            self._log_overdue(pump)
         if pump.loop.time() < self._next_check:
             return
         self._next_check = pump.loop.time() + CHECK_EVERY
-        may_have_apps = bool(pump.world.watchers)
+        may_have_apps = bool(pump.world.watchers)  # apps (users' coroutines on peers) register as a watcher
         overdue = pump.pace.infinite and may_have_apps and self._longest_wait(pump) > OVERDUE
         if overdue and in_script() and not any(wait.timed for wait in pump.waiters.awaited):
             _fail_if_stuck(pump, AN_HOUR, Wait._overdue)
