@@ -1,4 +1,8 @@
-"""Writes an action (see ``actions.py``) as a line of Python, for copied cells and the scripts of storms."""
+"""Converts an *action*, a call of a cluster as a tuple (``actions.py``), to a line of Python that users can run.
+
+For example, ``("kill", "a")`` becomes ``cluster.kill('a')``. The dashboard shows such a line for a click. The script
+that repeats a *storm*, a run with random faults, has one for each fault.
+"""
 
 from __future__ import annotations
 

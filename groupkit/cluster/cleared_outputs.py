@@ -1,7 +1,11 @@
 """Notices when an ``Output`` widget, such as that of an ``interact``, replaces what it shows.
 
-Only the page knows what an Output shows. So this module wraps two methods of IPython's display publisher: ``publish``
-shows which widgets go into an Output, and ``clear_output`` shows when they leave it.
+Each move of a slider runs the function of an ``interact`` again. The live plots, bound widgets and clients of its last
+run must stop then, or they would pile up. Their modules call ``listen``, and get a ``Cleared`` for each clearing.
+
+Only the browser knows what an Output shows. So this module wraps two methods of IPython's display publisher:
+``publish`` shows which widgets go into an Output, and ``clear_output`` shows when they leave it. An Output is
+*capturing* while its ``with`` block runs. Several are if the blocks are nested.
 """
 
 from __future__ import annotations
@@ -16,7 +20,8 @@ from typing import Any
 from groupkit.internal.borrowed import PrivateNameGuard
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-# In ``with``, it turns any exception into one warning. The text says what users lose then.
+# This module uses internals of ipywidgets, which may change. ``with IPYWIDGETS_GUARD`` turns any exception into one
+# warning with this text.
 IPYWIDGETS_GUARD = PrivateNameGuard("ipywidgets", "a binding, plot or client goes on after its Output was cleared")
 VIEW = "application/vnd.jupyter.widget-view+json"
 _shown: weakref.WeakKeyDictionary[Any, list[str]] = weakref.WeakKeyDictionary()  # Output -> the ids of its widgets
@@ -38,7 +43,7 @@ class Cleared:
 
 def capturing() -> list[Any]:
     """Returns the Outputs whose ``with`` block is running."""
-    if "ipywidgets" not in sys.modules or jupyter_shell() is None:  # to import it takes long, so it is done late
+    if "ipywidgets" not in sys.modules or jupyter_shell() is None:  # no Output captures, so skip the slow import
         return []
     import ipywidgets
 
@@ -80,7 +85,7 @@ def _wrap_publisher(publisher: Any) -> None:
                 widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))
                 if len(outputs) == 1:  # of nested Outputs it is not known which is the innermost
                     _shown.pop(outputs[0], None)
-                caller = sys._getframe(2)  # of IPython's function ``clear_output``
+                caller = sys._getframe(2)  # frame 1 is IPython's function ``clear_output``, and frame 2 has called it
                 by_interact = caller.f_globals.get("__name__") == ipywidgets.interactive.__module__
                 for listener in list(_listeners):
                     listener(Cleared(set(outputs), widgets, by_interact))

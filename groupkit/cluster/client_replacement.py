@@ -1,5 +1,8 @@
 """In a notebook, code that runs again replaces the clients that it has started before. They would pile up otherwise.
 
+A *client* sends requests in the background until it is stopped. ``cluster.client()`` passes each new one through
+``replace_earlier``. Code can run again as a cell, or as the function of an ``ipywidgets.interact``:
+
 - The first new client of a cell stops those of that cell's earlier executions.
 - When an ``interact`` runs again, it stops those of its clients that the program has not kept. A client that is in a
   variable, a list or a dict is the program's to stop. So ``cluster.client(rate=rate)`` alone replaces the load, and a
@@ -23,9 +26,10 @@ from groupkit.runtime.notebook.cells import Cell, calling_cell, cell_of, current
 
 
 class _GivenClient(Client):
-    """Stands for a client that was started inside an ``Output`` widget, and has all attributes of that client.
+    """A proxy that the user's program gets for a client that was started inside an ``Output`` widget.
 
-    The simulation refers to each running client, but not to this object. So it lives while the program keeps it.
+    The simulation refers to each running client, but not to its proxy. So a weak reference to the proxy shows whether
+    the program has kept the client.
     """
 
     __slots__ = ("_client",)
@@ -42,17 +46,17 @@ class _Origin(NamedTuple):
 
     cell: Cell
     outputs: list[Any]
-    given: Callable[[], Client | None]  # a weak reference to the object that the program has got for it
+    given: Callable[[], Client | None]  # a weak reference to what the program holds: the client or its proxy
 
 
 _origins: weakref.WeakKeyDictionary[Client, _Origin] = weakref.WeakKeyDictionary()
 
 
 def replace_earlier(client: Client) -> Client:
-    """Stop the clients that the new ``client`` replaces, with a line that names them. Returns it for the program."""
+    """Stop the clients that the new ``client`` replaces, and print their names. Returns ``client`` or its proxy."""
     outputs = cleared_outputs.capturing() if current_app.get() is None else []
     by_cell = calling_cell() is not None
-    if not (by_cell or outputs):  # a script, an app, a button, or a task that is left from an earlier cell
+    if not (by_cell or outputs):  # the caller is a script, an app on a peer, a button, or a task of an earlier cell
         return client
     cell = current_cell() if by_cell else cell_of(outputs[0].comm)
     given = client
@@ -63,7 +67,8 @@ def replace_earlier(client: Client) -> Client:
 
     replaced = []
     for other in list(client._run.clients.values()):
-        if other in _origins and cell.repeats(_origins[other].cell) and (by_cell or not _is_kept(other)):
+        from_earlier_execution = other in _origins and cell.repeats(_origins[other].cell)
+        if from_earlier_execution and (by_cell or not _is_kept(other)):
             other.stop()
             replaced.append(other)
     if replaced:
@@ -72,10 +77,10 @@ def replace_earlier(client: Client) -> Client:
 
 
 def as_given(client: Client) -> Client:
-    """Returns the object that stands for a running client in the program. To keep that object keeps the client."""
+    """Returns ``client`` or its proxy, for ``cluster.clients``. A program that keeps the result keeps the client."""
     if client not in _origins:
         return client
-    given = _origins[client].given()  # if the program has one, ``is`` and ``in`` have to find it
+    given = _origins[client].given()  # reuse a live proxy, so that ``client in cluster.clients`` is true
     if given is None:
         given = _GivenClient(client)
         _origins[client] = _origins[client]._replace(given=weakref.ref(given))
@@ -103,7 +108,7 @@ def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
         stopped.extend(_stop_unless_kept(earlier))
         for new in started:
             if replaced := [client for client in stopped if client._run is new._run]:
-                with change.owner:
+                with change.owner:  # print into the Output, whose own ``with`` block has ended
                     print(_replacement_text(new, replaced))
                 return
 

@@ -1,7 +1,10 @@
 """Compares what each running peer has committed with what it had committed one event earlier.
 
-The rule is ``changed_entry`` in ``groupkit/invariants.py``. A search has the node before each step. A live node is
-changed in place, so a cluster has to keep copies of its committed entries.
+A committed entry must never change. If a cluster has the invariant ``committed_entries_equal``, its
+``InvariantMonitor`` calls ``changes`` after each event, and reports the results as violations. Nodes change their logs
+in place, so this module keeps copies of the entries. ``changed_entry`` in ``groupkit/invariants.py`` compares them.
+
+A *host* runs the node of one peer: a ``RaftHost`` for groupkit's own Raft, a ``NodeHost`` for a user's class.
 """
 
 from __future__ import annotations
@@ -23,9 +26,11 @@ class CommittedEntries:
 
     def __init__(self, host_of: Callable[[str], NodeHost | RaftHost]) -> None:
         self._host_of = host_of
-        # Both by peer:
-        self._kept: dict[str, tuple[tuple[int, int], list[Any]]] = {}  # the period in which they count, and the copies
-        self._handled: dict[str, tuple[float, int]] = {}  # ``NodeHost.handled`` at the last poll
+        # By peer: (period, copies). A *period* is (number of boots, last index in the snapshot). Copies from another
+        # period are not compared: a restart may have lost the disk, and a snapshot moves the entries within the log.
+        self._kept: dict[str, tuple[tuple[int, int], list[Any]]] = {}
+        # By peer: ``NodeHost.handled`` at the last call. That value changes whenever a handler of the node runs.
+        self._handled: dict[str, tuple[float, int]] = {}
 
     def changes(self, nodes: Nodes) -> Iterator[ChangedEntry]:
         """Yields the first entry of each node that has changed since the last call, and keeps the present ones."""
@@ -35,21 +40,20 @@ class CommittedEntries:
             if not isinstance(host, NodeHost):
                 in_snapshot = host.node.log.base
             elif (handled := host.handled) == self._handled.get(name):
-                continue  # only a handler changes a node
+                continue  # no handler has run, so the node is unchanged
             else:
                 self._handled[name] = handled
-            # A restart may have lost the disk, and a snapshot of groupkit's Raft moves the entries within ``log``.
             if change := self._compare(node, period=(host.process.boots, in_snapshot)):
                 yield change
 
     def _compare(self, node: Any, period: tuple[int, int]) -> ChangedEntry | None:
         """Compares ``node`` with the copies from the same ``period``, and brings them up to date."""
-        kept_in, kept = self._kept.get(node.id, (period, []))
-        now, change = committed_entries(node), None
-        if kept_in != period:
+        kept_period, kept = self._kept.get(node.id, (period, []))
+        current, change = committed_entries(node), None
+        if kept_period != period:
             kept = []
-        elif now[: len(kept)] != kept:
+        elif current[: len(kept)] != kept:
             change, kept = changed_entry(kept, node), []
-        kept += map(kept_copy, now[len(kept) :])
+        kept += map(kept_copy, current[len(kept) :])
         self._kept[node.id] = period, kept
         return change

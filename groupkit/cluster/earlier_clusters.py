@@ -1,8 +1,14 @@
 """Notices in a notebook that a ``Group`` is left from an earlier cluster.
 
-After ``cluster = Cluster(...)`` has run again, ``group`` still belongs to the cluster that had this name before. So
-each new cluster notes the names of those that exist. A cluster is *replaced* if its name now holds another one. The
-user keeps both on purpose if a variable, a list or a dict still holds the earlier cluster, or a group of the new one.
+A user runs ``group = cluster["a"].group``, and then the cell with ``cluster = Cluster(...)`` again. Now the commands of
+``group`` go to a cluster that the user no longer looks at. Such a group is *stale*.
+
+1. Each new network calls ``note_names``, while the variable still holds the earlier cluster.
+2. A cluster is *replaced* if its variable now holds another one. A cluster is identified by its ``Run``.
+3. The calls of a group use ``report_if_stale``, which warns once. A wait that does not end shows ``why_stale``.
+
+There is no warning if the user seems to keep both clusters on purpose: a variable or a container holds the earlier
+cluster, or a group of the new one.
 """
 
 from __future__ import annotations
@@ -19,17 +25,19 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
-MOST_PARTS: Final = 1000  # of a container, that are looked at
+MOST_ITEMS: Final = 1000  # only the first items of each of the user's containers are searched
 _log = logging.getLogger("groupkit")
 
 
 @dataclass(slots=True)
 class _Variable:
+    """The notebook's variable that held a cluster."""
+
     name: str
-    said: bool = False  # whether a call has nothing more to report
+    said: bool = False  # true turns ``report_if_stale`` off: it has warned, or the user keeps both clusters
 
 
-_variables: weakref.WeakKeyDictionary[Run, _Variable] = weakref.WeakKeyDictionary()  # that held each cluster
+_variables: weakref.WeakKeyDictionary[Run, _Variable] = weakref.WeakKeyDictionary()
 
 
 def note_names() -> None:
@@ -49,10 +57,11 @@ def why_stale(run: Run, peer: str) -> str:
     from groupkit.cluster.groups.group import Group, member_of  # here, since it imports this module
 
     for value in _namespace().values():
-        parts = value if type(value) in (list, tuple, set, dict) else [value]
-        for part in islice(parts.values() if type(parts) is dict else parts, MOST_PARTS):
-            if _run_of(part) is run or (type(part) is Group and member_of(part).run is current):
-                variable.said = True  # no reason to look again at each call
+        items = value if type(value) in (list, tuple, set, dict) else [value]
+        for item in islice(items.values() if type(items) is dict else items, MOST_ITEMS):
+            keeps_both = _run_of(item) is run or (type(item) is Group and member_of(item).run is current)
+            if keeps_both:
+                variable.said = True  # or each later call of the group would repeat this search
                 return ""
     name = variable.name
     return f"this group belongs to an earlier cluster, not to the present `{name}`: use {name}[{peer!r}].group"

@@ -1,8 +1,8 @@
 """Users' invariants and conditions: checks their form, calls them after every event, and interprets their results.
 
 Both are functions of the nodes, for any protocol. An *invariant* must always hold. A *condition* is what
-``when().holds(...)`` waits for. ``InvariantMonitor`` calls both in a running cluster. Storms and ``explore`` use the
-functions of this module, too, so a result means the same everywhere:
+``when().holds(...)`` waits for. ``InvariantMonitor`` calls both in a running cluster. Storms (runs with random
+faults) and ``explore`` use the functions of this module, too, so a result means the same everywhere:
 
 - An invariant is violated if it returns False or raises ``AssertionError``. None counts as True.
 - A generator, a coroutine or a list of booleans would be true by mistake, and raises a ``TypeError``.
@@ -106,7 +106,7 @@ class InvariantMonitor:
         self._committed: CommittedEntries | None = None  # if ``committed_entries_equal`` is among the invariants
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
         self.first_broken: tuple[Any, AssertionError | None] | None = None
-        # The checks in which a storm looks for calls of the real clock. That is slow, and most checks are alike.
+        # A storm watches whether users' functions read the real clock. That is slow, so only 1 check in 97 is watched.
         self._watched = cycle([True] + [False] * 96)
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
@@ -132,9 +132,11 @@ class InvariantMonitor:
         if self._run.ended or not (self._invariants or self._conditions):
             return
         nodes, clocks = self._protocol.nodes(), self._run.pump.clocks
+        # If the cluster was given a ``VirtualTime``, users' functions must see simulated ``time`` and ``random``. The
+        # last line patches those modules. With invariants, the pump does so itself for each turn (a batch of events).
         watched = clocks.given is not None and next(self._watched)
-        has_clocks = self._run.pump.in_turn and self._invariants  # the pump has given them to its whole turn
-        if clocks.given is None or (has_clocks and not watched):
+        already_patched = self._run.pump.in_turn and self._invariants
+        if clocks.given is None or (already_patched and not watched):
             self._check_all(nodes)
         else:
             clocks.outside_apps().call(self._check_all, nodes, watched=watched)
@@ -152,7 +154,8 @@ class InvariantMonitor:
             self._update_hook()
 
     def _check_invariant(self, position: int, check: Any, wanted: frozenset[str], nodes: Nodes) -> None:
-        if getattr(check, "after_answers", False):  # only a new answer to a client can change its result
+        """Call one invariant, and report a new violation. ``wanted`` names its arguments besides the nodes."""
+        if getattr(check, "after_answers", False):  # as ``Linearizable``: only a new answer can change its result
             before = self._answers.get(position)
             self._answers[position] = self._protocol.answers()
             if self._answers[position] == before:
@@ -165,9 +168,9 @@ class InvariantMonitor:
         if "history" in wanted:
             more["history"] = self._protocol.history()
         world, asserts = self._run.world, list[AssertionError]()
-        if world.writing and position not in self._answers:
+        if world.writing and position not in self._answers:  # a node waits for its disk; ``after_answers`` is exempt
             why = _why_violated_during_writes(partial(why_violated, check, more=more, asserts=asserts), nodes, world)
-            if not why:  # without all nodes, this does not show that a violation has ended
+            if not why:  # the invariant may not have seen all nodes, so an earlier violation stays in ``_broken``
                 return
         else:
             why = why_violated(check, nodes, more, asserts)
@@ -180,7 +183,10 @@ class InvariantMonitor:
             self._run.report_broken_invariant(name_of(check), why)
 
     def _check_step(self, committed: CommittedEntries, nodes: Nodes) -> None:
-        """Report the committed entries that the last event has changed, unless peers already differ in theirs."""
+        """Report the committed entries that the last event has changed, as violations of ``committed_entries_equal``.
+
+        Nothing is reported while that invariant is violated already.
+        """
         for peer, index, why in committed.changes(nodes):
             if not checks_each_step(self._invariants[position][0] for position in self._broken):
                 if self._run.strict and self.first_broken is None:

@@ -10,7 +10,10 @@ errors, and the other peers go on. So:
 
 An error is *handed* out when a future gets it. It is *raised* when it comes out of an ``await`` of the main task. It is
 *held* if it is raised, or if that task has read it in another way. An *app* is a user's coroutine on a peer.
-The *main task* runs the user's script, test or cell.
+The *main task* runs the user's script, test or cell. A ``HandedError`` tracks whether one error is raised or held.
+
+``Run`` calls ``check`` when a peer stops, which schedules ``_report`` for the end of the same virtual moment. Each
+request that fails goes through ``handing_out``, so the report can see whether the user has received the error.
 """
 
 from __future__ import annotations
@@ -54,24 +57,24 @@ class MachineErrors:
         self._run: Run = weakref.proxy(run)  # without a cycle, a closed cluster is freed at once
         self._first: ApplyFailed | None = None
         self._handed: list[HandedError] = []  # the errors that futures have got
-        self._moment, self._in_moment = 0.0, 0  # the last virtual time at which they got some, and how many
-        self._raised = False  # whether one is certain to be raised in the cell or the main task
-        self._reported = False  # whether ``_first`` was logged, or needs no line
+        self._moment, self._in_moment = 0.0, 0  # the last virtual time with errors handed out, and their count
+        self._raised = False  # whether an error is certain to be raised in the cell or the main task
+        self._reported = False  # whether ``_first`` was logged, or was raised and needs no log line
 
     def check(self, peer: str) -> None:
         """Plan the report if ``peer`` is about to stop because of its machine."""
-        if self._first is not None or silenced() or in_storm.get():  # a storm has the exception in its result
+        if self._first is not None or silenced() or in_storm.get():  # ``storm()`` reports it in its own result
             return
         world, notes = self._run.world, self._run.notes
         for host in world.processes[peer].hosts.values():
             if not (isinstance(host, RaftHost) and isinstance(host.failed, ApplyError)):
                 continue
-            # Only a replay has ``notes``. It repeats the calls of the original run, and nothing awaits them.
+            # Only a replay or a fork has ``notes``, which compare it with the original run.
             if notes is not None and notes.repeats_stop(host.failed.why) and not apps_of(self._run):
                 continue  # the original run has reported this error
-            if host.failed.call != "restore()":  # of that, the host itself warns
+            if host.failed.call != "restore()":  # the ``RaftHost`` warns about a failed ``restore()`` itself
                 self._first = apply_failed(host, host.failed)
-                world.alarm(world.now, self._report)  # the tasks that are woken run before it
+                world.alarm(world.now, self._report)  # tasks whose futures fail now run before this alarm
                 # If a main task ends first, the simulation may stop before ``_report`` runs. So its end logs, too.
                 for task in mains_of(self._main()):
                     task.add_done_callback(self._log_unless_raised)
@@ -103,7 +106,7 @@ class MachineErrors:
         return any(asyncio_internals.awaited_by(task) is wait for task in tasks)
 
     def _note_read(self) -> None:
-        """Notes who takes an error that is not followed. This notices only the main task itself, but costs little."""
+        """Counts an error as raised if the main task reads it. This is the cheap substitute for a ``HandedError``."""
         task = asyncio.current_task() if asyncio_internals.running_loop() else None
         if task is not None and (task is self._main() or task in main_tasks):
             self._raised = True

@@ -16,19 +16,9 @@ from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of, packag
 
 FUNCTION_NODES: Final = ast.FunctionDef | ast.AsyncFunctionDef
 DEFINITION_NODES: Final = FUNCTION_NODES | ast.ClassDef
-MUTATING_METHODS: Final = (
-    "add",
-    "append",
-    "appendleft",
-    "extend",
-    "insert",
-    "register",
-    "setdefault",
-    "update",
-)  # methods
-OTHER_MODULE: Final = (
-    "another module"  # in place of a name: what a decorator from another file of the user's may change
-)
+MUTATING_METHODS: Final = ("add", "append", "appendleft", "extend", "insert", "register", "setdefault", "update")
+# Used like the name of a variable. It stands for whatever a decorator from another of the user's files may change.
+OTHER_MODULE: Final = "another module"
 
 
 class CallEffects:
@@ -47,6 +37,7 @@ class CallEffects:
             self._bodies[node.name] = []
             for method in node.body:
                 if isinstance(method, FUNCTION_NODES):
+                    # A base class counts as called (see ``_calls``), and what runs then is its ``__init_subclass__``.
                     name = node.name if method.name == "__init_subclass__" else method.name
                     self._bodies.setdefault(name, []).append((method, global_names))
 
@@ -55,11 +46,12 @@ class CallEffects:
         changed: set[str] = set()
         calls, seen = list(_calls(_executed_nodes(statement))), set()
         is_definition = isinstance(statement, DEFINITION_NODES)
-        for callee, arguments in calls:  # the list grows
+        for callee, arguments in calls:  # the loop appends the calls inside each called function
             owner = self.variables.get(root_name(callee))
             if not is_definition and package_of(owner) in ("groupkit", "asyncio"):
-                return set()  # it runs a simulation, which a script must not run again
-            for body, global_names in self._bodies.get(getattr(callee, "attr", None) or root_name(callee), ()):
+                return set()  # the statement may run a simulation, which the printed script must not repeat
+            called_name = getattr(callee, "attr", None) or root_name(callee)  # "f" for both ``x.f()`` and ``f()``
+            for body, global_names in self._bodies.get(called_name, ()):
                 inside = _changed_inside(body)
                 changed |= inside & global_names
                 if inside - global_names:  # it changes a local name, which may be an argument or self

@@ -1,5 +1,8 @@
 """Writes the imports and definitions with which a printed cell or script begins, so that it can use the user's values.
 
+For example, groupkit prints a script that repeats a failed run. If that script has ``Cluster(3, machine=Bank)``, it
+must first define the user's class ``Bank``, and all that ``Bank`` uses.
+
 ``SourceWriter`` notes the classes and functions that the text of a value names. Each of them is provided in one way:
 
 - From a module, it is imported.
@@ -41,7 +44,7 @@ class Preamble:
 
     def __init__(self, values: Iterable[Any], main: MainModule | None = None) -> None:
         self._main = main
-        self._lazy = main is not None and main.lazy
+        self._lazy = main is not None and main.lazy  # whether ``from __future__ import annotations`` is needed
         self._imports: dict[str, dict[str, None]] = {}  # names by module
         # The source of the definitions, by (position in ``main``, name). Copied statements have the name "".
         self._texts: dict[tuple[float, str], str] = {}
@@ -49,11 +52,14 @@ class Preamble:
         self._locals: dict[str, Any] = {}  # the names that are defined from their current values
         self._variables: list[tuple[float, str]] = []  # the keys of the ``_texts`` that assign a written value
         self._writer = SourceWriter()
-        self._meanings: dict[str, Any] = {}  # what the names of the values' classes and functions stand for
+        self._meanings: dict[str, Any] = {}  # each class and function by its name, to notice two with the same name
         self.names: set[str] = set()  # all global names that the values need
         for value in values:
             self._add_value(value)
-        if self.names.difference(*self._imports.values()):  # these may come from a ``from module import *``
+        # ``main.positions`` has two keys that are no variables. "*" lists each ``from module import *``, which may
+        # define any name. ``OTHER_MODULE`` lists the statements with a decorator from another of the user's files.
+        names_not_imported = self.names.difference(*self._imports.values())
+        if names_not_imported:
             self._add_global("__main__", "*")
         if main is not None and OTHER_MODULE in main.positions and (self._texts or path_lines(self._imports)):
             self._add_global("__main__", OTHER_MODULE)
@@ -123,7 +129,7 @@ class Preamble:
         count_before = len(self._writer.definitions)
         self._writer.write(value)
         for definition in dict.fromkeys(self._writer.definitions[count_before:]):
-            name = class_name(definition).partition(".")[0]  # a class inside another comes with that
+            name = class_name(definition).partition(".")[0]  # for ``Bank.Deposit``, provide ``Bank``
             if name == "<lambda>":
                 self._add_names_used_by(compiled(lambda_source(definition), lazy=False), [definition])
             elif self._meanings.setdefault(class_name(definition), definition) is not definition:
@@ -143,7 +149,8 @@ class Preamble:
         if module != "__main__" or (main := self._main) is None:
             return
         positions = main.positions.get(name, [])
-        if any(main.statements[position].block for position in positions):  # a loop or an ``if`` is not run again
+        # A loop or an ``if`` is not copied. If one has set the name, the script assigns its current value.
+        if any(main.statements[position].block for position in positions):
             if name in main.variables:
                 self._add_local(name, main.variables[name], positions[-1])
             return

@@ -1,6 +1,10 @@
-"""``GivenLogs``: peers of ``textbook.Raft`` that begin with logs. It is what a cluster needs of a ``Situation``.
+"""``GivenLogs``: lets the peers of ``textbook.Raft`` begin with given logs, as in figure 7 of the Raft paper.
 
-The given state holds for a peer's first life only. After a restart, a peer has what its disk holds, and does not lead.
+Users make its subclass ``Situation``, and pass that to ``Cluster``, ``storm`` or ``explore`` in place of a node class.
+These call ``_classes`` for the class of each peer, and ``_start`` to fill each new node. The underscores only hide the
+methods from users. Votes are not given, so ``_winner`` and ``_refusals`` derive them from the logs.
+
+The given state holds only at a peer's first start. After a restart, a peer has what its disk holds, and does not lead.
 """
 
 from __future__ import annotations
@@ -27,7 +31,7 @@ class GivenLogs:
 
     first = 1  # the index of the first entry that was given; all logs are equal before it
     gone: tuple[str, ...] = ()  # those of ``down`` that never come back
-    _recorded_refusals: Sequence[str] | None = None
+    _recorded_refusals: Sequence[str] | None = None  # in a replay: the result of ``_refusals`` in the recorded run
 
     def __init__(self, peers: Mapping[str, GivenPeer], node: type[Raft]) -> None:
         self._peers = dict(peers)
@@ -75,8 +79,10 @@ class GivenLogs:
         if committed:
             node.commit(committed)
         if role == "leader":
+            # Let the node win with all votes, since it must lead even if no real election could give these logs.
+            # Then remove the votes that it cannot have received.
             node.role, node.votes = "candidate", set(node.peers)
-            node.count_votes()  # with all votes, since it also leads if Raft cannot arrive at these logs
+            node.count_votes()
             node.votes -= {name for name, peer in self._peers.items() if name in refusals or peer.term < term}
         elif self.leader is not None and self._peers[self.leader].term == term:
             node.leader = self.leader
@@ -89,9 +95,10 @@ class GivenLogs:
         return max(counts, key=counts.__getitem__, default=None)
 
     def _refusals(self) -> Sequence[str]:
-        """Returns the peers that must have refused the winner of their term (5.4.1).
+        """Returns the peers that cannot have voted for the winner of their term: their log was more up to date.
 
-        Such a peer has no entry from the winner, so its log is still the one with which it was asked."""
+        That is the rule of section 5.4.1 of the paper. Only a peer without an entry of that term can be judged, since
+        its log is still as it was during the election."""
         if self._recorded_refusals is not None:
             return self._recorded_refusals
         logs, refusals = self._known_logs(), []
@@ -99,8 +106,8 @@ class GivenLogs:
         for name, log in logs.items():
             term = self._peers[name].term
             if (winner := winners[term]) is not None and term not in log:
-                elected = tuple(entry for entry in logs[winner] if entry < term)
-                if (log[-1:], len(log)) > (elected[-1:], len(elected)):
+                log_at_election = tuple(entry for entry in logs[winner] if entry < term)
+                if (log[-1:], len(log)) > (log_at_election[-1:], len(log_at_election)):  # last term, then length
                     refusals.append(name)
         return refusals
 
@@ -132,7 +139,10 @@ def recorded_logs(meta: Mapping[str, Any], node: Any) -> Any:
 
 
 def peers_and_node(peers: Any, node: Any, default: Any = None) -> tuple[Any, Any]:
-    """Returns these two arguments with a situation as ``node``, wherever it was given. ``default``: that of peers."""
+    """Returns the arguments ``peers`` and ``node``, so that ``Cluster(given)`` means ``Cluster(names, node=given)``.
+
+    ``default`` is the value that ``peers`` has in the calling function if the user leaves it out.
+    """
     if isinstance(peers, GivenLogs):
         if node is not None:
             raise TypeError("a situation has the class of its peers: write Situation(logs, node=...)")

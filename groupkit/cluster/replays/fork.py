@@ -8,6 +8,10 @@ A fork is a replay with another list of calls:
 3. ``_check_past`` makes sure that today's code repeats the recording before the start. Otherwise a difference could
    come from changed code, and not from the change that the user has asked for.
 4. Other random numbers, and skipped random faults, are recorded as calls. So a fork can be replayed and forked again.
+5. The *origin* is written: the sentences of ``timeline.origin``, which tell the user what was changed (``origin.py``).
+
+A *place* is a position in the list of recorded calls. Times that differ by less than ``SAME`` count as equal.
+``timeline/schema.py`` explains the keys of ``meta``.
 """
 
 from __future__ import annotations
@@ -148,30 +152,31 @@ def fork(
         at = checked_time(timeline, at, "at")
     settings = {name: value for name, value in {"rules": rules, "config": config}.items() if value is not None}
     past = calls_of(timeline.recorder)
-    recorded = [*past, *upcoming_calls_of(timeline.recorder)]
+    recorded = [*past, *upcoming_calls_of(timeline.recorder)]  # if ``timeline`` is a fork, it may have calls left
     left_out = _omissions(timeline, recorded, without, at)
     if at is not None:
         start = at
     else:
         start = min(0.0 if settings else timeline.end, left_out.first)
     calls = [call for place, call in enumerate(recorded) if place not in left_out.places]
-    made = sum(place not in left_out.places for place in range(len(past)))
+    past_count = sum(place not in left_out.places for place in range(len(past)))  # ``calls`` begins with the past ones
     check_repeatable(calls)
-    # A fault from ``network.at`` is left out together with that call, which moves the numbers of later messages.
+    # Whether the fork equals its recording before ``start``. It does not if an omitted fault was planned earlier with
+    # ``network.at``: that call is left out too, which changes the numbers of later messages.
     same_past = not settings and all(recorded[place].time >= start - SAME for place in left_out.places)
 
     cluster = rebuild_cluster(timeline, machine, node, invariants, pace, **settings)
     with closed_after_error(cluster):
-        playback = Playback(cluster, timeline.recorder, calls[:made])
+        playback = Playback(cluster, timeline.recorder, calls[:past_count])
         playback.changed = not same_past
-        code = _other_code(timeline, cluster)
-        differs_from = min(left_out.differs_from, start if seed is not None or code else math.inf)
+        other_code = _other_code(timeline, cluster)
+        differs_from = min(left_out.differs_from, start if seed is not None or other_code else math.inf)
         if other_settings(timeline.meta, cluster.recorder.meta):
             differs_from = 0.0
             cluster.recorder.meta["changed"] = True  # already before the start
         if at is not None or settings:
             playback.play_before(start)
-        elif left_out.text:  # to the exact place of the first omitted fault
+        elif left_out.text:  # some faults are left out: play to the exact place of the first
             playback.play_before(start, _is_after_omission(recorded, left_out))
         else:  # to the exact end of the recording
             events = timeline.recorder.events()  # -1 if that is not known
@@ -190,19 +195,20 @@ def fork(
         playback.make("skip_random_faults", *left_out.random_times)
     if left_out.all_random:
         playback.make("stop_random_faults")
-    playback.extend(calls[made:])
-    continues_change = made < len(calls) and bool(timeline.meta.get("changed"))
+    playback.extend(calls[past_count:])
+    # ``timeline`` may itself be a changed fork. Then its upcoming calls were recorded in a run that differs from it.
+    continues_change = past_count < len(calls) and bool(timeline.meta.get("changed"))
     playback.changed |= seed is not None or bool(left_out.text) or continues_change
-    _write_origin(timeline, cluster.recorder, start, left_out, seed, code)
+    _write_origin(timeline, cluster.recorder, start, left_out, seed, other_code)
     _note_calls(timeline, cluster.recorder, calls)
     note_unchecked_past(timeline, cluster, start)
     if start < timeline.end or settings:  # otherwise the fork only continues its original
         cluster.recorder.meta["original"] = original_of(timeline, start)
     if continues_change:
         cluster.recorder.meta["changed"] = True
-    if timeline.caveat:
+    if timeline.caveat:  # inherit the warning that the recorded requests may not fit a changed run
         playback.notes.say_old_times()
-    playback.notes.differs_from(differs_from)
+    playback.notes.differs_from(differs_from)  # warns if calls after that time had reacted to the recorded run
     return cluster
 
 
@@ -239,7 +245,7 @@ def _check_past(timeline: Timeline, cluster: Cluster, start: float, same_past: b
     compared = _compared.get(recording, _Compared(None, -math.inf))
     if compared.code == cluster.machine and compared.until >= until:
         return
-    revived(recording.inputs, cluster.machine)  # a later command that cannot be made is refused now
+    revived(recording.inputs, cluster.machine)  # only to raise an error now if a later command cannot be rebuilt
     if same_past:
         _compare_quickly(recording, cluster, until)
     else:
@@ -286,10 +292,11 @@ def _write_origin(
 
 
 def _note_calls(timeline: Timeline, recorder: Recorder, calls: list[Call]) -> None:
-    """Note where the recorded ``calls`` of a fork end, and what they lack."""
+    """Store when the recorded requests end, for figures. Say in the origin if apps or timeouts are not repeated."""
     started = {call.arguments[0] for call in calls if call.verb == "client"}
     still_running = started - {call.arguments[0] for call in calls if call.verb == "stop_client"}
-    if end := last_request(calls) if still_running else last_request(calls, "stop_client"):
+    end = last_request(calls) if still_running else last_request(calls, "stop_client")
+    if end:
         recorder.meta["calls_end"] = end
     if timeline.meta.get("apps"):
         add_origin(

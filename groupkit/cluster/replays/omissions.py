@@ -6,8 +6,13 @@ A recording does not link a fault with its call, so they are matched by verb, ti
 - ``random_faults`` has caused it. The random faults skip that moment.
 - It followed from something else, such as a kill after a failed handler. It cannot be left out.
 
-A call that changed nothing has no row. If it repeats a fault that is left out, it goes too. Another one stays, as in
-the script without that line: the freeze of a dead peer takes effect without the kill. If all faults go, so does it.
+A call that changed nothing has no row, so the user cannot choose it. Suppose that ``kill("a")`` is left out:
+
+- A second ``kill("a")`` while a was down is left out too. Otherwise it would now kill a.
+- A ``freeze("a")`` while a was down stays and now takes effect, as in the user's script without the kill.
+- But if the user leaves out every lasting fault of the run, that freeze is left out too.
+
+A *place* is a position in a list of calls or faults. Times that differ by less than ``SAME`` count as equal.
 """
 
 from __future__ import annotations
@@ -45,7 +50,7 @@ class Omissions:
     differs_from: float = math.inf  # the time from which the run may be another one
     text: str = ""  # names the faults that are left out
     effects: str = ""  # names the given faults that no call has caused, and that may come again
-    unmatched: str = ""  # the verbs of the run's faults, if a frame was given that has none of them
+    unmatched: str = ""  # if ``without`` was an empty frame: the verbs of the run's faults, for a hint
 
 
 def all_faults(calls: Sequence[Call], since: float) -> Omissions:
@@ -145,24 +150,25 @@ def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidat
 
 
 def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[Call], end: float) -> list[int]:
-    """Returns the places of the calls that changed nothing until ``end``, and that go with the ``given`` faults."""
+    """Returns the places of the calls that changed nothing until ``end``, and are left out with ``given``."""
     by_verb = defaultdict(list)
     for fault in recorded:
         by_verb[fault.verb].append(fault)
     periods = [(fault, _end_of(fault, by_verb[fault.verb], end)) for fault in given if _can_last(fault.verb)]
-    are_all = len(periods) == sum(fault.verb != "stall" and _can_last(fault.verb) for fault in recorded)
+    all_are_given = len(periods) == sum(fault.verb != "stall" and _can_last(fault.verb) for fault in recorded)
     places = []
     for place, call in enumerate(calls):
         verb = call.action.verb
         if verb not in VERBS or not _can_last(verb) or any(_fits(call, fault) for fault in by_verb[verb]):
             continue
         lasting = [fault for fault, until in periods if fault.start - SAME <= call.due <= until + SAME]
-        if any(are_all or (fault.verb == verb and _concerns(call, fault)) for fault in lasting):
+        if any(all_are_given or (fault.verb == verb and _concerns(call, fault)) for fault in lasting):
             places.append(place)
     return places
 
 
 def _sets_value(verb: str) -> bool:
+    """Whether such a fault sets a value, such as the drift of a clock. ``normal`` is the value without a fault."""
     return bool(DESCRIPTIONS[verb].normal) or verb == "set_latency"
 
 
@@ -183,6 +189,7 @@ def _fits(call: Call, fault: Fault) -> bool:
 
 
 def _concerns(call: Call, fault: Fault) -> bool:
+    """Whether a call with the verb of ``fault`` acts on the same peers, message or drop rule."""
     verb, arguments = call.action
     if DESCRIPTIONS[verb].acts_on == "message":
         _, _, number, *_ = fault.args
@@ -194,7 +201,8 @@ def _concerns(call: Call, fault: Fault) -> bool:
     if verb == "add_peer":
         return bool(arguments[0] == fault.peer)
     names = [argument for argument in arguments if isinstance(argument, str)]
-    return (fault.peer is None) == (not names) and names == [fault.peer, *fault.args][: len(names)]
+    both_or_neither_name_a_peer = (fault.peer is None) == (not names)
+    return both_or_neither_name_a_peer and names == [fault.peer, *fault.args][: len(names)]
 
 
 def _is_random(fault: Fault, recorded: list[Fault]) -> bool:

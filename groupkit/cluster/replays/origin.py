@@ -5,6 +5,9 @@ their code had *reacted* to the run, as by awaiting an answer (``runtime/reactio
 
 The origin begins with a *heading* for each fork that has led to this run, such as "A fork at 6 s, without the kill of d
 at 6 s." The other sentences are about this run alone, so a fork of it does not inherit them.
+
+``fork`` writes the heading. Other problems show only while the fork runs, so ``Run`` and ``Playback`` report each call
+and fault to a ``ForkNotes``, which adds the sentences about them.
 """
 
 from __future__ import annotations
@@ -73,7 +76,8 @@ def other_settings(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
 def reactions_of(recording: Recorder, last_request: float) -> dict[str, float]:
     """Returns until when the calls of a recording may have reacted, see ``Reactions.found``.
 
-    Versions before 0.6 did not record it. There, any request up to the time ``last_request`` may have."""
+    The keys "requests" and "faults" have that time for the requests of clients, and for all other calls. Versions
+    before 0.6 did not record it. There, any request up to the time ``last_request`` may have reacted."""
     found = {"requests": last_request, "faults": 0.0, **recording.meta.get("reactions", {})}
     # Code was still waiting at the end. In a fork its wait may end, and a request may follow at any time.
     if found.get("waiting"):
@@ -87,8 +91,8 @@ class ForkNotes:
     def __init__(self, recording: Recorder, recorder: Recorder, reactions: Reactions) -> None:
         self._recording, self._recorder = recording, recorder
         self._reactions = reactions
-        self._reacted = dict(reactions.found)  # of the recorded calls alone
-        self._named: set[str] = set()
+        self._reacted = dict(reactions.found)  # see ``reactions_of``; a copy, which the user's new calls do not change
+        self._named: set[str] = set()  # the faults and calls that have a sentence already
         self._has_new_calls = False
 
     def user_call(self) -> None:
@@ -118,7 +122,7 @@ class ForkNotes:
             add_origin(self._recorder, AFTER_WAITS)
 
     def say_old_times(self) -> None:
-        """Say that the recorded requests may not be those that their code would make here."""
+        """Warn once that the user's code might make other requests here. This replaces the milder ``AFTER_WAITS``."""
         meta = self._recorder.meta
         if not meta.get("old_times"):
             meta["old_times"] = True

@@ -1,20 +1,23 @@
 """Makes the recorded calls of a run again, in a new cluster. ``replay`` and ``fork`` both use it.
 
 A run follows from its seed and from the calls that came from outside: faults, commands and queries. The recorder keeps
-each call with its time and with the number of events before it. While a ``Playback`` has calls left, the world lets it
-run the events, and it makes each call in between. Calls are not events, so they change no number of a message.
+each call with its time and with the number of events before it. The *world* is the simulator. It runs *events*,
+such as the arrival of a message, and *alarms*, which are users' sleeps and timeouts. While a ``Playback`` has calls
+left, the world hands control to ``Playback.run``, which makes each call between the right two events.
 
-Several events can have the same time. Within such a moment, the order follows these rules:
+A *moment* is one virtual time, give or take ``SAME``. Several events can share it, so the time of a call is not enough:
+its *place* is the number of events before it. Within a moment, the order follows these rules:
 
-- While the run is as recorded, a call has exactly its recorded place. So the run has the digest of the recording.
+- While the run is as recorded, a call has exactly its recorded place. So the run repeats the recording exactly.
 - In a changed run, each call comes after all events and timeouts of its moment, as it would after a ``clock.sleep``.
-- A call that an event may have caused (``runtime/reactions.py``) keeps its place as long as all calls have found their
-  recorded number of events before them, since the change may have no effect.
+- The exception is a call that may have reacted to an event, such as a kill right after ``await leader_elected()``. It
+  keeps its place as long as all earlier calls had theirs, since the change may have had no effect.
 - Calls that followed each other directly still do.
 
-Two things do not show in the recorded places, so an input "wake" stands before such a call. Its caller has waited,
-although no event has run since the last call: in a changed run there may be one. Or its sleep has ended before so many
-timeouts of the same moment.
+The input ``("wake", n)`` is a marker before a call, and changes nothing itself. It records what the place cannot show:
+
+- The caller has waited since its last call, although no event ran meanwhile. In a changed run, one may run there.
+- The caller's sleep has ended before the last ``n`` timeouts of requests in the same moment.
 """
 
 from __future__ import annotations
@@ -136,6 +139,7 @@ class Playback:
         self._input_count = 0  # how many calls the new run had recorded after the last ``make``
         self._reactions = self._run.pump.reactions
         self.extend(calls)
+        # Until when the recorded calls may have reacted to the run. Old recordings do not say: any call may have.
         self._reactions.found.update(reactions_of(recording, last_request(self._calls)))
         self._reacted_until = max(self._reactions.found.values()) if "reactions" in recording.meta else math.inf
         self.notes = self._run.notes = ForkNotes(recording, self._recorder, self._reactions)
@@ -144,8 +148,9 @@ class Playback:
         """Add calls behind those that are still to make."""
         self._calls += calls
         self._world.playback = self if self._calls else None
-        clients = [call.arguments[0] for call in self._calls if call.verb == "client"]
-        self._run.last_client = max([self._run.last_client, *clients])
+        # Reserve the numbers of the recorded clients, so that a client which the user starts gets another one.
+        client_numbers = [call.arguments[0] for call in self._calls if call.verb == "client"]
+        self._run.last_client = max([self._run.last_client, *client_numbers])
 
     # -- called by the world
 
@@ -156,7 +161,7 @@ class Playback:
     def run(self, until: float, most: int) -> int:
         """Run events as ``World.run`` does, and make the calls between them. Returns how many events ran."""
         world, calls, ran = self._world, self._calls, 0
-        world.woken = False
+        world.woken = False  # becomes true when a user's task can go on, which it must do before the next event
         while calls and calls[0].time <= until + SAME:
             if ran == most or world.woken:
                 return ran
@@ -215,7 +220,8 @@ class Playback:
             return world.run_events(call.time - 2 * SAME, most)
         if self._event_comes_first():
             return world.run_events(call.time, 1)
-        is_outdated = self.changed and call.verb in TIMEOUT_VERBS  # the timeouts of a changed run come by themselves
+        # A changed run skips the recorded timeouts: each request sets its own, and may now be answered in time.
+        is_outdated = self.changed and call.verb in TIMEOUT_VERBS
         if self.changed and not is_outdated and self._alarm_comes_first():
             world.ring_alarm(call.time)
             return 0
@@ -243,6 +249,7 @@ class Playback:
         """Whether an alarm of the moment of the next call, such as a timeout, runs before that call."""
         call = self._calls[0]
         due = [] if self._follows_directly() or self._event_is_due() else self._world.due_alarms(call.time)
+        # The timeout of each request has one alarm ``timeout_mark``. A "wake" leaves so many for after its call.
         later_timeouts = call.arguments[0] if call.verb == "wake" else 0
         return bool(due) and (due[0] is not timeout_mark or due.count(timeout_mark) > later_timeouts)
 
@@ -271,7 +278,7 @@ class Playback:
             if old_calls.is_old_read(verb, arguments):
                 with old_calls.as_old_read(cluster):
                     self.make(verb, *arguments[:-1], "strong")
-            elif verb == "offline":
+            elif verb == "offline":  # wraps a request to a peer that was down
                 self._do_action(cluster, *arguments, was_down=True)
             elif verb in TIMEOUT_VERBS:
                 self._give_up(cluster, verb, arguments)
@@ -322,6 +329,7 @@ class Playback:
         """Repeat the timeout of a request. The request has set it already, so it only has to run out now."""
         inputs = self._recorder.inputs
         before = len(inputs)
+        # A timeout records itself as an input. So run the due alarms until a new input appears.
         while len(inputs) == before and self._world.ring_alarm(self._world.now):
             pass
         if len(inputs) > before or self.changed:

@@ -1,12 +1,15 @@
 """Explains a wait that was called too late: what changed, how long before the call, and how to miss nothing.
 
-Nothing is watched for this. The recorded rows are read only when a hint or a ``TimeoutError`` needs its text:
+For example, a user kills the leader, sleeps, and then awaits ``leader_changed()``. The election is over by then, so the
+wait hangs. ``futures.py`` makes such a wait a ``ChangeWait``, whose hint or ``TimeoutError`` names the missed election.
+
+The recorded rows, tuples ``(time, kind, peer, ...)``, are read only when such a text is needed:
 
 - A ``ChangeKind`` recognises the rows of the change that a wait is for.
 - ``MissedChangeSearch`` reads the rows backwards, until it finds such a change before the call. It skips changes that
   an earlier wait of the same kind has returned.
 - A fault or a command that came later than the change may still end the wait. So the search stops at such a row, unless
-  the group has settled.
+  the group has *settled*: all running peers follow one leader, and no command is under way.
 """
 
 from __future__ import annotations
@@ -149,7 +152,8 @@ class MissedChangeSearch:
     def explain(self, obstacle: str = "") -> str:
         """Returns ``obstacle`` and the missed change as one text, or "" if there is neither.
 
-        An obstacle that only says that the group has settled is left out if a change was missed.
+        ``obstacle`` is another reason why the wait cannot end, such as a lost majority. If it only says that the group
+        has settled, it is left out in favour of a missed change.
         """
         group = self._group_hosts()
         settled = "" if obstacles.no_majority(group, obstacles.NO_LEADER) else obstacles.settled(group)
@@ -180,9 +184,10 @@ class MissedChangeSearch:
             return ""
         rows = recorder.rows
         _, first_call_time, *_ = recorder.inputs[0]  # earlier changes belong to the start of the cluster
-        returned = _returned.get(recorder, {}).get((self._peer, self._call), 0) - recorder.dropped_rows
+        # The stored counts include the old rows that the recorder has dropped. Positions in ``rows`` do not.
+        first_unseen = _returned.get(recorder, {}).get((self._peer, self._call), 0) - recorder.dropped_rows
         oldest = max(0, len(rows) - MOST_ROWS)
-        for place in reversed(range(max(oldest, returned), len(rows))):
+        for place in reversed(range(max(oldest, first_unseen), len(rows))):
             row = rows[place]
             time, kind, peer = row[:3]
             if time < first_call_time or (not beyond_causes and self._is_cause(row)):

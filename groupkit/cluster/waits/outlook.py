@@ -1,7 +1,11 @@
-"""Why a wait cannot end, with or without clients: ``Outlook`` chooses among the reasons of ``obstacles.py``.
+"""``Outlook``: explains why an awaited future, such as that of ``leader_changed()``, will not be resolved.
 
-The pause between two writes looks like a group that has settled, and a busy client may never pause. So while clients
-run, the reason depends on what their writes can do for the wait, see ``Writes``.
+Each such *wait* has an outlook. ``runtime/diagnostics/stuck_waits.py`` shows its reason as a hint, or fails a script
+with it. So ``obstacle`` gives only reasons that are certain. A *host* runs Raft on one peer.
+
+``obstacles.py`` finds most reasons, such as a lost majority, or a group that has *settled*: it is healthy and idle.
+Background clients break the test for that. The pause between two writes looks idle, and a busy client may never pause.
+So while clients run, the reason depends on whether their writes can end the wait, see ``Writes``.
 """
 
 from __future__ import annotations
@@ -45,12 +49,15 @@ class Outlook:
 
     def obstacle(self, run: Run, hosts: Sequence[RaftHost], host: RaftHost | None = None) -> str:
         """Returns the reason why the wait cannot end, or "" if it may."""
-        if host is not None and (stale := why_stale(run, host.id)):
+        if host is not None and (stale := why_stale(run, host.id)):  # the notebook has replaced this cluster
             return stale
         clients = run.clients.values()
-        if run.changes_later() or (host and self.writes is Writes.APPEND and _still_appends(host, hosts, clients)):
+        if run.changes_later():  # a planned or random fault may end any wait
             return ""
-        if why := obstacles.for_peer(host, hosts, self.outcome) if host else obstacles.for_group(hosts, self.outcome):
+        if host and self.writes is Writes.APPEND and _still_appends(host, hosts, clients):
+            return ""
+        why = obstacles.for_peer(host, hosts, self.outcome) if host else obstacles.for_group(hosts, self.outcome)
+        if why:
             return why
         return _settled(self._relevant(hosts, host), clients, self.writes) if clients else obstacles.settled(hosts)
 
@@ -66,6 +73,7 @@ class Outlook:
 
     @property
     def _advances(self) -> bool:
+        """Whether each write brings the end of the wait nearer."""
         return self.writes in (Writes.COMMIT, Writes.APPEND)
 
     def _relevant(self, hosts: Sequence[RaftHost], host: RaftHost | None) -> Sequence[RaftHost]:
@@ -79,7 +87,7 @@ def _settled(hosts: Sequence[RaftHost], clients: Collection[Client], writes: Wri
     if leader is None or writes is Writes.REQUEST or not all(_in_step(host, leader) for host in hosts if host.awake):
         return ""
     if writes is Writes.NOTHING:
-        slow_disk = any(host.process.write_time for host in hosts)  # a write may delay heartbeats
+        slow_disk = any(host.process.write_time for host in hosts)  # a write may delay heartbeats and cause an election
         return "" if slow_disk else f"{leader.id} leads, and all running peers follow it: writes do not change that"
     running = [host for host in hosts if host.awake]
     names = {host.id for host in running}
@@ -96,8 +104,10 @@ def _still_appends(host: RaftHost, hosts: Sequence[RaftHost], clients: Collectio
     side = side_of(host, hosts)
     if not any(other.id == host.node.leader and other.node.role == LEADER for other in side):
         return False
-    names, nowhere_else = {other.id for other in side}, bool(no_majority(hosts, NO_COMMIT))
-    return any(may_write_to(client, names, by_moving=nowhere_else) for client in clients)
+    names = {other.id for other in side}
+    # A client moves to the next peer when a call fails. If no side can commit, it keeps moving and comes to this side.
+    all_calls_fail = bool(no_majority(hosts, NO_COMMIT))
+    return any(may_write_to(client, names, by_moving=all_calls_fail) for client in clients)
 
 
 def _in_step(host: RaftHost, leader: RaftHost) -> bool:

@@ -1,9 +1,10 @@
-"""``standstill``: the state of a run in which only Raft's own timers and messages are left.
+"""Detects that a run makes no progress, so that a script which waits for ever can fail with an error.
 
-If that state is the same after an hour, no wait will end: Raft only repeats itself. ``stuck_waits.py`` makes that
-comparison. Unlike ``obstacles.py``, this needs no reason why a particular wait cannot end.
+While a script waits, ``stuck_waits.py`` calls ``standstill`` again and again. If the result stays equal for an hour of
+virtual time, Raft only repeats its timers and messages, and the awaited futures fail. Unlike ``obstacles.py``, this
+needs no reason why a particular wait cannot end.
 
-A right program may wait for hours, so anything else counts as able to end a wait:
+A correct program may wait for hours. So the result is None, which fails nothing, if one of these could end a wait:
 
 - what is planned: a fault, a sleep, a timeout, a message that was delayed;
 - what runs: a client, an app, and users' code in a node, an invariant or ``holds``;
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
 SLOWEST: Final = 360.0  # virtual seconds: a timer up to this length runs out ten times in an hour
-# The repairs of those faults that have the same effect at every moment.
+# The faults that involve no chance, each named by the call that repairs it: "heal" for a cut link, and so on.
 STEADY: Final = frozenset({"heal", "thaw", "restart", "set_latency"})
 
 
@@ -33,9 +34,9 @@ def standstill(run: Run) -> object:
     world = run.world
     if run.changes_later() or world.alarms or any(time > world.now + SLOWEST for time, *_ in world.heap):
         return None
-    if run.clients or apps_of(run) or world.after_event is not None:
+    if run.clients or apps_of(run) or world.after_event is not None:  # that hook checks invariants and ``holds``
         return None
-    if world.rules or any(verb not in STEADY for verb, *_ in repairs(world)):
+    if world.rules or any(verb not in STEADY for verb, *_ in repairs(world)):  # the rules drop messages
         return None
 
     hosts = [host for process in world.processes.values() for host in process.hosts.values()]
@@ -51,6 +52,6 @@ def _has_usual_timers(host: RaftHost, latency: float) -> bool:
     """Whether the timeouts of ``host`` are at most ``SLOWEST``, and no heartbeat or answer can come too late."""
     config = host.spec.config
     election = (config.election_timeout + config.election_timeout_jitter) * host.replica.machine.leadership.factor
-    bond = config.heartbeat_interval * config.max_missed_heartbeats
+    bond = config.heartbeat_interval * config.max_missed_heartbeats  # after this, a silent connection counts as down
     longest = max(election, bond, config.bootstrap_delay, config.forward_timeout, config.query_timeout)
     return longest <= SLOWEST and config.heartbeat_interval + 2 * latency < min(config.election_timeout, bond)

@@ -1,7 +1,10 @@
 """*Try another future* and *Without this*: the fork that a dashboard shows, and the cell that makes it again.
 
-The fork waits for the first click, and pauses again where its recording ends.
+Both buttons make a *fork*: a new cluster that repeats the recorded run with some faults left out. ``LiveWidget`` then
+shows a ``ShownFork`` in place of the user's cluster. The fork waits for the first click, and pauses again where its
+recording ends. A *bar* shows a fault in the dashboard's chart, and its *subject* is the word for that kind of fault.
 
+``ForkActions`` writes each click as a line of Python, and the user can copy these lines as a notebook cell.
 The cell must give exactly the same run. It moves the clock only with ``advance``, by whole microseconds, while a click
 comes at any time. So before a click takes effect, the fork moves on to exactly the float at which that ``advance`` will
 end. This takes a microsecond at most.
@@ -49,6 +52,7 @@ class ForkActions(Actions):
         return super().caption(network)
 
     def _mark_last_line(self, network: Network) -> None:
+        """Notes how far the fork has run at the last of ``lines``. The next ``advance`` counts from there."""
         self._last_line_at = run_of(network).world.now
         self._last_line_counts = _event_and_call_counts(network)
 
@@ -56,7 +60,8 @@ class ForkActions(Actions):
         """Carries out one action, and returns its lines. An action on the clock gets none: it changes no run."""
         if request["do"] in CLOCK_ACTIONS:
             self._carry_out(network, request)
-            self._waits &= request["do"] == "pace"
+            if request["do"] != "pace":  # a change of the speed does not count as the first click
+                self._waits = False
             return ""
         lines = [*self._advance(network), self._carry_out(network, request)]
         self._mark_last_line(network)
@@ -127,7 +132,7 @@ class ShownFork:
 
     def _pause_at_end(self) -> None:
         self.actions.do(self.cluster, {"do": "pause"})
-        run_of(self.cluster).pump.let_tasks_run()  # ends the turn at this time
+        run_of(self.cluster).pump.let_tasks_run()  # ends the running batch of events, so no later event runs
 
     def as_cell(self) -> str:
         """Returns a cell that makes this fork as it is now, and shows it."""
@@ -159,14 +164,16 @@ def _unused_name() -> str:
 
 
 def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float | None) -> tuple[str, list[int]]:
-    """Finds the faults of the bar that begins at ``start``. Returns a query of ``faults()``, and places in its result.
+    """Finds the faults of the bar that begins at ``start``. Returns them as ``query`` and ``places``.
 
-    They are of the bar's kind, and begin and end with it. If none begins then, as after the repair of one direction of
-    a cut link, they are those that hold then.
+    ``recording.faults().query(query).iloc[places]`` selects them. They are of the bar's kind, and begin and end with
+    it. A bar can also begin without a new fault, as when one direction of a cut link is healed. Then they are chosen
+    from the faults that are in force at ``start``.
     """
     verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject)]
     candidates = [one for one in faults(recording.recorder.rows, recording.peers, math.inf) if one.verb in verbs]
-    holds: dict[Any, int | None] = {}  # what a fault acts on -> its place, or None after a return to the usual value
+    # For each link or peer: the position in ``candidates`` of the fault in force at ``start``, or None if it has ended.
+    holds: dict[Any, int | None] = {}
     for place, one in enumerate(candidates):
         if round(one.start, 6) > start:
             break
@@ -176,9 +183,9 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
                 holds[one.peer, destination] = place if value and value != built else None
             case "set_latency", latency if subject == "latency":
                 holds = {"all links": place if latency else None}
-            case verb, args if DESCRIPTIONS[verb].normal:
+            case verb, args if DESCRIPTIONS[verb].normal:  # sets a value of a peer; ``normal`` is the healthy value
                 holds[one.peer] = None if args == DESCRIPTIONS[verb].normal else place
-            case _ if subject not in LINK_SETTINGS:
+            case _ if subject not in LINK_SETTINGS:  # a fault with an end of its own, such as a kill, is its own key
                 holds[place] = place if round(one.end, 6) > start or round(one.start, 6) == start else None
     places = sorted(place for place in holds.values() if place is not None)
     if not places:

@@ -1,13 +1,18 @@
 """*Next change*: finds the changes that a reader must not miss, words them, and stops the clock at the next one.
 
+A click on this button of the dashboard resumes the clock and makes a ``NextChange``. The simulator (the *world*) calls
+its ``poll`` after each event, which reads the new *rows* of the recording: tuples ``(time, kind, peer, ...)``, see
+``groupkit/timeline/schema.py``. The *pump* runs the events in batches, called *turns*.
+
 A *change* is one of these: a peer stands for election, a leader is elected or steps down, a write is committed, a fault
 or a repair comes, or a safety property is violated.
 
-While a client runs, commits are routine. Then only the first after an outage is a change, and that of a write from a
-cell or a click. Such a write counts when its peer reports the commit, since only that row names the call.
+While a background client runs, commits are routine, and only two kinds count: the first commit after an outage, and
+the commit of a write from a cell or a click. The second counts when the peer that took the write reports it, since only
+that row names the call.
 
-At the moment of a change, the messages that it causes are hidden under their sender. So the clock stops a little later,
-when they are on their way. Further changes in that short time are named together with the first.
+At the moment of a change, the messages that it causes are drawn under their sender. So the clock stops a little later,
+when they can be seen. Further changes in that short time are named together with the first.
 """
 
 from __future__ import annotations
@@ -35,7 +40,8 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
 
 MAX_WAIT_SECONDS = 60.0  # virtual seconds that pass at pace inf if no change comes
-PART_OF_WAY = 0.4  # that the fastest new message covers before the clock stops; a lost one bursts at 0.5
+# The fraction of its path that the fastest new message covers before the clock stops. A lost one is drawn up to 0.5.
+PART_OF_WAY = 0.4
 MOST_NAMED = 2  # changes in one caption
 
 
@@ -76,7 +82,7 @@ class NextChange:
         self._changes += changes
         if is_first and changes:
             world.alarm(world.now, self._let_messages_leave)  # an alarm comes after all events of its moment
-            self._pump.let_tasks_run()  # the world reads its alarms only when a turn begins
+            self._pump.let_tasks_run()  # ends this turn: the world notices a new alarm only when a turn begins
 
     def end(self, error: BaseException | None = None) -> None:
         """Stops watching."""
@@ -85,8 +91,10 @@ class NextChange:
             self._advance.cancel()
 
     def _let_messages_leave(self) -> None:
+        """Plans the stop for when the messages of this moment can be seen. Without any, it stops the clock now."""
         world = self._pump.world
         new = takewhile(lambda message: message[SENT_AT] == world.now, reversed(self._recorder.sent))
+        # The travel time of each. A lost message has no arrival, so the link's lowest original latency stands in.
         flights = [
             min(world.built.between(src, dst)) if arrival is None else arrival - sent
             for _, sent, arrival, src, dst, _ in new
@@ -98,7 +106,7 @@ class NextChange:
 
     def _advanced(self, advance: Wait[None]) -> None:
         if not advance.cancelled():
-            advance.exception()  # the dashboard shows a violation as a change, so it needs no report
+            advance.exception()  # marks an error as read: the caption names a violation already
             self._stop()
 
     def _stop(self) -> None:
@@ -163,7 +171,7 @@ def _sentence(recorder: Recorder, place: int, routine: bool) -> str:
         case (_, "state", peer, role, term, leader) if role != "down" and _has_led(recorder, peer, place):
             return stepped_down(peer, term, leader)
         case (time, "committed", peer, index):
-            times, indexes = present_of(recorder).group
+            times, indexes = present_of(recorder).group  # the history of the group's committed index
             is_news = index and (times[-1], indexes[-1]) == (time, index)  # it is the first peer that knows it
             if is_news and (not routine or _follows_outage(recorder, times)):
                 return _commit_sentence(recorder, peer, index)

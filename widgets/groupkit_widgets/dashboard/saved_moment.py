@@ -1,5 +1,8 @@
 """Decides which moment the saved picture of a live widget shows.
 
+A notebook that is opened without a kernel shows a static picture, the *still*, in place of each widget. The base class
+``SavedWidget`` keeps the current one in ``_drawn``, and calls ``_cell_ended`` after every cell.
+
 A notebook may show the same kind of widget for the same cluster in several cells. Only the picture of the widget that
 was shown last follows the cluster. Each earlier picture goes back to its *own moment*, which the text beside it
 describes: the end of its cell, or the outcome of the last click in that widget.
@@ -38,7 +41,9 @@ class SavedClusterWidget(SavedWidget):
         self._network_ref = weakref.ref(network)
         self._own_picture: dict[str, str] | None = None  # the picture of its own moment
         self._in_its_cell = False  # whether the cell that shows it is still running
-        self._calls_at_click: int | None = None  # how many calls were recorded after the last click, until a cell ends
+        # The total of recorded calls just after the last click; None once a cell ends. While the total stays the same,
+        # whatever happens in the cluster counts as the outcome of that click.
+        self._calls_at_click: int | None = None
         self._redraw_at = -math.inf  # the earliest wall time for the next picture
         self._rows_drawn = -1  # how many rows were recorded at the last picture
         super().__init__(**options)
@@ -64,12 +69,13 @@ class SavedClusterWidget(SavedWidget):
             self._replace_still(self._own_picture)
 
     def _update_still(self) -> None:
+        """Draws the still again, unless a later widget follows the cluster and this one's own moment is over."""
         network = self._network_ref()
         if network is None:
             return
         click_was_last_call = self._calls_at_click == len(network.recorder.inputs)
         is_own_moment = self._in_its_cell or click_was_last_call
-        in_a_box = not self._shown  # no cell has shown it by itself
+        in_a_box = not self._shown  # it was never displayed directly, only inside a container such as an ``HBox``
         if is_own_moment or in_a_box or self._newest_by_parts().get(self.parts) is self:
             super()._update_still()
         if is_own_moment:

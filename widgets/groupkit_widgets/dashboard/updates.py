@@ -1,10 +1,21 @@
 """``FrameWriter``: writes the frames that a live widget sends to its pages, first everything and then what is new.
 
+A *page* is a browser tab that shows the widget, and a *frame* is one JSON message to it. The recorder has the history
+of the run: *rows* (what happened), messages between peers, and *inputs* (the user's calls).
+
 The writer keeps a *mark* in each of the recorder's lists: how far it has read. ``full`` resets the marks, and
 ``delta`` sends what was added after them. A frame is bounded however long the run is: a full frame has only the newest
 rows and messages, and a page asks ``past.py`` for older ones.
 
-``groupkit/timeline/pictures/json_data.py`` describes the keys of a frame. A live frame also has these:
+``groupkit/timeline/pictures/json_data.py`` describes the keys of a frame. The less obvious ones are:
+
+- ``red``: the periods in which a fault has stopped the group. The chart draws them in red.
+- ``stops``: the clients that were stopped, and when.
+- ``found``: the *findings*, periods such as a leadership or the downtime of a peer.
+- ``says``: the sentences of the *feed*, the list of events in words.
+- ``fates``: what became of messages that were not delivered as planned, such as lost ones.
+
+A live frame also has these:
 
 - ``pace`` (-1 for infinity), ``paused``, ``ended``, and ``faults``: the seed of the random faults, or None.
 - ``broken``: whether ``recover`` has anything to do.
@@ -67,7 +78,8 @@ LIVE_KINDS = ("timer", "ballot", "progress", "machine")  # rows that are made fr
 FLAGS = ("pace", "paused", "ended", "faults", "broken", "obstacle", "caption", "clients", "cells")
 SLOW = 0.1  # seconds of wall time: a message that travels longer can be pointed at, so its text is sent
 
-# The state before the rows of a full frame. All widgets of a cluster share it.
+# The state before the rows of a full frame. All widgets of a cluster share these caches.
+# ``cache.of(recorder, n)`` feeds its reader the unread rows before position n, and returns the reader.
 _BASES = ReaderCache(
     lambda recorder: RunState(sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)), with_derived
 )
@@ -93,21 +105,21 @@ class FrameWriter:
         messages: bool,
         caption: Callable[[Network], str] = lambda _: "",
     ) -> None:
-        self._row_writer = RowWriter(network.recorder)  # refuses a network without exactly one group, or a record
+        self._row_writer = RowWriter(network.recorder)  # ``recorder`` raises LookupError unless one group is recorded
         self._with_feed = says
         self._caption = caption
         self._with_messages = messages
         self._broken = False  # whether ``recover`` has anything to do
         self._row_mark = self._message_mark = self._input_mark = self._finding_mark = 0
-        self._history = Periods()  # what was found in the run when the last frame was made
+        self._history = Periods()  # the findings of the last frame; ``_finding_mark`` is valid only for this object
         self._peers: set[str] = set()  # of the last full frame
-        self._caveat = ""  # the same; a fork may get one later, and the banner shows it
+        self._caveat = ""  # a fork's warning that its results may be wrong, as of the last full frame
         self._in_flight: dict[int, float] = {}  # number -> arrival, of messages whose fate may still have to be sent
         self._duplicates: set[int] = set()  # the messages in flight whose fate "duplicate" was sent already
         self._live_values: dict[str, tuple[Any, ...]] = {}  # peer -> its last value for each of ``LIVE_KINDS``
         self._feed = FeedWriter(ROWS_AT_ONCE)  # with the lines for the next delta
-        self._outages: dict[str, Any] = {}  # as the pages have it
-        self._outages_at = -math.inf  # when they were found
+        self._outages: dict[str, Any] = {}  # the last value of the key "outages"
+        self._outages_at = -math.inf  # the virtual time at which it was computed
         self._last_time: float | None = None  # of the last frame that was sent
         self._last_flags: tuple[Any, ...] = ()  # its ``FLAGS``
 
@@ -166,16 +178,13 @@ class FrameWriter:
             self._broken = _is_broken(network)
         sent = recorder.sent[max(0, self._message_mark - recorder.dropped_messages) :]
         self._message_mark = recorder.dropped_messages + len(recorder.sent)
-        count, rows = len(rows), list(with_derived(rows, recorder))
+        new_row_count, rows = len(rows), list(with_derived(rows, recorder))
         for row in rows if self._with_feed else ():
             self._feed.take(row)
         frame = self._frame(network, view, rows, sent[-MESSAGES_AT_ONCE:])
-        if self._row_mark % ROWS_AT_START < count:  # now and then, so that the next full frame has little to read
-            first = _first_shown(recorder, ROWS_AT_START)
-            _BASES.of(recorder, first)
-            _BASE_WRITERS.of(recorder, first)
-            if self._with_feed:
-                _FEEDS.of(recorder)
+        passed_a_multiple = self._row_mark % ROWS_AT_START < new_row_count  # true once in ``ROWS_AT_START`` rows
+        if passed_a_multiple:
+            self._advance_caches(recorder)
             frame["outline"] = outline(Recording(recorder))
         if frame["found"] or "outages" in frame:
             frame["red"] = _red_faults(recorder)
@@ -188,6 +197,14 @@ class FrameWriter:
     def mark_sent(self, frame: Frame) -> None:
         """Notes that ``frame`` was sent. The next ``delta`` compares its time and flags with those of this frame."""
         self._last_time, self._last_flags = frame["t"], _flags_of(frame)
+
+    def _advance_caches(self, recorder: Recorder) -> None:
+        """Lets the shared caches read the new rows now, so that the next full frame has few left to read."""
+        first = _first_shown(recorder, ROWS_AT_START)
+        _BASES.of(recorder, first)
+        _BASE_WRITERS.of(recorder, first)
+        if self._with_feed:
+            _FEEDS.of(recorder)
 
     def _newest_messages(self, network: Network) -> list[Sent]:
         """Returns the last messages, and earlier ones that are still on their way: a delay may be long."""
@@ -202,7 +219,8 @@ class FrameWriter:
         """Returns a delta frame with these rows and messages, and with the lines that the feed holds."""
         recorder, pace, obstacle = network.recorder, view["pace"], why_no_progress(network)
         note_machines(recorder, view)
-        stops, self._input_mark = client_stops(recorder.inputs[self._input_mark :]), len(recorder.inputs)
+        stopped_clients = client_stops(recorder.inputs[self._input_mark :])
+        self._input_mark = len(recorder.inputs)
         history = self._history = periods_of(recorder)
         changed_findings = dict.fromkeys(history.changes[self._finding_mark :])
         self._finding_mark = len(history.changes)
@@ -213,7 +231,7 @@ class FrameWriter:
         is_moving = not view["paused"] and not math.isinf(pace)
         stale_after = election_time(recorder.meta) / 8 if is_moving else 0.0
         if changed_findings or view["now"] - self._outages_at > stale_after or (rows and not is_moving):
-            # In a long storm this takes most of the time of a frame. Without new findings only clients change it.
+            # Not in every frame: after many faults this is slow. Without new findings, only clients change the outages.
             self._outages, self._outages_at = outages_as_json(Recording(recorder), MAX_OUTAGES), view["now"]
         return {
             **({"outages": self._outages} if self._outages != outages_before else {}),
@@ -235,7 +253,7 @@ class FrameWriter:
             "fates": self._fates(recorder, view["now"]),
             "origin": Recording(recorder).origin,
             "says": says,
-            "stops": stops,
+            "stops": stopped_clients,
         }
 
     def _live_rows(self, view: Frame) -> list[Any]:
@@ -265,7 +283,7 @@ class FrameWriter:
             if fate in (None, "duplicate") and arrival is not None and arrival > now:
                 self._in_flight[number] = arrival
             elif fate is not None:
-                self._in_flight[number] = -1.0  # its way has ended, so this frame sends its fate and drops it
+                self._in_flight[number] = -1.0  # an arrival in the past: ``_fates`` sends the fate and forgets it
         return messages
 
     def _delays(self, rows: Iterable[Row]) -> list[list[Any]]:
@@ -277,7 +295,7 @@ class FrameWriter:
         return delays
 
     def _fates(self, recorder: Recorder, now: float) -> list[Any]:
-        """Returns the new fates of the messages in flight as JSON, and drops the messages whose way has ended."""
+        """Returns the new fates of the messages in flight as JSON, and forgets those that arrived or were lost."""
         fates = []
         for number, arrival in list(self._in_flight.items()):
             fate, time = recorder.fates.get(number, ("", 0.0))
@@ -297,6 +315,7 @@ def _flags_of(frame: Frame) -> tuple[Any, ...]:
 
 
 def _red_faults(recorder: Recorder) -> list[list[Any]]:
+    """Returns the value of the key "red": the faults in the chart that have stopped the group, and when they did."""
     run = Recording(recorder)
     return stops_as_json(run, start_of_newest(run))
 

@@ -1,8 +1,11 @@
 """Draws the space-time diagram of a ``Stepper`` as SVG, for its page and for a saved notebook.
 
+In a ``Stepper``, the user runs a protocol by hand: each *step* is one action, such as the delivery of a message.
+``way`` is the path so far, as a ``Position`` (the state of all peers and messages) for each step: ``way[0]`` is the
+beginning, and ``way[n]`` the position after step n. Messages that were lost before ``way[0]`` are not drawn.
+
 Horizontal places are percentages, so the same SVG fits every width. The only labels are the numbers of steps and of
-terms, and each step has a column of its own. ``way[0]`` is the beginning, and ``way[n]`` the position after step n.
-Messages that were lost before ``way[0]`` are not drawn.
+terms, and each step has a column of its own.
 
 A shape has a class such as ``gk-c-red`` in place of a colour. ``colours`` defines these classes for each theme.
 """
@@ -90,10 +93,12 @@ def arrows(way: Sequence[Position]) -> list[Arrow]:
     messages: list[Arrow] = []
     model, actions = way[-1].judge.space.model, way[-1].actions
     # A start is a peer's first handler. It runs in step 0, unless it makes random choices (``draws``): then the user
-    # picks their result in a step, so it is among the ``actions``. These include the actions that led to ``way[0]``,
-    # which get the numbers up to 0. Those only lose messages, so no handler needs a position before ``way[0]``.
+    # picks their result in a step, so it is among the ``actions``.
     starts = [(0, start) for start in model.starts(actions) if not start.draws]
-    for step, action in [*starts, *enumerate(actions, 1 - len(way[0].actions))]:
+    # ``actions`` begins with the actions that led to ``way[0]``, which get the step numbers up to 0. They only lose
+    # messages and run no handler, so ``way[step - 1]`` below is not read for them.
+    first_step = 1 - len(way[0].actions)
+    for step, action in [*starts, *enumerate(actions, first_step)]:
         if action.sender:  # the action delivers, repeats or loses a message
             delivery = action.event._replace(kind="deliver")
             arrow = next(arrow for arrow in messages if arrow.ended is None and arrow.delivery == delivery)
@@ -106,7 +111,7 @@ def arrows(way: Sequence[Position]) -> list[Arrow]:
             state_before = -1 if action.kind == "start" else way[step - 1].local_state(action.peer)
             sent = model.outcome(state_before, action).sent
             messages += [Arrow(Action("deliver", to, number, action.peer), step) for to, number in sent]
-        for arrow in messages:
+        for arrow in messages:  # a message to a peer that is down is lost
             if arrow.ended is None and arrow.delivery.peer in way[max(step, 0)].judge.space.down:
                 arrow.ended, arrow.lost = step, True
     # Messages that ended before ``way[0]`` are left out. If no action led there, those of step 0 are shown.
