@@ -1,10 +1,14 @@
 """Writes the durable attributes of a node to its disk, and reads them after a restart.
 
+A *node* is an object of a user's protocol class, which names the attributes that survive a crash in ``durable``.
+``NodeHost`` calls ``save`` after every handler. At a restart it calls ``keep_shared`` for the old node, and ``load``
+for the new one. The disk must hold copies, so that the node's later changes do not reach it before the next ``save``.
+
 A disk is a dict in one of two forms. While all attributes are plain data, it has a copy of each, which is fast.
 Otherwise it has one pickle of all, under the key ``PICKLE``, so that an object remains one object if two attributes
 hold it. Values on a disk are replaced, and never changed: ``faulty_disk.py`` keeps shallow copies of older disks.
 
-``save`` runs after every handler, so it copies deeply only what is new. ``_copy`` tries the cheap cases first:
+To copy a long log deeply after every handler would be slow. So ``_copy`` tries the cheap cases first:
 
 1. A *flat* container, whose items are immutable, needs only a shallow copy.
 2. Of a list of mutable entries that has only grown, only the new entries are copied. ``_Log`` checks that quickly.
@@ -40,7 +44,7 @@ class Durable:
         self._flat: dict[str, Any] = {}  # by name: the last copy for which ``_is_flat`` holds
         self._logs: dict[str, _Log] = {}  # by name: the last copy of a list that has only grown
         self._states = States(node, [getattr(node, name) for name in names])
-        self.save(node, {})  # only as a check
+        self.save(node, {})  # a trial write, so that an attribute that cannot be stored raises now
 
     def save(self, node: Node, disk: dict[str, Any]) -> None:
         """Writes the present values of the attributes to ``disk``."""
@@ -59,18 +63,19 @@ class Durable:
 
     def _copy(self, name: str, value: Any, old: Any) -> Any:
         """Returns a copy of ``value`` for the disk, which has ``old``. Only what is new costs a deep copy."""
-        if type(old) is type(value) and self._flat.get(name) is old:
+        if type(old) is type(value) and self._flat.get(name) is old:  # case 1
             flat = _shallow_copy(value, old)
             if flat is not None:
                 self._flat[name] = flat
                 return flat
         log = self._logs.get(name)
-        if log is not None and log.copy is old and log.has_only_grown(value):
+        if log is not None and log.copy is old and log.has_only_grown(value):  # case 2
             log.extend(old + plain_copy(value[len(old) :]), value)
             return log.copy
+        # Case 3. A list that begins with the disk's entries keeps their copies.
         if type(old) is list and type(value) is list and certainly_same(old, value[: len(old)]):
             copy = old + plain_copy(value[len(old) :])
-            if log is None or log.complete:  # the next write can take case 2, unless that has failed before
+            if log is None or log.complete:  # prepare case 2, unless ``_Log`` could not track this list before
                 self._logs[name] = _Log()
                 self._logs[name].extend(copy, value)
         elif certainly_same(old, value):
@@ -112,24 +117,28 @@ class Durable:
             values = {name: _copy_from_disk(value, copy) for name, value in disk.items()}
         for name, value in values.items():
             object.__setattr__(node, name, value)
-        if PICKLE in disk:  # a copy may have another pickle, which must not count as a write
+        # The loaded values may pickle to other bytes. Store those now, or the next ``save`` would look like a change.
+        if PICKLE in disk:
             self._save_pickle(node, disk)
 
 
 class _Log:
     """The disk's ``copy`` of a list of dicts or lists, with a quick way to see that the originals have not changed.
 
-    ``==`` takes 1 for True, and overlooks the order of a dict. So each container must also hold the very same objects
-    as before, in the same order. ``gc.get_referents`` lists them, but without the keys of a dict that are texts."""
+    ``==`` alone misses a change from 1 to True, and a new order of a dict. So each container must also hold the very
+    same objects as before, in the same order. ``gc.get_referents`` lists the contents of all containers in one call.
+
+    That list leaves out a dict's keys if they are strings. So ``{"a": 0, "b": 0}`` and ``{"b": 0, "a": 0}`` look alike,
+    and for a dict with a repeated value the keys are compared, too."""
 
     def __init__(self) -> None:
         self.copy: list[Any] = []
-        self.complete = True  # False if an entry has a mutable part of another kind
-        self._entries: list[Any] = []  # of the node's list
-        self._containers: list[Any] = []  # among the entries, and inside them
-        self._parts: list[Any] = []  # what these hold
-        self._repeating: list[dict[Any, Any]] = []  # dicts that hold one object twice: only keys show their order
-        self._keys: list[Any] = []  # of these
+        self.complete = True  # False if an entry holds a mutable object that is no dict, list or set
+        self._entries: list[Any] = []  # the node's own entry objects, not copies
+        self._containers: list[Any] = []  # all dicts, lists and sets in ``_entries``, at any depth
+        self._parts: list[Any] = []  # the contents of ``_containers`` when they were saved
+        self._repeating: list[dict[Any, Any]] = []  # the dicts with a repeated value
+        self._keys: list[Any] = []  # the keys of ``_repeating`` when they were saved, in order
 
     def has_only_grown(self, value: Any) -> bool:
         """Whether the list ``value`` certainly begins with the entries of ``copy``."""
@@ -144,7 +153,7 @@ class _Log:
         )
 
     def extend(self, copy: list[Any], value: list[Any]) -> None:
-        """Takes in the new entries of ``value``, of which ``copy`` is a copy."""
+        """Begins to track the new entries of the node's list ``value``. ``copy`` is its new copy on the disk."""
         found = value[len(self.copy) :]
         self.copy = copy
         self._entries += found
@@ -185,8 +194,8 @@ def _is_flat(value: Any) -> bool:
 def _shallow_copy(value: Any, old: Any) -> Any:
     """Returns a shallow copy of ``value`` if it equals the flat ``old``, or has only grown by immutables; else None.
 
-    ``==`` does not decide whether to write, since it overlooks some changes. It only saves a check of each element,
-    which would take ten times as long as the copy."""
+    An equal value is copied, too, since ``==`` misses changes such as 1 to True. Equality only serves as evidence that
+    the old elements are still immutable. To check each of them would take ten times as long as the copy."""
     copy = value.copy()
     added = []
     if type(copy) is list:
@@ -202,5 +211,5 @@ def _shallow_copy(value: Any, old: Any) -> Any:
 def _copy_from_disk(value: Any, copy: Callable[[Any], Any]) -> Any:
     try:
         return copy(value)
-    except TypeError:  # a shallow copy has taken along an object in a field that == ignores
+    except TypeError:  # not plain data: ``_shallow_copy`` misses an object in a ``field(compare=False)``
         return deepcopy(value)

@@ -1,4 +1,7 @@
-"""The disk of a user's node after ``slow_disk`` or ``unsynced_disk``.
+"""Simulates the faults ``slow_disk`` and ``unsynced_disk`` for a node of a user's protocol.
+
+The *host* (``NodeHost``) runs the node's handlers. It calls ``defers`` before each message, timer or request,
+``delays_output`` after each handler, and ``crash`` when the peer is killed.
 
 A handler that changes a durable attribute makes a *write*. ``host.disk`` has the new values at once; this module keeps
 the older ones that a crash brings back. A write passes three stages:

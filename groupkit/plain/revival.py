@@ -28,7 +28,8 @@ SAFE_CLASSES: Final[dict[str, Any]] = {  # by the names in their ``repr``
     **{kind.__name__: kind for kind in (Decimal, UUID, Counter, OrderedDict)},
     **{f"datetime.{kind.__name__}": kind for kind in (date, datetime, time, timedelta, timezone)},
     "zoneinfo.ZoneInfo": ZoneInfo,
-    "Fraction": lambda above, below: Fraction(above, below),  # with other arguments, these two can fill the memory
+    # These two accept only the arguments in their ``repr``: a file with ``bytearray(9999999999)`` would fill memory.
+    "Fraction": lambda above, below: Fraction(above, below),
     "bytearray": lambda data: bytearray(memoryview(data)),
 }
 
@@ -55,12 +56,11 @@ def revived(value: Any, machine: Any) -> Any:
         for member in kind:
             if repr(member) == value.text:
                 return member
-    with suppress(Exception):  # any text may stand there
-        if issubclass(kind, enum.Flag):
+    with suppress(Exception):  # parse the ``repr``; if that fails in any way, the error below is raised
+        if issubclass(kind, enum.Flag):  # a combination, such as "<Access.READ|WRITE: 3>"
             return kind(int(value.text.rpartition(": ")[2].removesuffix(">")))
-        classes = (
-            {**SAFE_CLASSES, kind.__name__: kind} if is_named_tuple(kind) else SAFE_CLASSES
-        )  # older files have no fields
+        # Older files have only the text of a named tuple, so its class may be called, too.
+        classes = {**SAFE_CLASSES, kind.__name__: kind} if is_named_tuple(kind) else SAFE_CLASSES
         return _read(ast.parse(value.text, mode="eval").body, classes)
     raise ValueError(
         f"the recording has a command {value.text} of type {form.get('type')!r}, which is not here: define or import "

@@ -72,14 +72,16 @@ class States:
     def __init__(self, owner: Any, first: Any) -> None:
         roots = self._roots = [type(owner)]
 
-        def note(value: Any) -> Any:
+        # Pickle ``first`` only to visit all objects in it, and collect the local definitions in ``roots``. The bytes
+        # are thrown away, so ``the_owner`` serves as a dummy for each value that pickle would refuse.
+        def collect_local(value: Any) -> Any:
             if is_local(value):
                 roots.append(value)
                 return the_owner, ()
             return (the_owner, ()) if value is owner or type(value) in (LOCK, RLOCK) else NotImplemented
 
-        with suppress(Exception):  # ``dump`` reports it
-            _dumps(first, note)
+        with suppress(Exception):  # a state that cannot be pickled raises later, in ``dump``
+            _dumps(first, collect_local)
 
     @cached_property
     def _definitions(self) -> dict[str, tuple[Any, Scope]]:
@@ -104,11 +106,11 @@ class States:
             raise TypeError("cannot pickle a weak reference")
         if isinstance(value, BaseException) and not _is_rebuilt_by_call(value):
             return copyreg.__newobj__, (kind, *value.args), vars(value)  # type: ignore[attr-defined]
-        if kind is object or is_local(value):
+        if kind is object or is_local(value):  # a bare ``object()`` is a sentinel
             name = self._names.get(id(value.__code__ if kind is FunctionType else value))
             if name is not None and kind is FunctionType:
-                more = vars(value), {"__kwdefaults__": value.__kwdefaults__}
-                return local_function, (name, value.__defaults__, value.__closure__), more
+                dict_and_slots = vars(value), {"__kwdefaults__": value.__kwdefaults__}
+                return local_function, (name, value.__defaults__, value.__closure__), dict_and_slots
             if name is not None:
                 return definition, (name,)
         return NotImplemented

@@ -1,5 +1,8 @@
 """Finds what ``copy.deepcopy`` loses of an object's attributes: aliasing, and the identity of sentinels.
 
+``raft/machine.py`` keeps deep copies of the initial attributes of a user's state machine (their *owner*), to rebuild
+the machine at a restart. It asks ``cuts_ties`` whether these copies can replace another call of the user's factory.
+
 A *tie* is aliasing that a deep copy breaks. After ``self.add = self.items.append``, the copy of ``add`` still appends
 to the original list. The *parts* of the attributes are all objects that they lead to.
 """
@@ -29,7 +32,7 @@ def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object)
     """
     originals = parts_of(attributes, owner, copied=True)
     memories = [id(_memory_of(part)) for part in originals.values() if _is_buffer(part)]
-    if len(set(memories)) < len(memories):
+    if len(set(memories)) < len(memories):  # two arrays share their memory
         return True
     # A tie is cut if the copies still lead to an original that was itself replaced by a copy.
     replaced = originals.keys() - parts_of(copies, owner, copied=True).keys()

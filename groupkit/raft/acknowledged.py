@@ -1,8 +1,11 @@
 """Notices when acknowledged commands are lost, which can happen under bonded quorum only.
 
-There a majority of the connected peers is enough. So both sides of a partition commit, and one history wins afterwards.
-A peer therefore remembers what it has acknowledged, and records a submission as "reverted" when other entries
-take its place.
+Under *bonded quorum* a majority of the connected peers is enough. So both sides of a partition commit, and afterwards
+the log of one side (its *history*) replaces the other. A peer therefore remembers each *submission* (the commands of
+one call) that it has acknowledged, and records it as "reverted" when other entries take its place.
+
+``RaftHost`` calls ``on_truncated`` when its log is cut, and ``check_again`` after a restart or a snapshot. Both move
+submissions to ``unchecked``. ``on_committed`` moves a submission back once its entries are committed here again.
 """
 
 from __future__ import annotations
@@ -20,7 +23,7 @@ class AckedSubmission:
     number: int
     last: int  # index of the last command
     place: tuple[int, int, int]  # term, first index, count
-    ident: Ident  # of the last command
+    ident: Ident  # the identity of the last command: client and serial number
     lost: bool = False  # it is recorded as reverted
 
 
@@ -65,7 +68,8 @@ class Acked:
         index_of = {ident: at for at, (_, _, ident) in enumerate(newly, max(old, log.base) + 1)}
         for acked in unchecked:
             term, _, count = acked.place
-            if acked.lost and acked.ident in index_of:  # it was sent to several leaders, so another history has it too
+            # A command that was sent to several leaders may be in the winning log, too, at another index.
+            if acked.lost and acked.ident in index_of:
                 acked.last = index_of[acked.ident]
                 term = log.term_at(acked.last)
                 acked.place = (term, acked.last - count + 1, count)

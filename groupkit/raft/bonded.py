@@ -1,4 +1,8 @@
-"""Raft under bonded quorum, as in Mosaik: there is no list of voters, and the peers that are connected now count.
+"""Raft under *bonded quorum*: there is no list of voters, and a majority of the peers that are connected now decides.
+
+The idea is from the library Mosaik, where a connection is called a bond. ``BondedRaft`` overrides the methods of
+``Raft`` (``protocol.py``) that count majorities. There ``peers`` maps each connected peer to whether it is *passive*
+(may not vote), and ``others_needed`` is how many followers a leader needs for a majority.
 
 Both sides of a partition can elect a leader, even of the same term. So entries carry a term that also names the leader
 (``Stamp``). When two leaders meet, a new election decides between them, and the longer log wins.
@@ -39,6 +43,7 @@ class BondedRaft(Raft):
 
     def handle_vote(self, src: str, message: Vote) -> None:
         """A follower that lacks committed entries abstains, so that it cannot outvote those that hold them."""
+        # ``agrees``: this follower has caught up with what its leader had committed.
         if self.passive or self.leader is None or self.agrees or self.role == LEADER:
             super().handle_vote(src, message)
             return
@@ -51,7 +56,7 @@ class BondedRaft(Raft):
         if not message.abstains:
             super().handle_vote_reply(src, message)
         elif self.role == CANDIDATE and message.pre == self.pre and message.term == self.term + self.pre:
-            self.abstained |= {src}
+            self.abstained |= {src}  # it answers the current election; a pre-vote asks for ``term + 1``
             self.count_votes()
 
     def election_won(self) -> bool | None:
@@ -168,7 +173,7 @@ class BondedRaft(Raft):
         self.news |= ELECTION_TIMER
         self.note("rivals", rival, term, why)
         for peer in sorted(leader for leader in leaders if leader is not None):
-            self.out.append((peer, AppendReply(term, False, 0, 0)))
+            self.out.append((peer, AppendReply(term, False, 0, 0)))  # the higher term makes that leader step down
 
     # -- Two histories -------------------------------------------------------------------------------------------------
 
@@ -177,7 +182,7 @@ class BondedRaft(Raft):
 
         Then this peer needs another snapshot, and says so by ``hint_index`` -1."""
         log, prev, entries = self.log, message.prev_index, message.entries
-        if prev < log.base:
+        if prev < log.base:  # compare the terms at both ends of the part of the message that the snapshot covers
             place = min(log.base - prev, len(entries))
             leaders_term = entries[place - 1][0] if place else message.prev_term
             if log.known_term_at(prev) != message.prev_term or log.known_term_at(prev + place) != leaders_term:
@@ -186,7 +191,7 @@ class BondedRaft(Raft):
         return super().refuse_append(src, message)
 
     def replaces(self, message: Snapshot) -> bool:
-        """Whether the snapshot is of another history. A late copy holds only the beginning of this log."""
+        """Whether the leader's snapshot conflicts with this log. A late snapshot of a prefix of this log does not."""
         log = self.log
         if log.known_term_at(message.index) != message.index_term:
             return True

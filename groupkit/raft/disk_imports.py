@@ -1,5 +1,8 @@
 """The default check of a pickle on a disk: it names only what the program has imported, and nothing like ``eval``.
 
+A disk in a file holds commands and snapshots as pickles, and loading a pickle calls whatever it names. So
+``storage.py`` calls ``check_imported`` before it loads one, unless the user has set ``trusted``.
+
 This is no protection from a stranger's file, since libraries have functions that run code. ``disk_pickles.py`` has the
 strict check. Both load the pickle with stand-ins for all that it names, so that none of its code runs.
 """
@@ -19,7 +22,7 @@ from groupkit.plain import Packed
 from groupkit.plain.user_code import package_of
 from groupkit.raft.disk_pickles import DATA_CLASSES, NotData, check_pickle, find, is_data
 
-# The parts of Python that work on values. The others reach files, processes, the network or the interpreter.
+# What a pickle may name of the standard library. Other modules reach files, processes, the network or the interpreter.
 OF_VALUES: Final = (
     "abc array asyncio.locks asyncio.queues base64 binascii bisect blake2 builtins calendar cmath collections "
     "configparser copy copyreg csv dataclasses datetime decimal difflib elementtree email enum fnmatch fractions "
@@ -27,16 +30,18 @@ OF_VALUES: Final = (
     "queue random re sched secrets statistics string struct textwrap threading.BoundedSemaphore threading.Condition "
     "threading.Event threading.Semaphore time typing unicodedata urllib.parse uuid xml zlib zoneinfo"
 )
+# Names of functions that are refused in every package but ``json``.
 RUNS_CODE: Final = re.compile(
     r"eval|exec|execfile|system|[pP]open|runstring|read_pickle|load|loads|compile|open|input|breakpoint|"
     r"globals|locals|vars|setattr|delattr|exit|quit|help|get_type_hints|__import__|__build_class__",
 )
+# Attributes that lead from any object into the interpreter.
 OF_INTERPRETER: Final = re.compile(r"__(globals|builtins|subclasses|dict|code|self|getattribute|loader|spec)__")
 
 
 def check_imported(data: bytes) -> None:
-    """Raises ``NotData`` if the pickle names something else, and another exception if it cannot be loaded."""
-    with suppress(NotData):
+    """Raises ``NotData`` if the pickle has a forbidden name, and another exception if it cannot be loaded."""
+    with suppress(NotData):  # a pickle that passes the strict check needs no other
         check_pickle(data)
         return
     _ImportsUnpickler(io.BytesIO(data)).load()
@@ -70,9 +75,11 @@ class _ImportsUnpickler(pickle.Unpickler):
 
     def find_class(self, module: str, name: str) -> Any:
         package = module.partition(".")[0]
-        if module not in sys.modules and "__main__" not in module:  # a package may load its parts at their first use
+        # ``find`` refuses a module that is not imported, but a package may import its submodules lazily. So import
+        # the module here if its package is imported already, or is known to be harmless.
+        if module not in sys.modules and "__main__" not in module:
             installed = package not in sys.stdlib_module_names and (package in sys.modules or package in DATA_CLASSES)
-            if installed or _is_of_values(module):
+            if installed or _is_allowed_stdlib(module):
                 with suppress(ImportError):
                     import_module(module)
         real = find(module, name)
@@ -99,10 +106,11 @@ def _is_usable(real: Any, module: str, name: str) -> bool:
         return True
     if isinstance(real, type(sys)) or (package_of(real) != "json" and RUNS_CODE.fullmatch(name.rpartition(".")[2])):
         return False
-    home = getattr(real, "__module__", None) or module  # a module also has the names that it imports
+    home = getattr(real, "__module__", None) or module  # where it is defined: ``module`` may only have imported it
     package = home.partition(".")[0]
-    return _is_of_values(f"{home}.{name}") if package in sys.stdlib_module_names else package != "groupkit"
+    return _is_allowed_stdlib(f"{home}.{name}") if package in sys.stdlib_module_names else package != "groupkit"
 
 
-def _is_of_values(module: str) -> bool:
+def _is_allowed_stdlib(module: str) -> bool:
+    """Whether ``OF_VALUES`` lists this dotted name or a parent of it. A C module such as ``_heapq`` counts as heapq."""
     return any(f"{module.lstrip('_')}.".startswith(f"{name}.") for name in OF_VALUES.split())

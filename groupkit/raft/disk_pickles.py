@@ -1,13 +1,13 @@
 """The strict check of a pickle on a disk (``trusted=False``): it must hold only data.
 
-To load a pickle calls whatever it names. So it is first loaded with stand-ins for classes and functions, which only
-check how they are used. There are two questions:
+Loading a pickle calls whatever it names. So ``storage.py`` first calls ``check_pickle``, which loads it with a
+*stand-in* for each class and function: a dummy class that runs none of the real code, and raises ``NotData`` if it is
+used in a forbidden way. ``_DataUnpickler.find_class`` answers two questions for each name:
 
 - May the pickle *name* this? Yes for what ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS`` list, other classes of data,
   and the user's own code.
 - May it *call* this? Only what ``DATA_CLASSES`` lists, groupkit's ``REBUILDERS``, and classes that pickle rebuilds by
-  a call.
-  The functions in ``WITH_ARGUMENTS`` only with harmless arguments.
+  a call. The functions in ``WITH_ARGUMENTS`` only with harmless arguments.
 """
 
 from __future__ import annotations
@@ -97,7 +97,8 @@ def check_pickle(data: bytes) -> None:
     """Raises ``NotData`` if the pickle holds more than data, and another exception if it cannot be loaded."""
     unpickler = _DataUnpickler(data)
     unpickler.load()
-    if Packed in unpickler.named and len(unpickler.named) > 1:  # it is a whole command, so nothing else may build it
+    # ``Packed`` wraps the pickle of a whole command. So a real disk never has it together with another class.
+    if Packed in unpickler.named and len(unpickler.named) > 1:
         raise NotData("a packed command inside another value")
 
 
@@ -120,17 +121,17 @@ class _DataUnpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         label = f"{module}.{name}"
         listed = _is_listed(module, name)
-        kept = name in STORABLE_FUNCTIONS.get(module, "").split()
-        real = label if listed or kept else find(module, name)
+        storable = name in STORABLE_FUNCTIONS.get(module, "").split()
+        real = label if listed or storable else find(module, name)
         if real is getattr:
             self.named.add(real)
             return _attribute
-        if real is definition:  # of the user's own program
+        if real is definition:  # the placeholder for a user's local class or sentinel, see ``plain/states.py``
             return lambda name: _stand_in(name, None, False)
         if any(real is function for function in (*WITH_ARGUMENTS, *REBUILDERS)):
             self.named.add(real)
             return _stand_in(label, real, True)
-        if not (listed or kept or real is BLANK or real is Packed or _is_users_code(real) or _is_data_class(real)):
+        if not (listed or storable or real is BLANK or real is Packed or _is_users_code(real) or _is_data_class(real)):
             raise NotData(label)
         self.named.add(real)
         return _stand_in(label, real, listed or _is_rebuilt_by_call(real))
@@ -139,7 +140,7 @@ class _DataUnpickler(pickle.Unpickler):
 class _DataStandInType(type):
     """The metaclass of stand-ins. Each class that it makes stands for the class or function ``real``."""
 
-    real: Any
+    real: Any  # for what ``DATA_CLASSES`` or ``STORABLE_FUNCTIONS`` lists, only its dotted name as a string
     may_be_called: bool
 
     def __call__(cls, *arguments: Any) -> Any:
@@ -153,7 +154,8 @@ class _DataStandIn(metaclass=_DataStandInType):
     """Stands for an object. It takes any content and keeps none."""
 
     def __new__(cls, /, *arguments: Any, **named: Any) -> _DataStandIn:
-        if cls.real in WITH_ARGUMENTS and (arguments or named):  # only a call checks them
+        # A pickle can call ``__new__`` directly, which would bypass the check of the arguments in the metaclass.
+        if cls.real in WITH_ARGUMENTS and (arguments or named):
             raise NotData(f"a call of {cls.__name__}")
         return object.__new__(cls)
 
@@ -182,9 +184,9 @@ def _is_factory(function: Any, *arguments: Any) -> bool:
     return function.may_be_called or _is_users_code(function.real)
 
 
-WITH_ARGUMENTS: Final[dict[Any, Any]] = {  # what makes data only from certain arguments -> whether these are such
+WITH_ARGUMENTS: Final[dict[Any, Any]] = {  # function -> a test of whether its arguments are harmless
     partial: _is_factory,
-    iter: lambda *given: len(given) == 1,  # with two it calls the first
+    iter: lambda *given: len(given) == 1,  # ``iter(function, sentinel)`` would call the function
     type: lambda *given: given == (None,),
     operator.getitem: lambda owner, key: isinstance(owner, _DataStandInType),  # such as Stack[int]
     operator.attrgetter: lambda *names: all(type(name) is str and "__" not in name for name in names),
@@ -201,7 +203,7 @@ def _attribute(owner: Any, name: str) -> _DataStandInType:
     real = getattr(owner if isinstance(owner, _DataStandInType) else type(owner), "real", None)
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
     attribute = getattr(real, name, None) if isinstance(real, type) else None
-    if real is the_owner:
+    if real is the_owner:  # a bound method of the state machine, whose class the pickle does not name
         methods = (getattr(machine, name, None) for machine in _machines())
         attribute = next(filter(_is_users_code, methods), None)
     of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
@@ -240,7 +242,8 @@ def find(module: str, name: str) -> Any:
 
 def _is_users_code(real: Any) -> bool:
     """Whether this is a class or function of the user's program: not installed, or installed with a state machine."""
-    if not isinstance(real, type | FunctionType) and type(real) is not type(_stand_in):  # a function with a cache
+    lru_cache_wrapper = type(_stand_in)
+    if not isinstance(real, type | FunctionType) and type(real) is not lru_cache_wrapper:
         return False
     package = package_of(real)
     if package == "__main__" or (file_of(str(real.__module__)) and not is_library(str(real.__module__))):
@@ -268,5 +271,5 @@ def _is_data_class(real: Any) -> bool:
 
 def _is_rebuilt_by_call(real: Any) -> bool:
     """Whether pickle calls this class. It makes the objects of most classes without their ``__init__``."""
-    ways = ("__reduce__", "__reduce_ex__")
-    return isinstance(real, type) and any(getattr(real, way) is not getattr(object, way) for way in ways)
+    methods = ("__reduce__", "__reduce_ex__")
+    return isinstance(real, type) and any(getattr(real, method) is not getattr(object, method) for method in methods)

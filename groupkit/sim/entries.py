@@ -74,7 +74,9 @@ def shared_copy(entries: Sequence[Any], earlier: Sequence[Any]) -> Sequence[Any]
     kept = min(len(entries), len(earlier))
     if kept >= MIN_SHARED_ENTRIES:
         before = tuple(earlier)
-        for position in compress(count(), map(is_not, entries, before)):  # a disk in a file gives new objects
+        # Identical objects need no comparison. Others may still be equal: a disk in a file loads new objects.
+        not_identical = compress(count(), map(is_not, entries, before))  # their positions
+        for position in not_identical:
             new, old = entries[position], before[position]
             terms_differ = new[0] != old[0]
             if terms_differ or stable_repr(new) != stable_repr(old):

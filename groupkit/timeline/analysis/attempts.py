@@ -1,11 +1,14 @@
-"""The periods in which a client tries and does not succeed. ``outages.py`` makes outages of them.
+"""Finds the periods in which a client's calls do not succeed, and decides which of them are outages.
 
-A *client* is one of ``cluster.client()``, or else all other calls at one peer. Its *calls* are writes, requests to a
-user's node, and strong reads; a weak read succeeds without the group.
+``outages.py`` passes the recorded events of a run (its *rows*) to ``Attempts.take``, in order. It then adds a cause to
+each period in ``Attempts.outages``, for ``Timeline.outages``.
+
+Each ``cluster.client()`` is one *client*. All other calls at one peer count together as one more. *Calls* are writes,
+requests to a user's node, and strong reads; a weak read succeeds without the group. The rules for a ``StuckPeriod``:
 
 1. A period begins with a call, and ends with the client's next success.
 2. A success also closes the client's calls that began before it. If later calls wait, the next period begins.
-3. If the client makes no call for an election timeout after its last one has failed, the period ended with that one.
+3. If all calls have failed and no new call comes for an election timeout, the period ends at the last failure.
 4. A period is an outage if a call failed in it, or if it lasts longer than eight messages take on the slowest link.
 """
 
@@ -40,9 +43,9 @@ class StuckPeriod:
     peer: str
     start: float
     deadline: float  # if it lasts beyond this time, it is an outage
-    first_faults: FaultMark
+    first_faults: FaultMark  # the faults in effect at ``start``
     end: float = 0.0  # while it is open: the time of its last failure
-    last_faults: FaultMark | None = None
+    last_faults: FaultMark | None = None  # the faults in effect at ``end``
     closed_at: float = math.inf  # the time of the success, or at which rule 3 has ended it
     failure: str = ""  # the outcome of the first call that failed
     counts_from: float = math.inf  # the time at which it has become an outage
@@ -63,24 +66,26 @@ class StuckPeriod:
 class _Client:
     def __init__(self, name: str) -> None:
         self.name = name
-        self.calls: OrderedDict[Call, float] = OrderedDict()  # without an outcome: when each began, the oldest first
+        self.calls: OrderedDict[Call, float] = OrderedDict()  # the start of each waiting call, the oldest first
 
 
 class Attempts:
-    """A reader for the rows of ``ATTEMPT_KINDS``. It finds the ``outages`` of clients, but not their causes."""
+    """Reads the rows of ``ATTEMPT_KINDS``, and collects the ``outages`` of clients, without their causes."""
 
     def __init__(self, meta: Mapping[str, Any], faults: FaultHistory) -> None:
         self._faults = faults
-        self._pause = election_time(meta)
-        # A user's node may answer only with its next heartbeat, and its run does not say how often these come.
-        self._shortest_wait = SHORTEST_WAIT if meta.get("quorum") else self._pause / 2  # only Raft has a quorum
+        self._pause = election_time(meta)  # the time without calls that ends a period (rule 3)
+        # The least limit of rule 4. It is longer for a user's protocol, which may answer only with its next heartbeat,
+        # at an interval that is not recorded.
+        is_builtin_raft = bool(meta.get("quorum"))
+        self._shortest_wait = SHORTEST_WAIT if is_builtin_raft else self._pause / 2
         # Some recordings have no rows for failed reads. There a failed read would seem to wait for ever.
         self._counts_reads = not meta.get("lacks_failed_reads")
-        self._clients: dict[tuple[str, str], _Client] = {}  # by name, and for other calls by peer
-        self._callers: dict[Call, int] = {}  # the number of the client, until its call begins
-        self._owners: dict[Call, _Client] = {}  # of the calls that count and have no outcome
-        self._open_periods: dict[_Client, StuckPeriod] = {}  # the open ones
-        self.outages: list[StuckPeriod] = []  # in the order in which they have become one
+        self._clients: dict[tuple[str, str], _Client] = {}  # by ("client 1", ""), or for other calls by ("", peer)
+        self._callers: dict[Call, int] = {}  # a "caller" row gives the client's number just before its call
+        self._owners: dict[Call, _Client] = {}  # the client of each waiting call
+        self._open_periods: dict[_Client, StuckPeriod] = {}  # at most one for each client
+        self.outages: list[StuckPeriod] = []  # a period is added at the moment at which it becomes an outage
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -103,13 +108,14 @@ class Attempts:
                 self._fail(time, (peer, number), "unanswered", reason_code(why))
 
     def reach(self, time: float) -> None:
-        """Applies rules 3 and 4 for the time before ``time``."""
+        """Advances the open periods to ``time``: idle ones end (rule 3), and overdue ones become outages (rule 4)."""
         for client, period in list(self._open_periods.items()):
             if not period.counts and time > period.deadline:
-                self._count(period, period.deadline)
+                self._mark_as_outage(period, period.deadline)
             period.is_idle = not client.calls
             if not period.waits and client.calls:
-                period.waits = time - next(iter(client.calls.values())) > period.deadline - period.start
+                oldest_call_start = next(iter(client.calls.values()))
+                period.waits = time - oldest_call_start > period.deadline - period.start
             if not client.calls and time > period.end + self._pause:
                 self._open_periods.pop(client).closed_at = period.end + self._pause
 
@@ -141,7 +147,7 @@ class Attempts:
         if client is None:  # such as an answer after the timeout
             return
         self.reach(time)
-        while call in client.calls:
+        while call in client.calls:  # rule 2: close this call and all older ones
             oldest, _ = client.calls.popitem(last=False)
             del self._owners[oldest]
         period = self._open_periods.pop(client)
@@ -156,12 +162,13 @@ class Attempts:
         self.reach(time)
         client = self._owners.pop(call)
         period = self._open_periods[client]
-        period.waits = time - client.calls.pop(call) > period.deadline - period.start
+        call_duration = time - client.calls.pop(call)
+        period.waits = call_duration > period.deadline - period.start
         period.end, period.last_faults = time, self._faults.mark()
         if not period.counts:
             period.failure = "timed out" if reason == "no_answer" else outcome
-            self._count(period, time)
+            self._mark_as_outage(period, time)
 
-    def _count(self, period: StuckPeriod, time: float) -> None:
+    def _mark_as_outage(self, period: StuckPeriod, time: float) -> None:
         period.counts_from = time
         self.outages.append(period)

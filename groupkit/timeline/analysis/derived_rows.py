@@ -1,13 +1,18 @@
-"""Adds derived rows to the recorded rows (events) of a run: discards, and losses. ``with_derived`` does that.
+"""Gives frames and pictures the discarded log entries and the lost writes of a run, and caches them.
 
-In a *discard*, a peer removes entries from its log. In a *loss*, committed entries or acknowledged writes are lost, or
-come back. A *reader* is an object that gets the rows in order through ``take``.
+A ``Recorder`` holds the events of a run as tuples, called *rows*. Two kinds of events are not recorded, but derived:
 
-So every reader of rows shows the same finding, and none has to follow the logs itself. That takes time, so it begins
-only when a log does more than grow.
+- a *discard*: a peer removes entries from its log;
+- a *loss*: committed entries or acknowledged writes are lost, or come back.
 
-``Timeline.last`` cuts out the end of a run, and replaces the earlier rows by a *summary*. So it lacks the rows from
-which discards and losses follow. It *inherits* them from the whole run, by ``hand_over``. They are in no file.
+``Losses`` finds both by following the log of every peer. The functions ``..._of`` return its results, and
+``with_derived`` inserts them among the recorded rows. To follow the logs is slow, so ``_OnlyGrowth`` first checks
+whether there can be anything to find. A ``ReaderCache`` keeps one such object for each recorder, and passes new rows
+to its ``take``.
+
+``Timeline.last`` makes an *excerpt*: a new recorder with only the end of a run. A few rows, its *summary*, stand for
+all earlier ones. That is too little to derive discards and losses. So ``excerpts.py`` calls ``hand_over``, which keeps
+the results of the whole run for the excerpt, in ``_INHERITED``. They are not saved in files.
 """
 
 from __future__ import annotations
@@ -29,7 +34,7 @@ if TYPE_CHECKING:
 
 
 class _OnlyGrowth:
-    """A reader that is quicker than ``Losses``. While it ``holds``, no entry can be discarded or reverted.
+    """Checks quickly that logs have only grown. While ``holds`` is true, the run has no discard and no loss.
 
     In groupkit's Raft two majorities of the same voters overlap. So some peer has to cut its log or to lose its end,
     before another entry can be committed at an index.
@@ -38,7 +43,7 @@ class _OnlyGrowth:
     def __init__(self, meta: Mapping[str, Any]) -> None:
         self.holds = True
         self._is_raft = bool(meta.get("quorum"))  # only runs of groupkit's Raft name a quorum
-        self._last: dict[str, int] = {}  # by peer
+        self._last: dict[str, int] = {}  # the last log index of each peer
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -58,40 +63,41 @@ class _OnlyGrowth:
 
 
 class _Inherited(NamedTuple):
-    """What the rows of the end of a run do not show."""
+    """The results of a whole run that its excerpt cannot derive from its own rows."""
 
-    entries: list[Entry]  # that were made before
-    outcomes: dict[tuple[float, int, int], Entry]  # those that were made since, by ``_key``, as the whole run has them
-    discards: dict[int, Discard]
-    losses: list[tuple[Row | None, Loss]]  # of the whole run. None: it came before the first row
-    first_rows: list[Row]  # derived rows that follow the summary
-    summary_end: Row | None
-    applied: dict[int, int | None]  # by the number of a write
+    entries: list[Entry]  # appended before the excerpt, and still pending or changed during it
+    outcomes: dict[tuple[float, int, int], Entry]  # appended during the excerpt and reverted, by ``_entry_key``
+    discards: dict[int, Discard]  # during the excerpt, by the ``id`` of the row that discards
+    losses: list[tuple[Row | None, Loss]]  # (causing row, loss); the row is None for a loss before the excerpt
+    first_rows: list[Row]  # the derived rows that are inserted after ``summary_end``
+    summary_end: Row | None  # the last row of the summary
+    applied: dict[int, int | None]  # the result of ``applied_of``, by the number of a write
 
 
 _LOSSES: Final = ReaderCache(lambda recorder: Losses(recorder.meta, not recorder.dropped_rows))
 _GROWTH: Final = ReaderCache(lambda recorder: _OnlyGrowth(recorder.meta))
 _INHERITED: Final[WeakKeyDictionary[Recorder, _Inherited]] = WeakKeyDictionary()
-_key: Final = attrgetter("appended", "index", "term")
+_entry_key: Final = attrgetter("appended", "index", "term")
 
 
 @collector_paused()
-def _read(recorder: Recorder) -> Losses:
+def _losses_reader(recorder: Recorder) -> Losses:
     return _LOSSES.of(recorder)
 
 
 def entries_of(recorder: Recorder) -> list[Entry]:
-    """Returns the entries of a run, in the order of their making. They change when the run goes on."""
-    entries = [entry for entry in _read(recorder).entries.entries if entry.is_new or not recorder.dropped_rows]
+    """Returns the entries of a run, the first appended first. The objects change when the run goes on."""
+    # If the recorder has dropped old rows, entries from before its first row (not ``is_new``) are left out.
+    entries = [entry for entry in _losses_reader(recorder).entries.entries if entry.is_new or not recorder.dropped_rows]
     if recorder in _INHERITED:
         inherited = _INHERITED[recorder]
-        entries = [*inherited.entries, *(inherited.outcomes.get(_key(entry), entry) for entry in entries)]
-    return sorted(entries, key=_key)
+        entries = [*inherited.entries, *(inherited.outcomes.get(_entry_key(entry), entry) for entry in entries)]
+    return sorted(entries, key=_entry_key)
 
 
 def leaders_of(recorder: Recorder, entries: Iterable[Entry]) -> list[str | None]:
-    """Returns the peer that made each entry. For one that a log began with, that is the leader of its term."""
-    leaders = _read(recorder).entries.leaders
+    """Returns the peer that made each entry. If no row shows that, it is the leader of the entry's term."""
+    leaders = _losses_reader(recorder).entries.leaders
     return [entry.leader or leaders.get(entry.term) for entry in entries]
 
 
@@ -99,21 +105,21 @@ def discards_of(recorder: Recorder) -> dict[int, Discard]:
     """Returns the discards of a run in order, by the id of their row."""
     if recorder in _INHERITED:
         return _INHERITED[recorder].discards
-    return {} if _GROWTH.of(recorder).holds else _read(recorder).entries.discards
+    return {} if _GROWTH.of(recorder).holds else _losses_reader(recorder).entries.discards
 
 
 def losses_of(recorder: Recorder) -> Sequence[tuple[Row | None, Loss]]:
     """Returns the losses of a run in order, each with the row that caused it; None if that row is left out."""
     if recorder in _INHERITED:
         return _INHERITED[recorder].losses
-    return () if _GROWTH.of(recorder).holds else _read(recorder).losses
+    return () if _GROWTH.of(recorder).holds else _losses_reader(recorder).losses
 
 
 def applied_of(recorder: Recorder, numbers: Iterable[int]) -> list[int | None]:
-    """Returns how many commands of each of these writes are in the history. None: the rows do not show that."""
+    """Returns how many commands of each of these writes are in the group's committed log; None if unknown."""
     if recorder in _INHERITED:
         return [_INHERITED[recorder].applied.get(number, 0) for number in numbers]
-    writes = _read(recorder).writes
+    writes = _losses_reader(recorder).writes
     # A call at a peer that was down has the number 0, and no entry.
     return [writes.applied(writes.by_number[number]) if number else 0 for number in numbers]
 
@@ -144,9 +150,10 @@ def with_derived(rows: Iterable[Row], recorder: Recorder) -> Iterable[Row]:
 
 @collector_paused()
 def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequence[Row], reached: Sequence[Row]) -> None:
-    """Gives ``part``, the end of a run from ``start`` on, what its rows do not show.
+    """Stores the results of ``recorder`` for ``part``, its excerpt from the time ``start`` on.
 
-    ``summary`` are its first rows, and ``reached`` the derived rows that complete them.
+    ``summary`` are the excerpt's first rows. ``reached`` are derived rows with the indexes that were committed before
+    restarts, which the summary lacks.
     """
     losses = [(cause if loss.time >= start else None, loss) for cause, loss in losses_of(recorder)]
     earlier_losses = [(start, "loss", None, loss) for cause, loss in losses if cause is None]
@@ -155,6 +162,7 @@ def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequenc
         if discard.row[TIME] < start:
             break
         discards[key] = discard
+    # An ordered set of the writes that the excerpt lists: those in its losses, and those in its rows.
     numbers = {number: None for cause, loss in losses if cause for number in (one.write.number for one in loss.writes)}
     for row in part.rows:
         if row[KIND] in CALL_KINDS:
@@ -173,19 +181,19 @@ def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequenc
 
 
 def _entries_since(recorder: Recorder, start: float) -> tuple[list[Entry], dict[tuple[float, int, int], Entry]]:
-    """Returns copies of the entries from before ``start`` that are open or have changed, and of later reverted ones."""
-    reader = _read(recorder).entries
+    """Returns ``_Inherited.entries`` and ``_Inherited.outcomes`` for an excerpt from ``start`` on, as copies."""
+    reader = _losses_reader(recorder).entries
     changed = [entry for entry in reader.open_at(start) if entry.is_new or not recorder.dropped_rows]
     earlier, outcomes = [], {}
     for entry, leader in zip(changed, leaders_of(recorder, changed)):
         if entry.appended < start:
             earlier.append(replace(entry, previous=None, leader=leader))
-        elif entry.outcome == "reverted":  # the other entry of a conflict may be older
-            outcomes[_key(entry)] = replace(entry, previous=None, leader=leader)
-    if recorder in _INHERITED:
+        elif entry.outcome == "reverted":  # the excerpt may lack the older entry that has replaced this one
+            outcomes[_entry_key(entry)] = replace(entry, previous=None, leader=leader)
+    if recorder in _INHERITED:  # an excerpt of an excerpt
         inherited = _INHERITED[recorder]
         outcomes = inherited.outcomes
-        earlier = [outcomes.get(_key(entry), entry) for entry in earlier]
+        earlier = [outcomes.get(_entry_key(entry), entry) for entry in earlier]
         for entry in inherited.entries:
             if entry.outcome == "pending" or entry.changed >= start:
                 earlier.append(entry)

@@ -1,13 +1,15 @@
 """What became of each log entry: who held it, when it was committed, and which peers discarded it.
 
-``Entries`` follows the log of each peer through the rows "log", and counts the copies of each entry. A *row*
-is one recorded event (``schema.py``), and a *reader* gets the rows in order through ``take``. A run has either
-groupkit's Raft or *users' nodes*, with a protocol of their own. Raft's quorum is a majority of the *named voters*, or
-it is *bonded*: a majority of the connected peers, so that each side of a partition can commit.
+``losses.py`` passes each recorded event (a *row*, see ``schema.py``) to ``Entries.take``, which rebuilds the log of
+each peer. All copies of an entry are one ``Entry`` object. The results are shown in the frames of entries and discards,
+and ``losses.py`` reads ``Entries.changed`` to find lost writes.
+
+A run has either groupkit's Raft or *users' nodes*, with a protocol of their own. Raft's quorum is a majority of the
+*named voters*, or it is *bonded*: a majority of the connected peers, so that each side of a partition can commit.
 
 - Entries are the same if they have the same index, term and command. Under bonded quorum the term names its leader.
-- A user's node may edit a command in its log, in ``apply`` or to save memory. So a command that no client has sent and
-  no entry has is no new entry, unless a leader appends it.
+- A user's node may edit a command in its log, in ``apply`` or to save memory. So if an entry's command changes to
+  one that no call and no entry had before, it remains the same entry. Only what a leader appends is new then.
 - A snapshot holds the entries that it has replaced. Its row names only the last of them, so each entry knows the one
   before it: equal entries have equal logs before them (Raft 5.3).
 - A running peer *discards* the entries that it removes. A disk that is wiped or not synced only loses its copies.
@@ -15,8 +17,8 @@ it is *bonded*: a majority of the connected peers, so that each side of a partit
 
 An entry that was committed or acknowledged is *reverted* when its last copy goes, or when it is *replaced*. With named
 voters the group has one committed log, its *history*. An entry is replaced when the history has another one at its
-index, or at an earlier index of its log. In a right Raft that never happens. Otherwise two peers commit different
-entries, and the leader that was elected last decides: a follower may only be late, or wrong.
+index, or at an earlier index of its log. In a correct Raft that never happens. If two peers do commit different
+entries at one index, the history takes that of the leader that was elected last (``_overrules_history``).
 
 A recording may lack its beginning. Then the logs have gaps, and only the entries that were made since are listed.
 """
@@ -66,7 +68,7 @@ class Entry:
     changed: float = 0.0  # when it was last committed, lost a copy, went or came back
     is_acknowledged: bool = False  # a client was answered that its command is committed; see ``losses.py``
     is_replaced: bool = False
-    held: int = 0  # by so many peers now
+    held: int = 0  # how many peers hold it now
     copies: int = 0  # the highest value of ``held``
     discarded_by: tuple[str, ...] = ()
     lost_by: dict[str, str] | None = None  # peer -> how its disk has lost the entry, if it has not got it again
@@ -118,13 +120,13 @@ class _Peer:
     name: str
     log: dict[int, Entry] = field(default_factory=dict)  # by index
     last: int = 0
-    marked: int = 0  # up to this index, its entries have their time of commit
+    marked: int = 0  # its committed index, as far as ``_take_committed`` has processed its entries
     agrees: int = 0  # up to this index, its log is known to be the history. Never above ``marked``
     term: int | None = None
     leader: str | None = None
     leadership: Leadership | None = None  # while it leads
     is_down: bool = False
-    reads_disk: float | None = None  # the moment at which its next row "log" comes from its disk
+    reads_disk: float | None = None  # the time of a start or crash: a "log" row of that time shows its disk
     disk_fault: str = RESTARTED  # why that row may lack entries
 
     def holds(self, entry: Entry) -> bool:
@@ -150,25 +152,26 @@ class _Peers(dict[str, _Peer]):
 
 
 class Entries:
-    """A reader for the ``entries`` of a run in the order of their making, and for the ``discards`` of its peers."""
+    """Collects the ``entries`` of a run, the first appended first, and the ``discards`` of its peers."""
 
     def __init__(self, meta: Mapping[str, Any]) -> None:
         self.entries: list[Entry] = []
-        self.discards: dict[int, Discard] = {}  # by the id of the row, which each of them keeps alive
+        self.discards: dict[int, Discard] = {}  # by ``id(discard.row)``
         self.leaders: dict[int | None, str] = {}  # by term
         self.peers = _Peers()
         self.history: dict[int, Entry] = {}  # by index. Under bonded quorum there is none
         self.changed: list[Entry] = []  # an entry, each time that it is committed, loses a copy, goes or comes back
         self.is_compacted = False  # a user's node drops the beginning of its log, so positions are no indexes
-        self._has_snapshots = bool(meta.get("quorum"))  # only groupkit's Raft has
+        self._has_snapshots = bool(meta.get("quorum"))  # true for groupkit's Raft, false for users' nodes
         self._is_bonded = meta.get("quorum") == "bonded"
         self._highest = 0  # no entry above this index is committed
         self._uncommitted: list[Entry] = []  # acknowledged entries that are not in the history, and not replaced
         self._at: dict[int, tuple[Entry, ...]] = {}  # by index, the newest first
         self._unknown = 0  # up to this index, entries may have been made before the recording
         self._changed_at: list[float] = []  # the time of each of ``changed``
-        self._unread: list[Any] = []  # the commands of calls and entries that are not yet in ``_commands``
-        self._commands: set[str] = set()  # as text, which is made only when a node seems to edit one
+        # For ``_is_edited``: the commands of calls and entries. They wait in ``_unread`` until their text is needed.
+        self._unread: list[Any] = []
+        self._commands: set[str] = set()
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -214,7 +217,7 @@ class Entries:
         # A row without entries cuts the log, or installs a snapshot.
         if from_disk or first <= peer.last or not recorded:
             self._replace(peer, row, from_disk)
-        else:  # the usual case, in short
+        else:  # fast path: the row only appends
             for one in recorded:
                 self._add(peer, self._entry(peer, first, one, time, False), time)
                 first += 1
@@ -226,10 +229,11 @@ class Entries:
         if self._has_snapshots and from_disk and recorded and last == peer.last and last in peer.log:
             term, command, _ = recorded[-1]
             if peer.log[last].matches(term, command):
-                return  # a restart records the whole log again, which is long
+                return  # the log ends as before the restart, so it is unchanged
         added = [self._entry(peer, index, one, time, from_disk) for index, one in enumerate(recorded, first)]
         removed = peer.between(first, peer.last)
         if self._has_snapshots and (from_disk or not added):
+            # The log before ``first`` may be a snapshot now, which can stand for other entries than the peer had.
             base = added[0].previous if added else self._last_of_snapshot(peer, last, last_term, from_disk)
             lacking, replaced = self._follow_snapshot(peer, first - 1, base)
             added, removed = lacking + added, replaced + removed
@@ -255,12 +259,12 @@ class Entries:
         term, command, identity = recorded
         others = self._at.get(index, ())
         for entry in others:
-            # A leader makes an equal entry again if all disks were wiped, and its term begins for the second time.
+            # Reuse an equal entry, unless nobody holds it and the term's leader appends it. That is a new entry: all
+            # disks were wiped, and the term has begun for the second time.
             if entry.matches(term, command) and (entry.held or from_disk or not peer.leads(term)):
                 return entry
-        # Only the leader of a term makes its entries. Without snapshots, this is a user's node, which may edit them.
-        is_author = not from_disk and peer.leads(term)
-        if not self._has_snapshots:
+        is_author = not from_disk and peer.leads(term)  # only the leader of a term makes its entries
+        if not self._has_snapshots:  # a user's node: this may be a known entry with an edited command
             own = peer.log.get(index)
             originals = [own] if is_author or from_disk else [own, *others]
             for original in originals:
@@ -275,7 +279,7 @@ class Entries:
         return entry
 
     def _is_edited(self, command: Any) -> bool:
-        """Whether a node must have made this command of another one. None stands for a command that was not kept."""
+        """Whether a node has edited this command: no call or entry had it before, or the node has set it to None."""
         self._commands.update(map(short_repr, self._unread))
         self._unread.clear()
         return command is None or short_repr(command) not in self._commands
@@ -283,7 +287,8 @@ class Entries:
     def _last_of_snapshot(self, peer: _Peer, index: int, term: int, from_disk: bool) -> Entry | None:
         """Returns the entry at which a log ends, if it is known.
 
-        The row has a plain term. If that had two leaders, the entry is that of the peer from which the log has come."""
+        Under bonded quorum, two leaders of one term can each have an entry at ``index``, and the row names no leader.
+        Then the source of the snapshot decides: the peer's own disk, or its leader."""
         source = peer if from_disk else self.peers.get(peer.leader or "")
         sources = [source] if source else [other for other in self.peers.values() if other.leader == other.name]
         fitting = [entry for entry in self._at.get(index, ()) if int(entry.term) == term]
@@ -333,7 +338,8 @@ class Entries:
     def _note_discard(self, peer: _Peer, row: Row, removed: list[Entry]) -> None:
         _, _, _, _, recorded, _, _ = row
         leader = self.peers.get(peer.leader or "")
-        if self._has_snapshots and not recorded and leader is not None:  # those behind a snapshot may be sent again
+        # A snapshot also removes the entries after it. If the leader holds them, it may send them again: no discard.
+        if self._has_snapshots and not recorded and leader is not None:
             removed = [entry for entry in removed if leader.log.get(entry.index) is not entry]
         for entry in removed:
             if peer.name not in entry.discarded_by:
@@ -348,10 +354,10 @@ class Entries:
         # A leader commits beyond the end of its log only if it has dropped the beginning.
         if peer.leadership is not None and index > peer.last and not self._has_snapshots:
             self.is_compacted = True
-        # Its log differs from the history, and it decides now. So its entries from the difference on are read again.
-        if peer.agrees < peer.marked and self._decides(peer):
+        # The peer's log differs from the history, and now overrules it: process its entries from the difference again.
+        if peer.agrees < peer.marked and self._overrules_history(peer):
             peer.marked = peer.agrees
-        if index == peer.marked + 1 and index in peer.log:  # the usual case, in short
+        if index == peer.marked + 1 and index in peer.log:  # fast path: one more entry is committed
             entries = [peer.log[index]]
         elif index > peer.marked:
             entries = peer.between(peer.marked + 1, index)
@@ -376,8 +382,8 @@ class Entries:
             if other is entry:
                 continue
             # ``agrees == index``: the peer's log equals the history before this entry. Then it wins a conflict if the
-            # other entry is gone, or if it decides. Otherwise its own entry is the replaced one.
-            if other is not None and agrees == index and (other.is_gone or self._decides(peer)):
+            # other entry is gone, or if the peer overrules the history. Otherwise its own entry is replaced.
+            if other is not None and agrees == index and (other.is_gone or self._overrules_history(peer)):
                 self._replace_history(peer, entry.index, time)
             elif other is not None or agrees < index:
                 agrees = min(agrees, entry.index - 1)
@@ -389,7 +395,7 @@ class Entries:
             self._check_uncommitted(time)
         return agrees
 
-    def _decides(self, peer: _Peer) -> bool:
+    def _overrules_history(self, peer: _Peer) -> bool:
         """Whether a peer leads, and no later leader, by time and term, holds the end of the history."""
         if peer.leadership is None:
             return False
@@ -412,6 +418,7 @@ class Entries:
         """Finds the acknowledged entries that were never committed, and are replaced now."""
         undecided = []
         for entry in self._uncommitted:
+            # Go back in the entry's log to an index that the history has. If the two differ there, it is replaced.
             earlier: Entry | None = entry
             while earlier is not None and earlier.index not in self.history:
                 earlier = earlier.previous

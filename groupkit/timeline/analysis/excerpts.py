@@ -1,8 +1,12 @@
-"""A part of a run as a recorder of its own: ``until`` gives the beginning, and ``since`` the end.
+"""Copies a part of a recorded run into a new ``Recorder``, for ``Timeline.until`` and ``Timeline.last``.
 
-The end of a run looks like a recorder that has dropped its oldest rows: it begins with a few rows that summarise the
-state at that time. ``Checkpoints`` keeps such a summary every few hundred rows, so the cost of ``since`` does not grow
-with the run.
+``until`` gives the beginning of the run, and ``since`` its end. Both cut each collection of the recorder: ``rows``
+(events), ``sent`` (messages), ``fates`` (of messages that were lost or duplicated), ``waits`` (election timers) and
+``inputs`` (the calls from outside the simulation).
+
+The result of ``since`` begins with a *summary*: a few rows that give the state at its start, such as who leads.
+``Checkpoints`` keeps a summary every few hundred rows. ``since`` reads on from the nearest one, so its cost does not
+grow with the run.
 """
 
 from __future__ import annotations
@@ -32,6 +36,8 @@ def until(recorder: Recorder, time: float) -> Recorder:
     meta = dict(recorder.meta)
     if later_peers:
         meta["peers"] = [peer for peer in meta["peers"] if peer not in later_peers]
+    # Times in ``meta`` must not lie after the cut. "reactions" has the last times at which the user's code may have
+    # reacted to the run (``runtime/reactions.py``). "calls_end" is when the recorded requests of a fork end.
     if "reactions" in meta:
         latest = math.inf if end == recorder.now() else end
         meta["reactions"] = {calls: min(when, latest) for calls, when in meta["reactions"].items()}
@@ -48,7 +54,8 @@ def until(recorder: Recorder, time: float) -> Recorder:
     excerpt.fates = {number: (fate, when) for number, (fate, when) in recorder.fates.items() if when <= end}
     for peer, (factor, times) in recorder.waits.items():
         if peer not in later_peers:
-            excerpt.waits[peer] = Waits(factor, times[: 2 * bisect_right(times[::2], end)])
+            timer_count = bisect_right(times[::2], end)  # ``times`` is flat: started, due, started, due, ...
+            excerpt.waits[peer] = Waits(factor, times[: 2 * timer_count])
     excerpt.inputs = [call for call in recorder.inputs if call[CALLED_AT] <= end]
     excerpt.upcoming = list(recorder.upcoming) if end == recorder.now() else ()
     excerpt.dropped_rows, excerpt.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
@@ -72,18 +79,19 @@ def _unknown_events() -> int:
 
 
 class Checkpoints:
-    """A reader that summarises the state every few hundred rows."""
+    """Takes the rows of a run in order, and keeps a summary of the state every few hundred rows."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._state = RunState(Recording(recorder).peers)
-        self._taken = 0
+        self._taken = 0  # the number of recorded rows so far
         self._past = Past.at_start(recorder)
-        # A number of rows, the state after them as rows, and their past.
+        # Each is (how many rows it replaces, the summary, the ``Past``: earlier leaders, voters and violations).
         self.summaries: list[tuple[int, list[Row], Past]] = [(0, [], self._past)]
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
-        if row[KIND] not in PICTURE_ROWS:  # a summary includes the derived rows that follow its last row
+        # ``PICTURE_ROWS`` are derived, not recorded. They are not counted, and no checkpoint is made just before one.
+        if row[KIND] not in PICTURE_ROWS:
             summarised, summary, _ = self.summaries[-1]
             # Large summaries are further apart, so that they take little memory beside the run.
             if self._taken - summarised >= max(CHECKPOINT_ROWS, 8 * len(summary)):
@@ -103,12 +111,14 @@ def since(recorder: Recorder, start: float) -> Recorder:
     first_row = bisect_left(rows, start, key=itemgetter(TIME))
     first_sent = bisect_left(sent, start, key=itemgetter(SENT_AT))
     summaries = _CHECKPOINTS.of(recorder).summaries
-    summarised, summary, past = summaries[bisect_right(summaries, first_row, key=itemgetter(0)) - 1]
+    checkpoint = bisect_right(summaries, first_row, key=itemgetter(0)) - 1  # the last one up to ``first_row``
+    summarised, summary, past = summaries[checkpoint]
     past = reduce(Past.after, rows[summarised:first_row], past)
     state = RunState.after([*summary, *with_derived(rows[summarised:first_row], recorder)], Recording(recorder).peers)
     summary = state.rows(start)
 
-    complete = first_sent > 0 or not recorder.dropped_messages  # or else its frames must say what is missing
+    # False if the recorder may have dropped messages after ``start``. Frames of the excerpt then say what is missing.
+    complete = first_sent > 0 or not recorder.dropped_messages
     excerpt = Recorder(
         lambda: end,
         {**recorder.meta, EXCERPT: complete, "past": past.as_json()},
@@ -121,11 +131,13 @@ def since(recorder: Recorder, start: float) -> Recorder:
     excerpt.fates = {number: recorder.fates[number] for number, *_ in excerpt.sent if number in recorder.fates}
     excerpt.waits = {peer: _waits_since(waits, start) for peer, waits in recorder.waits.items()}
     excerpt.inputs = recorder.inputs[bisect_left(recorder.inputs, start, key=itemgetter(CALLED_AT)) :]
+    # Discarded entries and lost writes cannot be derived from a summary, so the excerpt gets those of the whole run.
     hand_over(recorder, excerpt, start, summary, state.reached_rows(start))
     return excerpt
 
 
 def _waits_since(waits: Waits, start: float) -> Waits:
     """Returns the settings of an election timer, from the one that was running at ``start`` on."""
-    later = bisect_right(range(0, len(waits.times), 2), start, key=waits.times.__getitem__)
-    return Waits(waits.factor, waits.times[2 * max(0, later - 1) :])
+    start_positions = range(0, len(waits.times), 2)
+    started_count = bisect_right(start_positions, start, key=waits.times.__getitem__)
+    return Waits(waits.factor, waits.times[2 * max(0, started_count - 1) :])

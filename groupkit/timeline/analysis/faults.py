@@ -1,4 +1,13 @@
-"""The faults of a recorded run, each from its beginning to its end."""
+"""Pairs each fault of a recorded run with its repair, so that the fault has a start and an end.
+
+A run records both as separate *rows*: ``(time, "fault", peer, verb, args)``. The *verb* names the fault or the repair.
+For example, "kill" of a at 1 s and "restart" of a at 3 s give a ``Fault`` "kill" from 1 s to 3 s. ``DESCRIPTIONS`` says
+which verb ends which. A verb that cuts links (``CUTTING``) ends when all of its links are healed.
+
+- ``Faults`` has the faults that are in effect after the rows so far, for ``RunState``.
+- ``FaultHistory`` also keeps which were in effect at each earlier time, for the causes of outages.
+- ``faults`` lists all of them, for ``Timeline.faults``.
+"""
 
 from __future__ import annotations
 
@@ -59,13 +68,13 @@ class Fault:
 
 
 class Faults:
-    """A reader for the faults that have not been undone (``lasting``), and for the ``links``."""
+    """Tracks the faults in effect (``lasting``) and the ``links``. ``built`` has the network's initial latencies."""
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self._peers = list(peers)
         self.links = Links(self._peers, built)
         self.lasting: list[Fault] = []
-        self.newest: Fault | None = None  # also a repair, or a fault that does not last
+        self.newest: Fault | None = None  # of the last row, even if that is a repair or is over at once
 
     def take(self, row: Row) -> Fault:
         """Applies the next "fault" row. Returns its fault, which a later row may finish."""
@@ -75,7 +84,7 @@ class Faults:
         for other in self.lasting:
             if fault.ends(other):
                 other.finish(time)
-                if peer is None:  # of two equal rules, one was removed
+                if peer is None:  # end only one: "undrop" removes one of two equal drop rules
                     break
         if verb in LINK_VERBS:
             self.links.take(row)
@@ -102,11 +111,13 @@ class FaultMark(NamedTuple):
 
 
 class FaultHistory:
-    """A reader for the rows "fault" and "stall", which finds the faults that lasted between two moments.
+    """Takes the rows "fault" and "stall", and finds the faults that were in effect between two moments.
 
-    The reader ``faults`` must take each row first. The number of a fault is its position in ``faults()``. Here a
-    drift, or a setting of a link, lasts while its value differs from the normal one. Repairs, stalls and the beginning
-    of random faults are no faults.
+    Pass each "fault" row to the given ``Faults`` first: ``take`` reads its ``newest``. Stalls are only counted, so that
+    ``Fault.number`` is the position in the result of ``faults()``.
+
+    Unlike in ``Faults``, a clock drift or a setting of a link lasts while its value differs from the normal one.
+    Repairs and the verb "random_faults" do not count as faults.
     """
 
     def __init__(self, faults: Faults) -> None:
@@ -139,6 +150,7 @@ class FaultHistory:
             self.longest_latency = max([*links.built.extremes(), *tuned])
 
     def _lasts(self, fault: Fault) -> bool:
+        """Whether ``fault`` is in effect now. ``links.tuned`` has the links whose settings were changed."""
         links = self._faults.links
         if fault.verb == "link":
             destination, setting, _ = fault.args
@@ -146,7 +158,7 @@ class FaultHistory:
             return pair in links.tuned and links.tuned[pair][setting] != links.built_settings(pair)[setting]
         if fault.verb == "set_latency":
             return any(tuned["latency"] != links.built_settings(pair)["latency"] for pair, tuned in links.tuned.items())
-        if normal := DESCRIPTIONS[fault.verb].normal:
+        if normal := DESCRIPTIONS[fault.verb].normal:  # the arguments that undo it, such as the rate 1.0 for a drift
             return fault.args != normal
         return fault.open and fault.verb != "random_faults"
 
@@ -172,7 +184,7 @@ def _sets_same_value(new: Fault, old: Fault) -> bool:
     if (new.verb, new.peer) != (old.verb, old.peer):
         return False
     if new.verb == "link":
-        return new.args[:2] == old.args[:2]
+        return new.args[:2] == old.args[:2]  # the destination and the name of the setting
     return new.verb == "set_latency" or bool(DESCRIPTIONS[new.verb].normal)
 
 

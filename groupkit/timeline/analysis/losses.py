@@ -1,5 +1,9 @@
 """Finds the acknowledged writes that are lost, and says why. All frames and pictures show this one finding.
 
+``derived_rows.py`` passes each recorded event (a *row*) to ``Losses.take``. There ``Entries`` follows the logs of the
+peers, and ``Writes`` links log entries to the calls of clients. If the row has changed what is lost, a ``Loss`` is
+added, with a sentence such as "c was elected without them". A *write* is one call, with one or more commands.
+
 A command is lost when all of its entries are reverted (``entries.py``): their last copy has gone, or the history has
 other entries in their place. The cause makes no difference: a wiped disk, a rule that is off, or a wrong protocol.
 The *history* is the committed log of the group, and a *rule* is a part of Raft that users can turn off.
@@ -59,7 +63,7 @@ class Loss(NamedTuple):
 
 
 class Losses:
-    """A reader for the ``losses`` of a run, and for the ``entries`` and ``writes`` from which they follow."""
+    """Collects the ``losses`` of a run. ``is_whole`` is false if the run's oldest rows were dropped."""
 
     def __init__(self, meta: Mapping[str, Any], is_whole: bool) -> None:
         self.entries = Entries(meta)
@@ -67,9 +71,9 @@ class Losses:
         self.losses: list[tuple[Row, Loss]] = []  # each with the row that caused it
         self._is_raft, self._is_bonded = bool(meta.get("quorum")), meta.get("quorum") == "bonded"
         self._rules_off = [rule for rule in rules_off(dict(meta)) if rule not in HARMLESS_RULES]
-        self._read = 0  # so many changes of entries were looked at
+        self._read = 0  # how many items of ``entries.changed`` are processed
         self._reverted: set[Entry] = set()
-        self._lost: dict[Write, set[int]] = {}  # the positions of its commands
+        self._lost: dict[Write, set[int]] = {}  # for each write, the positions of its lost commands
         self._total = 0
 
     def take(self, row: Row) -> None:
@@ -77,14 +81,14 @@ class Losses:
         entries = self.entries
         entries.take(row)
         self.writes.take(row)
-        before: dict[Write, int] = {}  # how many commands were lost, for each write that this row may change
+        lost_before: dict[Write, int] = {}  # how many commands were lost, for each write that this row may change
         if self._is_bonded:
-            self._take_bonded(row, before)
-        if len(entries.changed) == self._read and not before:
+            self._take_bonded(row, lost_before)
+        if len(entries.changed) == self._read and not lost_before:
             return
         changed, self._read = entries.changed[self._read :], len(entries.changed)
         if not self._is_raft and (entries.is_compacted or not entries.leaders):
-            return  # an entry that leaves the log of such a node may be in its snapshot
+            return  # a user's protocol that compacts logs, or has no leader: a removed entry need not be lost
         reverted = []
         for entry in changed:
             if not (entry.is_gone and entry.was_promised):
@@ -92,16 +96,18 @@ class Losses:
             elif entry not in self._reverted:
                 self._reverted.add(entry)
                 reverted.append(entry)
-            # While no write is lost, only an entry that is gone can change that.
-            for write, position in self.writes.commands_of.get(entry, ()) if self._lost or entry.is_gone else ():
+            if not (self._lost or entry.is_gone):  # nothing can come back, and this entry loses nothing
+                continue
+            for write, position in self.writes.commands_of.get(entry, ()):
                 is_lost = self.writes.is_lost(write, position)
-                if is_lost and position not in self._lost.get(write, ()):  # it may be acknowledged after it has gone
+                # A newly lost command names its entry, even one reverted earlier: the acknowledgement may come late.
+                if is_lost and position not in self._lost.get(write, ()):
                     reverted.append(entry)
-                self._set_lost(write, position, is_lost, before)
-        self._note_loss(row, reverted, before)
+                self._set_lost(write, position, is_lost, lost_before)
+        self._note_loss(row, reverted, lost_before)
 
-    def _take_bonded(self, row: Row, before: dict[Write, int]) -> None:
-        """Marks the entries as replaced that were given up for another log."""
+    def _take_bonded(self, row: Row, lost_before: dict[Write, int]) -> None:
+        """Under bonded quorum: marks entries as replaced when a peer discards them, or records them as reverted."""
         time, entries = row[TIME], self.entries
         if id(row) in entries.discards:
             for entry in entries.changed[self._read :]:
@@ -118,26 +124,26 @@ class Losses:
             write = self.writes.by_number[number]
             for position in range(len(write.commands)):
                 acknowledged = [entry for entry in write.entries.get(position, ()) if entry.is_acknowledged]
-                if not acknowledged:  # the rows of its entries are dropped
-                    self._set_lost(write, position, event == "reverted", before)
+                if not acknowledged:  # the recorder has dropped the entries' rows, so only this event can decide
+                    self._set_lost(write, position, event == "reverted", lost_before)
                 for entry in acknowledged:
                     if event == "reverted" and not entries.peers[origin].holds(entry):
                         entries.set_replaced(entry, True, time)
 
-    def _set_lost(self, write: Write, position: int, is_lost: bool, before: dict[Write, int]) -> None:
-        """Notes whether a command is lost. ``before`` gets the write's count of lost commands before this row."""
+    def _set_lost(self, write: Write, position: int, is_lost: bool, lost_before: dict[Write, int]) -> None:
+        """Notes whether a command is lost. ``lost_before`` gets the write's count of lost commands before this row."""
         if is_lost or write in self._lost:
             lost = self._lost.setdefault(write, set())
-            before.setdefault(write, len(lost))
+            lost_before.setdefault(write, len(lost))
             if is_lost:
                 lost.add(position)
             else:
                 lost.discard(position)
 
-    def _note_loss(self, row: Row, reverted: list[Entry], before: dict[Write, int]) -> None:
-        """Adds a ``Loss`` if ``row`` has reverted entries, or has changed a count in ``before``."""
+    def _note_loss(self, row: Row, reverted: list[Entry], lost_before: dict[Write, int]) -> None:
+        """Adds a ``Loss`` if ``row`` has reverted entries, or has changed a count in ``lost_before``."""
         writes, more = [], 0
-        for write, count in before.items():
+        for write, count in lost_before.items():
             if len(self._lost[write]) != count:
                 writes.append(LostWrite(write, len(self._lost[write])))
                 more += len(self._lost[write]) - count
@@ -157,10 +163,10 @@ class Losses:
 
     def _why(self, row: Row, reverted: Sequence[Entry]) -> str:
         """Returns what the rows show of the reason why these entries are reverted by ``row``."""
-        disks = _of_disks(reverted)
+        disks = _disk_reason(reverted)
         if disks and row[KIND] == "log" and id(row) not in self.entries.discards:  # the last copy was on a disk
             return disks
-        why = self._of_leaders(row[PEER], reverted)
+        why = self._leader_reason(row[PEER], reverted)
         if disks:
             return f"{why}, after {disks}"
         if reverted[0].committed is None:
@@ -171,8 +177,8 @@ class Losses:
             return f"{why}, while the rule {self._rules_off[0]} was off"
         return f"{why}, while the rules {listed(self._rules_off)} were off" if self._rules_off else why
 
-    def _of_leaders(self, name: str, reverted: Sequence[Entry]) -> str:
-        """Returns which leader has replaced entries, as the peer ``name`` has just shown."""
+    def _leader_reason(self, name: str, reverted: Sequence[Entry]) -> str:
+        """Returns as text which leader has replaced the entries. ``name`` is the peer whose row reverted them."""
         entries, first, last = self.entries, reverted[0], reverted[-1]
         peer = entries.peers[name]
         if peer.holds(first):  # this peer is on the side that has lost
@@ -182,7 +188,8 @@ class Losses:
         if successor is not None and _is_rival(successor.leadership, last):
             both = listed(sorted([str(last.leader), str(successor.leader)]))
             return f"{both} led at the same time, and the log of {successor.leader} won"
-        for leader in sorted(entries.peers.values(), key=lambda other: other.name != peer.leader):
+        own_leader_first = sorted(entries.peers.values(), key=lambda other: other.name != peer.leader)
+        for leader in own_leader_first:
             if leader.leadership and leader.leadership.start >= first.appended and not leader.holds(first):
                 return f"{leader.name} was elected without them"
         return "another log won" if peer.holds(first) else f"{name} dropped them from its log"
@@ -196,7 +203,7 @@ def _is_rival(leadership: Leadership | None, entry: Entry) -> bool:
     return leadership.start <= entry.appended and (leadership.end is None or leadership.end > own.start)
 
 
-def _of_disks(entries: Sequence[Entry]) -> str:
+def _disk_reason(entries: Sequence[Entry]) -> str:
     """Returns how disks have lost copies of these entries, or "" if none has."""
     by_fault: dict[str, set[str]] = {}
     for entry in entries:

@@ -1,13 +1,17 @@
 """The one definition of an outage, for ``Timeline.outages`` and for all pictures. ``outages_of`` returns them.
 
-**Of the group:** a period in which no leader has a majority; ``unavailability.py`` has the rules. An ordinary first
-election is none: one that is over within three election timeouts, and that no fault has made impossible. Before the
-first peer joins and after the last one leaves, there is no group, and so no outage.
+**Of the group:** a period in which no leader has a majority; ``unavailability.py`` has the rules. The first election is
+no outage if it ends within three election timeouts, and no fault has made it impossible. Before the first peer joins
+and after the last one leaves, there is no group, and so no outage.
 
-**Of a client:** a period in which it tries and does not succeed; ``attempts.py`` has the rules. Its cause is what
-holds at the end of the moment at which it becomes an outage.
+**Of a client:** a period in which its calls do not succeed (it is *stuck*); ``attempts.py`` has the rules.
 
-``Outages`` gives each row once to the readers of these two files, while the run goes on. They do not call back.
+``Outages.take`` gets each recorded event (a *row*) once, and passes it to the classes of these two files. Its own work
+is to find the cause of each client's outage, in three steps:
+
+1. ``_cause_now`` chooses a cause, after the last row of the time at which the period became an outage.
+2. If that cause is an outage of the group, ``_revise_cause`` checks it again after the group has recovered.
+3. If the cause is unknown, ``_cause_of`` looks for an outage of the group that was detected only later.
 """
 
 from __future__ import annotations
@@ -115,12 +119,12 @@ class Outages:
         self._group = Unavailability(run)
         self._attempts = Attempts(run.meta, self._group.faults)
         self._transfer: _Transfer | None = None  # the newest
-        # For the first outages of ``_attempts``, in their order. A period of the group stands for its cause,
-        # which may still grow.
+        # The causes found so far, in the order of ``_attempts.outages``. For an outage of the group the period itself
+        # is kept, because later faults can still extend its cause.
         self._causes: dict[StuckPeriod, Cause | UnavailablePeriod] = {}
-        self._waiting_for_group: list[StuckPeriod] = []  # those with such a cause. They may outlast it
+        self._waiting_for_group: list[StuckPeriod] = []  # the clients' outages that await step 2
         self._failures: list[float] = []  # the times at which writes have failed
-        self._totals, self._totalled = Totals(), 0  # of so many of the first periods, which no row can change now
+        self._totals, self._totalled = Totals(), 0  # a cache: the totals of the group's first ``_totalled`` periods
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -141,7 +145,7 @@ class Outages:
     def _note_transfer(self, row: Row) -> None:
         transfer = self._transfer
         match row:
-            case (_, "transfer", leader, target, ()):
+            case (_, "transfer", leader, target, ()):  # a transfer begins; with a reason in place of (), it has failed
                 self._transfer = _Transfer(leader, target)
             case (time, kind, *_) if transfer and (kind == "transfer" or transfer.leader not in self._group.serving):
                 transfer.end = min(time, transfer.end)
@@ -158,48 +162,52 @@ class Outages:
             if isinstance(cause, UnavailablePeriod):
                 self._waiting_for_group.append(stuck)
         if self._waiting_for_group and self._group.open_period() is None:
-            self._waiting_for_group = [stuck for stuck in self._waiting_for_group if not self._settle(stuck, time)]
+            self._waiting_for_group = [
+                stuck for stuck in self._waiting_for_group if not self._revise_cause(stuck, time)
+            ]
 
     def _cause_now(self, stuck: StuckPeriod) -> Cause | UnavailablePeriod:
-        """Returns why a client does not succeed now."""
-        own, periods = self._own_cause(stuck), self._group.periods
+        """Returns why a client is stuck now: the group's outage, a fault of its peer, a transfer, or unknown."""
+        peer_cause, periods = self._cause_at_peer(stuck), self._group.periods
         if periods and periods[-1].until(math.inf) > stuck.start:
             leader = periods[-1].leader
-            if leader is None:
-                is_cause = self._names_leaders and own is None
-            else:
-                is_cause = own is None or leader.name == stuck.peer
-            if is_cause:
+            if leader is None:  # the first election, which matters only if the protocol has leaders
+                group_is_cause = self._names_leaders and peer_cause is None
+            else:  # a fault of the client's peer comes first, unless that peer was the leader
+                group_is_cause = peer_cause is None or leader.name == stuck.peer
+            if group_is_cause:
                 return periods[-1]
-        if own is not None:
-            return own
+        if peer_cause is not None:
+            return peer_cause
         if self._transfer is not None and self._transfer.end > stuck.start:
             return causes.of_transfer(self._transfer.leader, self._transfer.target)
         return causes.of_attempts(stuck.failure, self._group.faults.lasting)
 
-    def _own_cause(self, stuck: StuckPeriod) -> Cause | None:
+    def _cause_at_peer(self, stuck: StuckPeriod) -> Cause | None:
+        """Returns a cause if the peer that the client called is down, frozen or cut off from the leader."""
         group = self._group
         fatal_faults = [fault for fault in group.fatal_faults if fault.start == stuck.counts_from]
         return causes.of_own_peer(group.state, stuck.peer, group.serving, group.faults.lasting, fatal_faults)
 
-    def _settle(self, stuck: StuckPeriod, time: float) -> bool:
-        """Whether a client has ceased to wait for the group before ``time``, now that the group works again.
+    def _revise_cause(self, stuck: StuckPeriod, time: float) -> bool:
+        """Checks a client's cause after the group has recovered. Returns whether the cause is final at ``time``.
 
-        If it is still stuck an election timeout after the outage of the group, it gets the cause that holds then.
+        A client that is still stuck an election timeout after the recovery may get another cause.
         """
         period, periods = self._causes[stuck], self._group.periods
         due = max(periods[-1].until(time) + self._election_time, stuck.deadline) if periods else stuck.deadline
         if min(time, stuck.closed_at) <= due:
             return not stuck.open
-        if own := self._own_cause(stuck):
-            self._causes[stuck] = own
+        if peer_cause := self._cause_at_peer(stuck):
+            self._causes[stuck] = peer_cause
         elif isinstance(period, UnavailablePeriod) and period.cause == causes.FIRST_ELECTION:
             self._causes[stuck] = causes.of_attempts(stuck.failure, self._group.faults.lasting)
-        return True  # otherwise a call that was lost in that outage waits for its timeout
+        # In any other case the cause stays: a call was lost in the group's outage, and waits for its timeout.
+        return True
 
     def _cause_of(self, stuck: StuckPeriod) -> Cause:
         cause = self._causes.get(stuck) or self._cause_now(stuck)
-        if isinstance(cause, Cause) and cause.reason == "unknown":  # a silent leader is noticed only later
+        if isinstance(cause, Cause) and cause.reason == "unknown":  # step 3: the group's outage may be dated back
             period = self._group.period_at(stuck.counts_from)
             cause = period if period is not None and period.leader is not None else cause
         return cause.cause if isinstance(cause, UnavailablePeriod) else cause
@@ -213,9 +221,9 @@ class Outages:
             period = periods[number]
             if period.end is not None and self._group.is_outage(period, now):
                 totals = totals.with_one(self._as_outage(period, now))
-            if (
-                number < len(periods) - 2 and period.until(now) + self._election_time < now
-            ):  # the last two may become one
+            # Cache only what no later row can change: the last two periods may still merge, and a write that fails
+            # within an election timeout decides whether a transfer was harmless.
+            if number < len(periods) - 2 and period.until(now) + self._election_time < now:
                 self._totals, self._totalled = totals, number + 1
         return totals
 

@@ -1,13 +1,17 @@
 """The periods of a run: who led, when there was no leader, who was down or faulty, and how each election ended.
 
-``Periods`` reads each row once, while the run goes on. Frames, plots, pages and live widgets all show its results, so
-they cannot disagree.
+``periods_of(recorder)`` passes each new recorded event (a *row*) to ``Periods.take``, which begins and ends periods.
+Each period is a ``Finding``. Frames, plots, pages and live widgets all show these results, so they cannot disagree.
 
 - A peer leads from the moment that it won until it no longer leads that term. In a protocol without Raft's roles, a
   peer leads if it is its own ``leader``. There is no leader while there is no such peer.
 - Candidates that stand at the same time for the same term take part in one election. It had no winner if none of them
   won. A candidate may fail before its rival wins; then its period is withdrawn, by giving it the length 0.
 - A pre-vote counts as failed only while there is no leader: a peer that is cut off from a healthy leader repeats it.
+
+The *bars* of the timeline figure are kept as periods, too. A bar has a *subject* (what it shows, such as one
+leadership) and a ``Sign`` (its style and labels). A *mark* is a bar without a length. This file makes the bars of
+leaders. ``FaultBars``, ``Reverts`` and ``DiscardMarks`` make the others, and call back ``put`` and ``withdraw``.
 
 A period keeps its number, and is never removed. So a live widget needs only the periods that have changed.
 """
@@ -144,7 +148,7 @@ class Candidacy:
 
 
 class Periods:
-    """A reader that finds the periods of a run. ``periods_of`` keeps one for each recorder."""
+    """Finds the periods in the rows of a run. ``periods_of`` keeps one for each recorder."""
 
     def __init__(self, meta: Mapping[str, Any] | None = None, start: float = 0.0, past: Past | None = None) -> None:
         meta = meta or {}
@@ -156,7 +160,7 @@ class Periods:
         self.leaders: set[str] = set()  # all that have led
         self.terms: set[int] = set()  # all that had a leader
         self.first_served: float | None = None  # when a leader first had a majority
-        self.no_majority: list[Finding] = []  # the periods in which no peer had one, so that none could be elected
+        self.no_majority: list[Finding] = []  # the periods in which no peer reached a majority
         self.past = past or Past(())
         self.reverts = Reverts(self, election_time(meta))
         self._changed_at: list[float] = []  # the time of each of ``changes``
@@ -167,23 +171,24 @@ class Periods:
         self._followers: dict[tuple[str, int], int] = {}  # leader and term -> how many follow it now
         self._most_followers: dict[tuple[str, int], int] = {}  # the largest value in ``_followers`` so far
         self._newest: dict[str, Candidacy] = {}  # by candidate
-        # By candidate, term and pre-vote. Those that have ended stay, since later votes are counted too.
+        # All candidacies, by (candidate, term, is pre-vote). Ended ones stay, since later votes are counted too.
         self._asked: dict[tuple[str, int, bool], Candidacy] = {}
         self._won: dict[int, float] = {}  # term -> when it was won
         self._committed: dict[str, int] = {}  # by peer
         self._faults: dict[str, PeerFaults] = {}
-        self._meta, self._state = meta, RunState(peers, built)  # it takes only the rows that can change a bar
+        self._meta, self._state = meta, RunState(peers, built)  # ``_state`` gets only the rows of ``_bar_kinds``
         self._bonded = meta.get("quorum") == "bonded"
         self._bar_kinds = {"state", "fault", "voters", "changed", "leave", *(["bond"] if self._bonded else [])}
         self._leader_signs = {LEADERLESS: bars.NO_LEADER}
-        self._judged: tuple[bool, set[str]] | None = None  # see ``_note_majority``
+        self._judged: tuple[bool, set[str]] | None = None  # (is_served, absent) at the last search for a majority
         self._fault_bars = FaultBars(start, self)
         self._discards = DiscardMarks(self, election_time(meta))
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)
         self._begin(BAR, LEADERLESS, start, *bars.NO_LEADER)
-        for peer in peers if meta.get("quorum") else ():  # users' nodes are all there from the beginning
-            self._begin(ABSENT, peer, start)
+        if meta.get("quorum"):  # peers of groupkit's Raft have to join; users' nodes are there from the beginning
+            for peer in peers:
+                self._begin(ABSENT, peer, start)
         self._note_time(start)
 
     def take(self, row: Row) -> None:
@@ -192,25 +197,26 @@ class Periods:
         handler = _HANDLERS.get(kind)
         if handler is not None:
             handler(self, row)
-        is_consequence = kind == "violation" and self.past.violation is not None  # only the first one gets a mark
+        is_later_violation = kind == "violation" and self.past.violation is not None  # only the first gets a mark
         self.past = self.past.after(row)
         if kind in self._bar_kinds:
             self._state.take(row)
             self._change_leader_bars(row[TIME])
             self._note_majority(row[TIME], by_role=kind == "state")
             self._fault_bars.change(self._state, self.past.removed, row[TIME], by_fault=kind in ("fault", "changed"))
-        if kind in MARKED_KINDS and not is_consequence:
+        if kind in MARKED_KINDS and not is_later_violation:
             self._mark(row)
         if len(self.changes) > len(self._changed_at):
             self._note_time(row[TIME])
 
     def _note_time(self, time: float) -> None:
+        """Gives ``time`` to the new items of ``changes``, so that ``_changed_at`` has the same length again."""
         self._changed_at += [time] * (len(self.changes) - len(self._changed_at))
 
     # -- the bars of the figure
 
     def put(self, number: int | None, subject: str, start: float, end: float | None, sign: Sign) -> int:
-        """Changes a bar of faults or of lost writes, or for None adds one. Returns its number."""
+        """Updates the bar ``number``, or adds a bar if ``number`` is None. Returns the bar's number."""
         if number is None:
             number = len(self.by_number)
             self._add(Finding(BAR, subject, start, end, *sign))
@@ -241,12 +247,13 @@ class Periods:
             self._begin(BAR, subject, time, *sign)
 
     def _note_majority(self, time: float, by_role: bool) -> None:
-        """Notes whether any peer has a majority. ``by_role``: the row has changed only the role or the term of one."""
-        is_served = any(sign.style == LEADS for sign in self._leader_signs.values())
+        """Updates ``first_served`` and ``no_majority``. ``by_role``: the row has changed only a peer's role or term."""
+        is_served = any(sign.style == LEADS for sign in self._leader_signs.values())  # a leader has a majority
         if is_served and self.first_served is None:
             self.first_served = time
         absent = {name for name, peer in self._state.peers.items() if peer.role in ("", "down", "observer")}
-        if by_role and (is_served, absent) == self._judged:  # an election has many such rows, and the search is slow
+        # ``best_quorum`` is slow. Skip it for the many role changes of an election, which cannot change its result.
+        if by_role and (is_served, absent) == self._judged:
             return
         self._judged = is_served, absent
         is_lost = not is_served and not best_quorum(self._state, self._meta).is_majority
@@ -382,7 +389,7 @@ class Periods:
         for number in self.changes[bisect_right(self._changed_at, winner.stood) :]:
             period = self.by_number[number]
             if period.kind == FAILED and period.details == (winner.term,) and (period.end or 0.0) > winner.stood:
-                period.start = period.end or 0.0
+                period.start = period.end or 0.0  # the length 0 hides it
                 self.changes.append(number)
 
     # -- faults and committed indexes

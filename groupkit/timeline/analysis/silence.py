@@ -1,4 +1,8 @@
-"""Finds when a leader and its voters stopped hearing each other, from the timers that ran out later.
+"""Computes when a leader lost contact with its majority, from the timeouts that followed.
+
+If messages get lost or a leader waits for its disk, no recorded event (*row*) shows when the outage began. Only a later
+timeout does. ``unavailability.py`` then calls ``Silence.start``, and dates the outage back. For example, with an
+election timeout of 2 s, followers that go offline at 7 s last heard from their leader at 5 s.
 
 A follower goes offline exactly one election timeout after the last message of its leader. A leader steps down one
 election timeout after the last answer of a majority. Only groupkit's Raft records these moments.
@@ -23,22 +27,27 @@ if TYPE_CHECKING:
 
 
 class Silence:
-    """A reader for the rows "state", "online" and "unseated". ``state`` and ``faults`` must take each row first."""
+    """Tracks the last contacts, from the rows "state", "online" and "unseated" (a leader has stepped down).
+
+    The caller passes each row to ``state`` before it calls ``take``, and keeps ``faults`` up to date.
+    """
 
     def __init__(self, run: Recording, state: RunState, faults: FaultHistory) -> None:
         self._state, self._faults, self._first_time = state, faults, run.start
         config = run.meta.get("config", {})
         self._timeout = min(election_timeouts(run.meta), default=math.inf)
         self._heartbeat = config.get("heartbeat_interval", 0.0) + config.get("heartbeat_jitter", 0.0)
-        self._heard: dict[str, float] = {}  # when each peer last heard from a leader; infinite while it still does
+        # When each peer last heard from a leader. inf: it still does. -inf: not since the first row that is kept.
+        self._heard: dict[str, float] = {}
         self._answered: dict[tuple[str, float], float] = {}  # when a majority last answered, by leader and term
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         match row:
             case (time, "state", peer, _, _, _) if time == self._first_time != 0:
-                self._heard[peer] = -math.inf  # the earlier rows are gone; "online" follows if it still hears
-            case (time, "state", peer, _, _, None):
+                # The recording begins in the middle of a run. If the peer has contact, an "online" row follows.
+                self._heard[peer] = -math.inf
+            case (time, "state", peer, _, _, None):  # the peer has no leader
                 self._heard[peer] = min(time, self._heard.get(peer, math.inf))
             case (_, "state", peer, _, _, _) | (_, "online", peer, True):
                 self._heard[peer] = math.inf
@@ -48,15 +57,17 @@ class Silence:
                 self._answered = {(peer, term): time - self._timeout_of(peer)}
 
     def _timeout_of(self, peer: str) -> float:
+        """Returns the shortest election timeout of a peer in virtual seconds, corrected for the drift of its clock."""
         return self._timeout / self._state.peers[peer].rate
 
     def start(self, leader: Leader, now: float) -> float | None:
-        """Returns when ``leader`` lost contact with its majority. None unless that was an election timeout ago."""
-        if math.isinf(self._timeout):
+        """Returns when ``leader`` lost contact with its majority. None if no election timeout has passed since."""
+        if math.isinf(self._timeout):  # the run's configuration has no election timeout
             return None
         heard = min(self._heard_by_majority(leader.name, voters) for voters in leader.voter_sets)
         last_message = min(heard, self._answered.get((leader.name, leader.term), math.inf))
-        if last_message > now - min(map(self._timeout_of, self._state.peers)) + SAME:
+        shortest_timeout = min(map(self._timeout_of, self._state.peers))
+        if last_message > now - shortest_timeout + SAME:  # ``SAME`` allows for rounding
             return None
         # The silence began before the next heartbeat was due. A fault of that time is its likely beginning.
         faults = self._faults.begun_between(last_message, last_message + self._heartbeat)

@@ -1,7 +1,10 @@
 """The state of a run at one time, computed from its rows: peers, logs, links and faults.
 
-``RunState`` takes the rows in order. It can also give its state back as a few rows. These replace the old rows that a
-recorder drops, so a reader needs no special case for a run whose beginning is missing.
+A *row* is one recorded event: ``(time, kind, peer, *details)``; ``schema.py`` lists the kinds. Pictures and the other
+modules of this package pass the rows to ``RunState.take`` in order, and read the state in between.
+
+``RunState.rows`` does the reverse: it returns a few rows that lead to the state. These replace the old rows that a
+recorder drops, so other code needs no special case for a run whose beginning is missing.
 
 The ``take`` methods run for every row of every picture. They test ``row[KIND]`` and unpack, since ``match`` is slower.
 """
@@ -25,7 +28,7 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
 
-# Of the rows that can change a committed index. The last two are derived: see ``derived_rows.py``.
+# The kinds of rows that can change a committed index. The last two are derived: see ``derived_rows.py``.
 INDEX_KINDS: Final = frozenset({"committed", "state", "leave", "loss", "reached"})
 NOT_LEADING: Final = frozenset({"", "down", "follower", "candidate", "observer"})  # roles; ``leader`` may be stale
 LEADING: Final = frozenset({"leader", "primary", "master", "coordinator"})  # roles, in small letters
@@ -46,7 +49,7 @@ class RunState:
         self.links = self.faults.links
         self.group = GroupIndex()
         self._pending: dict[int, tuple[Any, ...]] = {}  # calls without an outcome, by number: peer and "pending" info
-        self._callers: dict[int, tuple[str, int]] = {}  # of the calls of clients without an outcome: peer and client
+        self._callers: dict[int, tuple[str, int]] = {}  # (peer, client number) of each waiting call, by its number
 
     @classmethod
     def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
@@ -129,8 +132,8 @@ def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Ro
 def leads(peer: str, role: object, leader: object) -> bool:
     """Whether a peer leads for certain: its role is "leader", or it is its own ``leader`` as a "primary" or the like.
 
-    Waits and apps act on this. They cannot take every role that pictures take: in some protocols all peers know the
-    next leader while it is still "recovering", and it refuses requests until its role is "leader".
+    Code that waits for a leader or sends requests uses this test. It is stricter than ``shown_role``: in some protocols
+    a peer is its own ``leader`` while it is still "recovering", and refuses requests until its role is "leader".
     """
     return isinstance(role, str) and (role == "leader" or (role.lower() in LEADING and leader == peer))
 
@@ -141,7 +144,7 @@ def shown_role(peer: str, role: str, leader: str | None) -> str:
 
 
 class GroupIndex:
-    """A reader for the committed ``index`` of the group: the highest that a peer has reached.
+    """Tracks the committed ``index`` of the group: the highest that a peer has reached.
 
     A restart does not lower it: the peer forgets what is committed, but the entries stay. It falls if committed entries
     are lost, or if a running peer takes its index back. Then it is the highest that a running peer has.
@@ -186,7 +189,7 @@ class GroupIndex:
             self._limit(index)
 
     def _limit(self, index: int) -> None:
-        """Sets the index. A peer that has a higher one holds entries that are lost."""
+        """Sets the group's index, and lowers each peer's index to it: the entries above it are lost."""
         self.index = index
         self._running = {peer: min(own, index) for peer, own in self._running.items()}
 
@@ -203,13 +206,13 @@ class PeerState:
         self.role = ""  # "" before the first row about it, and after it has left the group
         self.term: int | None = 0  # None if its protocol has no terms
         self.leader: str | None = None
-        self.has_stood = False  # for election, and has found no leader and no later term since
+        self.has_stood = False  # true from its candidacy until it has a leader or another term
         self.committed = 0  # stays while the peer is down, and begins at 0 after a restart
-        # Its committed index, or the higher one before a restart, as far as its log still goes. It does not lack these.
+        # As ``committed``, but a restart lowers it only to the end of the log. The peer's lag is measured from here.
         self.reached = 0
         self.log = PeerLog()
         self.online = False
-        self.bonds: set[str] = set()  # the peers to which its side of the bond is up
+        self.bonds: set[str] = set()  # the peers to which it has a connection (a bond)
         self.faults: PeerFaults = {}
         self.values: tuple[tuple[str, Any], ...] = ()  # (name, value) of each attribute that a user's node shows
         # The voters whose votes it counts, and during a joint change the old ones. None: those of the configuration.
@@ -225,6 +228,7 @@ class PeerState:
         elif kind == "committed":
             _, _, _, index = row
             if self.role != "down":
+                # After a restart, ``reached`` stays ahead until ``committed`` has caught up. Then both move together.
                 self.reached = index if self.reached == self.committed else max(self.reached, index)
                 self.committed = index
         elif kind == "reached":

@@ -23,14 +23,14 @@ NOT_RUNNING: Final = (None, False, None, None, None, None)  # the fields after t
 
 
 class PeerStatuses:
-    """A reader for each status of one peer, from ``start`` on. The role is None while it is not in the group."""
+    """Collects a peer's status after each recorded event (row). The role is None while the peer is not in the group."""
 
     def __init__(self, start: float) -> None:
         # The ``FIELDS`` of each status in turn. A tuple for each would keep the garbage collector busy.
         self._values: list[Any] = [start, None, *NOT_RUNNING]
         self._start = start
         self._peer = PeerState()
-        self._is_unknown = False  # whether its index before a restart stood in rows that are left out
+        self._is_unknown = False  # true while ``reached`` is unknown, because older rows were dropped
 
     def take(self, row: Row) -> None:
         """Applies the next row about this peer."""
@@ -43,6 +43,8 @@ class PeerStatuses:
         if row[KIND] == "reached":
             self._is_unknown = False
         elif self._is_unknown or (time == self._start != 0 and row[KIND] == "state"):
+            # The recording begins in the middle of a run. A peer with entries and no committed index may have just
+            # restarted, and no row says what it had committed before.
             self._is_unknown = peer.reached == 0 < peer.log.last
         if peer.role in ("", "down"):
             status: tuple[Any, ...] = (time, peer.role or None, *NOT_RUNNING)

@@ -1,5 +1,8 @@
 """Finds the periods in which the group is unavailable, with their causes. ``outages.py`` makes outages of them.
 
+``Unavailability.take`` gets the recorded events of a run (its *rows*) in order. After each change of the state,
+``_begin_or_end`` opens or closes a period, and ``_explain`` sets the cause of the open one.
+
 A peer *serves* while it leads and has a majority (``majority.py``). A period begins with the recorded row after which
 no peer serves. Periods that touch are one, and a period without a length is dropped. Several rows can have the same
 time (a *moment*), and the last of them decides.
@@ -56,14 +59,14 @@ class UnavailablePeriod:
 
 
 class Unavailability:
-    """A reader for the ``periods`` of a run. Only rows of the ``kinds`` change them, ``state`` and ``faults``."""
+    """Collects the ``periods`` of a run. Only a row whose kind is in ``kinds`` can change the periods or ``state``."""
 
     def __init__(self, run: Recording) -> None:
         self._meta, self._start = run.meta, run.start
         longest_timeout = max(election_timeouts(run.meta), default=election_time(run.meta))
-        self._first_election = FIRST_ELECTION_TIMEOUTS * longest_timeout + run.meta.get("config", {}).get(
-            "bootstrap_delay", 0
-        )
+        bootstrap_delay = run.meta.get("config", {}).get("bootstrap_delay", 0)
+        self._first_election = FIRST_ELECTION_TIMEOUTS * longest_timeout + bootstrap_delay  # the seconds it may take
+        # Under bonded quorum only connected peers count, so a connection (a "bond") can change the majority.
         self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
         self.kinds = self._changing | EXPLAINING_KINDS
         self.state = RunState(run.peers, Latencies.of_run(run.meta))
@@ -73,13 +76,14 @@ class Unavailability:
         self.fatal_faults: list[Fault] = []  # of the newest moment
         self._silence = Silence(run, self.state, self.faults)
         self._leader: Leader | None = None  # the last one that had a majority
-        self._served_at = run.start  # the last sign that the group worked: other leaders, or a commit
+        self._served_at = run.start  # when a leader last began to serve or committed; limits the dating back
         self._left: dict[str, float] = {}  # when each peer last left the group
         self._election: Election | None = None  # the first election of the highest term
         self._last_timeout_now: dict[str | None, Fault] = {}  # the last "timeout_now" of each peer
-        self._time = run.start  # of the last row that changes or explains
-        self._moment: list[Row] = []  # those rows of that time
-        self._had_majority = False  # in an open period: whether any peer had one before the fatal faults of that time
+        # The newest moment: its time, its rows, and whether any peer had a majority before its first fatal fault.
+        self._time = run.start
+        self._moment: list[Row] = []
+        self._had_majority = False  # computed only while a period is open
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -97,7 +101,7 @@ class Unavailability:
 
     def _take_change(self, row: Row) -> None:
         time = row[TIME]
-        if time > self._time + SAME:
+        if time > self._time + SAME:  # a new moment; ``SAME`` allows for rounding
             self._time, self._moment, self.fatal_faults, self._had_majority = time, [], [], False
         self._moment.append(row)
         is_fatal = causes.is_fatal_row(row)
@@ -118,8 +122,9 @@ class Unavailability:
         """Whether a row can neither begin nor end a period. To judge the state after each row would be slow."""
         match row:
             case (_, "fault", _, verb, _) if verb in DISABLING or verb == "cut":
-                return self.open_period() is not None
+                return self.open_period() is not None  # one more fault cannot end a period
             case (_, "state", name, "follower", term, _) if peer := self.state.peers.get(name):
+                # A follower stays one in the same term, and has not stood for election in it.
                 return (peer.role, peer.term) == ("follower", term) and not peer.has_stood
         return False
 
@@ -163,7 +168,7 @@ class Unavailability:
             if serving != self.serving:
                 self._served_at = time
         self.serving = serving
-        if serving or not any(peer.role for peer in peers.values()):
+        if serving or not any(peer.role for peer in peers.values()):  # a peer outside the group has the role ""
             if period is not None and time <= period.start + SAME:
                 self.periods.pop()
             elif period is not None:
@@ -180,8 +185,8 @@ class Unavailability:
         return period
 
     def _explain(self, period: UnavailablePeriod, time: float) -> None:
-        """Notes the cause of an open period, if it has begun or the majority was lost at this moment."""
-        if time > period.start + SAME:
+        """Sets the cause of the open period. After a silence, it replaces the period by one that begins earlier."""
+        if time > period.start + SAME:  # it has a cause already; add the faults that now leave no peer a majority
             if self._had_majority and not self._has_majority():
                 period.cause = period.cause._replace(later=tuple(self.fatal_faults))
             return
@@ -190,14 +195,15 @@ class Unavailability:
         if silent_since is not None:
             self.periods.pop()
             period = self._begin(start)
-            if period.start < start:  # the leader has not served at all since the last period
+            if period.start < start:  # it has merged with the previous period, whose cause stays
                 return
         period.first_faults = self.faults.mark_at(start)
         period.cause = self._first_cause(period, is_silence=silent_since is not None)
 
     def _first_cause(self, period: UnavailablePeriod, is_silence: bool) -> Cause:
         leader, lasting = period.leader, list(period.first_faults.lasting)
-        if period.start == self._start != 0 and not self._may_be_first_election(period.start):
+        earlier_rows_are_dropped = period.start == self._start != 0
+        if earlier_rows_are_dropped and not self._may_be_first_election(period.start):
             return causes.of_earlier(lasting)
         if leader is None:
             return causes.of_first_election(lasting, self._has_majority())
@@ -214,6 +220,6 @@ class Unavailability:
         return time <= self._first_election and not has_trace
 
     def is_outage(self, period: UnavailablePeriod, now: float) -> bool:
-        """Whether a period is no ordinary first election, as far as is known ``now``."""
+        """Whether a period is an outage at ``now``. All are, except a first election that is short and unhindered."""
         start = 0.0 if period.start == self._start else period.start  # the rows of its beginning may be gone
         return period.cause != causes.FIRST_ELECTION or period.until(now) - start > self._first_election

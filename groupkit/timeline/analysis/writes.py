@@ -1,15 +1,22 @@
-"""Finds the log entries of each write, also of one whose caller never learned their place.
+"""Links each write of a client to its log entries, so that ``losses.py`` can say which writes are lost or applied.
 
-A *write* is one call of a client, with one or more commands. Its *place* is its term and index in the log. A *life* of
-a peer lasts from a start to the next restart. ``entries.py`` says when an entry is *gone*, and what the *history* is.
+A run records calls and log changes as separate events (*rows*), and an entry does not name its call. ``Writes.take``
+gets the rows in order, and matches each new entry with a command.
 
-In groupkit's Raft, a command that was forwarded has an identity: the life of its peer, such as "b#2", and a serial
-number, which counts the commands of that life. A leader appends those of its own clients without one, and records their
-place first.
+A *write* is one call of a client, with one or more commands. Its *origin* is the peer that was called, and its *place*
+is its term and index in the log. An entry is *gone* if no peer holds it, or if the group's committed log (the
+*history*) has replaced it. A *life* of a peer lasts from a start to the next restart.
 
-A user's node records neither. An entry belongs to the request with an equal command. If the node wraps its commands, it
-belongs to the request at the moment of which the node has appended it. A request that is answered without an entry of
-its own may share one: as the retry of an earlier request, or as a part of an entry that is committed at that moment.
+In groupkit's Raft (``_find_in_raft``):
+
+- The entry of a forwarded command has an *identity*: ``("b#2", 5)`` is the fifth command in the second life of b.
+- A command that was submitted at the leader has no identity. An "indexed" row gives its place before it is appended.
+
+A protocol that a user wrote as a ``Node`` records neither, so ``_find_in_nodes`` has to guess:
+
+- An entry belongs to the request with an equal command.
+- If there is none (the node may wrap its commands), it belongs to the request that reached the leader at that moment.
+- A request that is answered without an entry of its own may share one: see ``_shared_entry``.
 
 A command can have several entries: it may be sent to several leaders, and some protocols give an entry a new term.
 """
@@ -38,7 +45,7 @@ class Write:
     origin: str
     submitted: float
     commands: Sequence[Any]
-    rows: list[Row]  # all that are about it
+    rows: list[Row]  # all rows about this call
     entries: dict[int, list[Entry]] = field(default_factory=dict)  # by position
     outcome: str = "pending"  # the first one that its caller got
 
@@ -48,26 +55,29 @@ class Write:
         return self.outcome in ("committed", "answered")
 
 
-Command = tuple[Write, int]  # with its position
+Command = tuple[Write, int]  # a write, and a position in its ``commands``
 
 
 class Writes:
-    """A reader for the writes ``by_number``, and the ``commands_of`` each entry. ``entries`` takes each row first."""
+    """Collects the writes ``by_number``, and the ``commands_of`` each entry.
+
+    The caller passes each row to ``entries`` first. ``is_whole`` is false if the run's oldest rows were dropped.
+    """
 
     def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool) -> None:
         self.by_number: dict[int, Write] = {}
         self.commands_of: dict[Entry, list[Command]] = {}
         self._entries, self._is_raft = entries, bool(meta.get("quorum"))
-        self._read = 0  # so many of the entries were looked at
-        self._all_found = is_whole  # each entry that a client has caused is linked to its write
-        self._callers: dict[int, Row] = {}  # by the number of a call that has not begun yet
+        self._read = 0  # how many items of ``entries.entries`` are processed
+        self._all_found = is_whole  # false once an entry of a client may lack the link to its write
+        self._callers: dict[int, Row] = {}  # the "caller" row that precedes a call, by the call's number
         # Of groupkit's Raft:
         self._lives: dict[str, list[list[Command]]] = {}  # by peer: the commands of each life, in order
-        self._life_named: dict[str, list[Command]] = {}  # by its name in identities
+        self._life_named: dict[str, list[Command]] = {}  # the same lists by a name such as "b#2", once it has matched
         self._places: dict[tuple[str | None, int, int], Command] = {}  # by leader, term and index; until it is appended
         # Of users' nodes:
         self._waiting: dict[str, list[Write]] = {}  # by the text of their command: those that may still be appended
-        self._newest: dict[str | None, Write] = {}  # by origin
+        self._newest: dict[str | None, Write] = {}  # the last request to each peer
         self._unanswered: dict[str, Write] = {}  # by the text of its command: the last one whose outcome is unknown
 
     def take(self, row: Row) -> None:
@@ -142,7 +152,9 @@ class Writes:
         name, serial = entry.identity
         if name in self._life_named:
             lives = [self._life_named[name]]
-        else:  # The number in the name also counts earlier runs on the same disk. Without those it is exact.
+        else:
+            # "b#2" is usually the second life of b. But the number also counts lives in earlier runs on the same disk,
+            # so try that life first, and then all lives, the newest first.
             peer, _, number = str(name).rpartition("#")
             all_lives = self._lives.get(peer, []) if number.isdecimal() else []
             lives = [*all_lives[int(number) - 1 : int(number)], *reversed(all_lives)] if all_lives else []
@@ -155,7 +167,10 @@ class Writes:
         return None
 
     def _find_moved(self, entry: Entry, name: str) -> Command | None:
-        """Without the rule ``log_matching``, a follower may put an entry of its leader at an earlier index."""
+        """Returns the command of an entry that the follower ``name`` holds at a lower index than its leader does.
+
+        That can happen if the user has turned off Raft's rule ``log_matching``.
+        """
         peer = self._entries.peers[name]
         if entry.leader is not None or peer.leader is None:
             return None
@@ -167,7 +182,7 @@ class Writes:
         return None
 
     def _acknowledge_place(self, write: Write, place: Sequence[int], time: float) -> None:
-        """Marks the entries of a write at the place that its caller was answered."""
+        """Marks the write's entries at ``place`` as acknowledged. The answer to its caller named that place."""
         term, first, count = place
         log = self._entries.peers[write.origin].log
         for position in range(count):
@@ -214,20 +229,25 @@ class Writes:
         if write in waiting and (entries or write.outcome != "unknown"):
             waiting.remove(write)
         if write.is_acknowledged:
-            # An answer after the entry has gone may well say that the request has failed.
+            # Acknowledge the last entry, a committed one if possible. Skip entries that were discarded uncommitted:
+            # the node's answer may then mean "failed".
             kept = [entry for entry in entries if entry.committed is not None or entry.discarded is None]
             committed = [entry for entry in kept if entry.committed is not None]
             for entry in (committed or kept)[-1:]:
                 self._entries.acknowledge(entry, time)
 
     def _shared_entry(self, write: Write, text: str, time: float) -> Entry | None:
-        """Returns the committed entry for which a request without one of its own is answered, if there is one."""
+        """Returns the committed entry of a request that was answered without an entry of its own, or None.
+
+        For a retry, that is the entry of the earlier try. For a batch, it is an entry that was committed at ``time``
+        and whose text contains ``text``, the text of the request's command.
+        """
         origin = self._entries.peers[write.origin]
         if first_try := self._unanswered.pop(text, None):
             for earlier in first_try.entries.get(0, ()):
                 if earlier.outcome == "committed":
                     return earlier
-        for index in range(origin.marked, 0, -1):
+        for index in range(origin.marked, 0, -1):  # backwards from the origin's committed index
             entry = origin.log.get(index)
             if entry is None or entry.committed != time:
                 break
@@ -242,7 +262,8 @@ class Writes:
         entries = write.entries.get(position, ())
         if not write.is_acknowledged or not any(entry.is_acknowledged for entry in entries):
             return False
-        # An entry with a new term is a copy. In groupkit's Raft a second entry stands in another leader's log.
+        # A user's protocol may copy an entry into a new term, so any entry that is left keeps the command. In
+        # groupkit's Raft a second entry is in another leader's log, and keeps the command only if it is committed.
         return all(entry.is_gone or (self._is_raft and entry.committed is None) for entry in entries)
 
     def applied(self, write: Write) -> int | None:
