@@ -1,7 +1,10 @@
 """Finds the shortest prefix of a history that is not linearizable, to show the user where it goes wrong.
 
-If a prefix fails, every longer one fails, too. So a bisection over the returns finds the first one that no order
-explains. Another part may fail earlier, so the other parts are then searched up to that return.
+`checker.py` splits a history into *parts*, one for each key, and searches for a linearization (an *order*) of each.
+When one search fails, it calls the functions of this file. An *event* is a call or a return, numbered by time.
+
+If a prefix fails, every longer one fails, too. So `shortest_failure` bisects the returns of that part, to find the
+first one that no order explains. Another key may fail earlier, so `earliest_failure` searches the others up to there.
 """
 
 from __future__ import annotations
@@ -25,7 +28,8 @@ def shortest_failure(failed: OrderSearch, budget: Budget) -> Failure:
     returns = part.returns()
     explained, fails = -1, len(returns) - 1  # indexes into `returns`: an order exists up to one, but not the other
     order: list[TimedOperation] = []  # explains the part up to the return `explained`
-    # A search that tried every order got as far as the return to be found, so the bisection begins there.
+    # `frontier` is the latest return that the failed search reached, or -1. It is likely to be the first one that
+    # fails, so the bisection begins with it and with the return before it.
     guesses = [returns.index(failed.frontier)] if failed.frontier >= 0 else []
     guesses += [place - 1 for place in guesses]
     while fails - explained > 1:
@@ -35,7 +39,7 @@ def shortest_failure(failed: OrderSearch, budget: Budget) -> Failure:
         search = OrderSearch(part.until(returns[middle]), model)
         take_turns([search], budget)
         outcome = search.outcome
-        if outcome is None:
+        if outcome is None:  # the budget is spent
             break
         if outcome:
             explained, order = middle, search.order()
@@ -74,7 +78,7 @@ def _states_before(
     if search.frontier == last.ret and states:
         return tuple(states), search.outcome is False and len(states) < STATES_SHOWN
     if any(timed.call == last.call for timed in order):
-        return (), False
+        return (), False  # `order` includes the failed operation, so its final state is not one before that operation
     state = model.start
     for timed in order:
         state = model.after(state, model.kind_of(timed.operation))
@@ -118,6 +122,8 @@ def other_start(failure: Failure, model: Model) -> tuple[Any, ...]:
     if kind is CounterModel and type(value) is not int:
         return ()
     if any(one.ret is not None and one.ret < failure.failed.call for one in failure.prefix):
-        return ()  # a later answer that is wrong looks the same, as that of a counter which lost an increment
+        # Another call returned before the failed one began. Another initial value might then explain away a real bug,
+        # such as a lost increment, so none is suggested.
+        return ()
     (part,) = split(failure.prefix, other := kind(value))
     return (value,) if OrderSearch(part, CachedModel(other)).run(STEPS_FOR_STATES) else ()

@@ -1,9 +1,12 @@
-"""``Limit``: stops a run of an exercise that would never end.
+"""``Limit``: stops a test of a student's solution (a *run*) that would never end. The run then fails.
 
-That can happen in two ways:
+``Trial`` gives a ``Limit`` to each simulated cluster that it starts. A run can be endless in two ways:
 
 - Messages or timers multiply. A ``Limit`` is an invariant, so it is called after each event and can count them.
-- The run awaits something, and no event is left. After ``watch``, an alarm in the world looks for that.
+- The run awaits something, and no event is left: a deadlock. ``watch`` starts a periodic check for that.
+
+The ``World`` is the simulation, and its ``heap`` is the event queue. The ``Pump`` drives it from asyncio, and has the
+futures that the run awaits.
 """
 
 from __future__ import annotations
@@ -51,11 +54,12 @@ class Limit:
         self.why = f"the run was stopped {when}: does a message cause another one without end?"
         if awaited := self._awaited():
             self.why += f" It waited for {awaited}"
-        # A storm ends at its first violation. A run could catch that and go on, so its simulation has to end.
+        # ``AssertionError`` is recorded as a violation, which ends a storm (a test with random faults; it is not
+        # watched). A watched run could catch the violation and go on, so ``RuntimeError`` ends its simulation.
         raise (RuntimeError if self._pump else AssertionError)(self.why)
 
     def watch(self, pump: Pump | None) -> None:
-        """Also stops the run when it awaits something of this network and nothing more can happen. None ends that."""
+        """Schedules a check for a deadlock, which repeats itself. ``watch(None)`` ends these checks."""
         self._pump = pump
         if pump is not None:
             due = pump.world.next_time()
@@ -69,7 +73,8 @@ class Limit:
         if awaited := self._awaited():
             self.why = f"the run waited for {awaited}, but no message is on its way, and no timer is set"
             pump.errors.raise_in_waiters(AssertionError(self.why))
-        # Not at once: ``clock.step()`` would run these alarms without end, in search of an event.
+        # Schedule the next check from the event loop. If it were scheduled here, ``clock.step()`` would run one
+        # check after another without end, in search of an event.
         asyncio.get_running_loop().call_soon(lambda: self.watch(self._pump))
 
     def _awaited(self) -> str:

@@ -1,12 +1,13 @@
-"""``SmallCases``: a check that tries a rule on all small states, where a run would meet only some of them.
+"""``SmallCases``: tests a student's method in all small states, of which a simulated cluster would meet only some.
 
-A rule such as "may this candidate have my vote?" is a function of a small state. So a search can put one node into each
-such state, and compare what it does with a specification. It needs no cluster: the node stands on a ``Bench``.
+A rule such as "may this candidate have my vote?" is a function of a small state. A *search* is a function that puts one
+node into each such state, and compares what it does with a specification. It needs no cluster: a ``Bench`` delivers
+the messages and collects the answers. ``Exercise.check`` shows the smallest wrong case in the student's grade.
 
-A specification has two bounds: what a node must do, and what it may do. Each right style lies between them.
+A specification has two bounds: what a node must do, and what it may do. Each right solution lies between them.
 
-Small values hide mistakes, so a search goes through its states again with other values
-(``builtin/raft/renamings.py``).
+Small values hide mistakes, so a search goes through its states again with other values. Each set of such values is a
+*renaming* (``builtin/raft/renamings.py``).
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ LAST_SHARED_NUMBER: Final = 256 if sys.version_info < (3, 15) else 1024
 class Case(NamedTuple):
     """A state in which a solution does not do what the specification says."""
 
-    topic: str
+    topic: str  # decides which part of the exercise fails, such as "term" or "log" for a vote
     text: str
     unsafe: bool = False  # the solution did what it may not do, and did not only leave something out
     renamed: bool = False  # the case is one of a renaming
@@ -47,13 +48,13 @@ class NoVerdict(NotReached):
 
 
 class SmallCases:
-    """The cases of one topic of a search. It stands among the runs of a ``Section``.
+    """Checks the cases of one topic of a search. It is listed among the *runs* (test functions) of a ``Section``.
 
-    A part has one topic, so that one mistake does not cost the points of all parts.
+    A ``Section`` is a graded part of an exercise. Topics keep one mistake from costing the points of all parts.
     """
 
     def __init__(self, search: Search, topic: str, label: str = "The smallest wrong case") -> None:
-        self.__name__ = f"{search.__name__}_{topic}"  # as a run has
+        self.__name__ = f"{search.__name__}_{topic}"  # like the functions among which it is listed
         self.search = search
         self.topic = topic
         self.label = label  # of the case in the grade
@@ -68,7 +69,10 @@ class SmallCases:
         return self._first(self._of_topic(self._wrong_cases(trial, trial.solution[0])))
 
     def _wrong_cases(self, trial: Trial, solution: type[Node], variant: str = "") -> list[Case]:
-        """Returns the wrong cases of all topics. These share one search for each variant of the solution."""
+        """Returns the wrong cases of all topics. They are cached, so all parts of one check share one search.
+
+        ``variant`` is a part of the cache key: give one if ``solution`` is a changed version of the student's class.
+        """
         key = f"{self.search.__name__} {variant}"
         if key not in trial.shared:
             trial.shared[key] = list(self.search(solution))
@@ -82,7 +86,11 @@ class SmallCases:
 
 
 class Bench:
-    """One node without a network. It stands in for the node's host: it collects messages, and no timer runs out."""
+    """Runs one node without a network: it collects the node's answers, and no timer runs out.
+
+    It replaces the node's *host*, the object through which a ``Node`` sends, sets timers and reads the clock.
+    ``peers`` has one letter for each peer, such as "abc".
+    """
 
     latency = (0.010, 0.015)
 
@@ -108,7 +116,7 @@ class Bench:
     def _start(self, disk: dict[str, Any]) -> None:
         token = host_of_new_node.set(cast(Any, self))
         try:
-            self.solution()
+            self.solution()  # the new node calls ``adopt``, which sets ``self.node``
         finally:
             host_of_new_node.reset(token)
         for name, value in disk.items():
@@ -156,7 +164,7 @@ class Bench:
 
 def distinct(value: Any) -> Any:
     """Returns a copy of plain data in which numbers and texts are new objects too, as if they came over a network."""
-    return marshal.loads(marshal.dumps(value, 2))  # later versions of the format keep what is shared
+    return marshal.loads(marshal.dumps(value, 2))  # from version 3 on, marshal preserves shared objects
 
 
 def raised(error: Exception) -> str:

@@ -1,4 +1,11 @@
-"""``Trial``: what a run of an exercise can do. It starts clusters with invariants, waits, and causes faults."""
+"""``Trial``: starts clusters of a student's class, waits for conditions, and causes faults.
+
+An exercise has graded *parts*, and each part has *runs*: test functions such as ``async def calm(run: Trial)``.
+``Exercise.check`` gives each run a new ``Trial``, and calls ``prepare`` before the run and ``check`` after it.
+``Mistake`` fails the part. After ``NotReached``, the run is tried with other seeds.
+
+Besides a cluster, a run can start a *storm* (random faults from a seed), or a *search* of all orders of events.
+"""
 
 from __future__ import annotations
 
@@ -136,14 +143,17 @@ class Trial:
         if whole(seeds, "seeds") == 0:
             raise ValueError("seeds must be at least 1, got 0")
         count = peers if isinstance(peers, int) else len(peers)
+        # The factor for the default limit of events: linear in the duration, and quadratic in the number of peers.
         size = max(1, (options.get("seconds") or 40) / 20) * max(1, count / 5) ** 2
         for seed in range(seeds):
             arguments = {"shrink": False, **self.nodes(peers), **options}
             invariants = self._all_invariants(arguments)
             with warnings.catch_warnings():
-                warnings.filterwarnings("ignore", "no .*request was answered")  # it is in the grade
+                warnings.filterwarnings("ignore", "no .*request was answered")  # reported below, as a doubt
                 result = storm(seed, invariants=[*invariants, Limit(invariants, most_events, size)], **arguments)
-            doubt = result.doubt.replace(CANNOT_FAIL, "").strip()  # that is a guess, so it costs no mark
+            # ``result.harm`` describes a violation, and ``result.doubt`` says why a storm without one proves little.
+            # ``CANNOT_FAIL`` is a doubt that comes from a heuristic, so it must not cost points.
+            doubt = result.doubt.replace(CANNOT_FAIL, "").strip()
             if doubt and "requests" not in options:
                 raise NotReached(f"an answer in storm {seed} ({doubt})")
             if failure := result.harm or doubt:

@@ -1,7 +1,13 @@
 """Compares and hashes the values of a history, which may be lists, dicts or any other objects.
 
-`same` says whether an output is correct, and `token` is its hashable form, for hints. The search has to recognise a
-state that it has seen before: `frozen` does that for the ready-made models, and `exact` for all others.
+A history is a list of recorded calls. The linearizability checker (`groupkit.check`) replays them on a *model*, such as
+a register. It needs several kinds of equality:
+
+- `same` compares a recorded output with that of the model.
+- `alike` is looser. A compare-and-set may succeed if the state is `alike` the value that it expects.
+- `token` and `alike_token` give dict keys for these two, for example to look up the writes of a value that was read.
+- `frozen` and `exact` give dict keys by which the checker recognises a state that it has seen before: `frozen` for
+  groupkit's own models, and the stricter `exact` for those of users.
 """
 
 from __future__ import annotations
@@ -79,9 +85,9 @@ def token(value: Any) -> Token | None:
 def frozen(value: Any) -> Hashable:
     """Returns a hashable stand-in for any value, equal only for equal values of the same type.
 
-    Unlike for `same`, 1, 1.0 and True are three values here. The order of a dict or a set does not count.
+    So 1, 1.0 and True all differ, whereas `same(1, 1.0)` is true. The order of a plain dict or a set does not count.
     """
-    kind: Any = type(value)  # mypy takes no type[...] for hashable
+    kind: Any = type(value)  # Any, since mypy does not accept a class as `Hashable`
     if value is None or kind is str or kind is int or kind is bytes:
         return value  # type: ignore[no-any-return]
     if kind is float or kind is complex:
@@ -120,7 +126,10 @@ def exact(value: Any) -> Hashable:
 
 
 def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
-    """``seen`` has a number for each part that can change, by its id, and keeps that part alive."""
+    """The recursion of `exact`. `seen` maps the id of each visited mutable object to its number and the object.
+
+    A second visit gives only the number, which marks sharing and ends cycles. Holding the object keeps its id unique.
+    """
     kind: Any = type(value)
     if value is None or kind is str or kind is int or kind is bytes:
         return value  # type: ignore[no-any-return]
@@ -128,6 +137,7 @@ def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
         return kind, repr(value)
     if kind is tuple or kind is frozenset:
         return kind, *[_exact(part, seen) for part in value]
+    # Classes, and objects without their own `__eq__`, are compared by identity. Instances of dataclasses are not.
     if (kind.__eq__ is object.__eq__ and not is_dataclass(kind)) or isinstance(value, type):
         return _ByIdentity(value)
     if id(value) in seen:
@@ -137,11 +147,12 @@ def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
         return kind, *[_exact(part, seen) for part in value]
     if kind is dict:
         return kind, *[_exact(part, seen) for pair in value.items() for part in pair]
+    # Take any other object apart as pickle does.
     reduced: Any = copyreg.dispatch_table.get(kind, lambda _: value.__reduce_ex__(4))(value)
     if isinstance(reduced, str):  # the name of a global
         return _ByIdentity(value)
     make, arguments, state, items, pairs = (*reduced, None, None, None)[:5]
-    if type(state) is dict:  # merely to read a cached property sets it
+    if type(state) is dict:  # leave out cached properties, or reading one would look like a change of the state
         state = {name: part for name, part in state.items() if type(getattr(kind, name, None)) is not cached_property}
     return kind, make, _exact((arguments, state or None, tuple(items or ()), tuple(pairs or ())), seen)
 

@@ -1,5 +1,8 @@
 """Checks the arguments of ``Situation``, and finds the first state of each peer.
 
+A ``Situation`` is a Raft group with logs that the user gives, such as ``Situation(["1 1 3", "1 1", "?"])``. A log is a
+tuple of the terms of its entries, or None for "?", which is any log. ``Situation.past()`` asks whether they can arise.
+
 An argument that is unclear is refused. A state that is clear, but that Raft cannot have, is accepted, so that
 ``past()`` can answer "no": ``conflict`` has the rule that it breaks.
 """
@@ -17,7 +20,7 @@ from groupkit.plain import short_repr
 from groupkit.situation.terms import GAP, MAX_TERM_OR_LENGTH, Log
 
 Given = Mapping[str, Log | None]
-LATEST_FIRST: Final = 10_000  # nodes hold the common beginning entry by entry
+MAX_FIRST_INDEX: Final = 10_000  # limits ``first=``, since each log is padded with ``first - 1`` real entries
 
 
 def checked_names(logs: Given, argument: str, names: Any) -> list[str]:
@@ -46,8 +49,10 @@ def _why_no_name(given: Any, logs: Given) -> str:
 
 def checked_first(first: Any) -> int:
     """Returns the index at which the given logs begin."""
-    if not 1 <= whole(first, "first") <= LATEST_FIRST:
-        raise ValueError(f"first is an index from 1 to {LATEST_FIRST}, not {short_repr(first)}: renumber the entries")
+    if not 1 <= whole(first, "first") <= MAX_FIRST_INDEX:
+        raise ValueError(
+            f"first is an index from 1 to {MAX_FIRST_INDEX}, not {short_repr(first)}: renumber the entries"
+        )
     return int(first)
 
 
@@ -89,6 +94,7 @@ def _terms(logs: Given, term: Any, leader: str | None) -> dict[str, int]:
 
 
 def _foreign_entry(logs: Given, leader: str, term: int) -> str:
+    """Returns a sentence if a peer has an entry of ``term`` that the leader of this term lacks, or else ""."""
     for name, log in logs.items():
         if term and (log or ()).count(term) > (logs[leader] or ()).count(term):
             return f"{leader} cannot lead term {term}: {name} has an entry of that term which {leader} lacks"
@@ -96,26 +102,35 @@ def _foreign_entry(logs: Given, leader: str, term: int) -> str:
 
 
 def _committed(logs: Given, committed: Any, leader: str | None) -> dict[str, int]:
-    """Returns the commit index of each peer. One number is that of all peers that have the entries up to it."""
+    """Returns the commit index of each peer. ``committed`` is None, a dict by peer, or one index.
+
+    ``committed=3`` applies to each peer that has the leader's first three entries. Without a leader, all logs with
+    at least three entries must agree on them.
+    """
     if committed is not None and None in logs.values():
         raise ValueError('committed needs all logs, and one of them is "?": give its entries, or leave out committed=')
     if committed is not None and not isinstance(committed, Mapping):
         index = whole(committed, "committed")
-        parts = {name: log[:index] for name, log in logs.items() if log is not None and len(log) >= index}
-        meant = {part for name, part in parts.items() if leader in (None, name)}
-        if len(meant) > 1:
+        prefixes = {name: log[:index] for name, log in logs.items() if log is not None and len(log) >= index}
+        committed_prefixes = {prefix for name, prefix in prefixes.items() if leader is None or name == leader}
+        if len(committed_prefixes) > 1:
             raise ValueError(
                 f"the logs differ up to index {index}: say whose entries are committed, such as "
-                f"committed={{{next(iter(parts))!r}: {index}}}"
+                f"committed={{{next(iter(prefixes))!r}: {index}}}"
             )
         longest = max(logs, key=lambda name: len(logs[name] or ()))
-        committed = {name: index for name, part in parts.items() if part in meant} or {leader or longest: index}
+        committed = {name: index for name, prefix in prefixes.items() if prefix in committed_prefixes}
+        if not committed:  # the index is beyond the log: keep it for one peer, so that ``conflict`` reports it
+            committed = {leader or longest: index}
     checked_names(logs, "committed", committed or ())
     return {name: whole((committed or {}).get(name, 0), "committed") for name in logs}
 
 
 def conflict(peers: Mapping[str, GivenPeer]) -> str:
-    """Returns the rule that forbids these states, or "". Not even a cluster can begin with states that break one."""
+    """Returns the rule of Raft that these states break, as text, or "" if they break none.
+
+    With such a conflict, ``past()`` answers "no", and starting a cluster from the situation raises ``ValueError``.
+    """
     for name, (log, term, committed, _) in peers.items():
         if log and GAP in log:
             return (

@@ -1,4 +1,6 @@
-"""Finds all logs with which a peer can still be elected. They decide the fate of every entry.
+"""Finds all logs with which a Raft peer can still be elected, given the present logs of all peers.
+
+``Situation.entries`` and ``Situation.overwrite`` use the result: an entry is safe exactly if all these logs have it.
 
 It is not enough to look at who can win now. A leader can overwrite a voter's entries with older ones, and then that
 voter accepts a candidate that it refuses today.
@@ -7,18 +9,21 @@ How it works
 ------------
 A log is a tuple of the terms of its entries, and ``end(log)`` is what voters compare: the last term, then the length.
 A ``Turn`` is one whole term: an election, and the logs after it. To *cut* a log means that a leader overwrites it from
-the first entry that differs. A *way* is a list of turns.
+the first entry that differs. A *path* is a list of turns. A peer *accepts* a log if it would vote for it.
 
-Take a log ``low`` that cannot win now. Only more up-to-date logs can lead until it does. The *stem* of such a log is
-its longest beginning that is not more up to date than ``low``.
+Take a log ``target`` that cannot win now. Only more up-to-date (*better*) logs can lead until it does. The *stem* of a
+better log is its longest prefix that is not better than ``target``. For the target (1, 2), the stem of (1, 1, 3) is
+(1, 1), and that of (1, 4) is (1,).
 
-- If all logs that can lead have one stem, each copy keeps that stem and an entry behind it. No voter is gained.
-- If two of them have different stems, ``low`` can win. One of the two, the *cutter*, replaces the entries of the other
-  by a beginning of its own log, which accepts ``low``. It can do the same to any peer, once the other has overwritten
-  that peer.
+- If all logs that can lead have the same stem, each log that they overwrite gets that stem and an entry behind it. So
+  it is better than ``target``, which gains no voter.
+- If two of them have different stems, ``target`` can win. One of the two, the *cutter*, replaces the entries of the
+  other by a prefix of its own log. In the example, (1, 1, 3) cuts (1, 4) to (1, 1), which accepts (1, 2). The cutter
+  can do the same to any peer, once the other log has overwritten that peer.
 
-So ``low`` can win exactly if the best log with another stem than the best of all can win. That is the same question
-for a better log, so it ends. Only a leader that was elected before needs a search, since it may not win again.
+The best log can always win. So take the best log whose stem differs from that log's: ``target`` can win exactly if this
+second log can. That is the same question for a better log, so the recursion ends. Only the moves of the present leader
+are enumerated, if it cannot win again.
 """
 
 from __future__ import annotations
@@ -33,30 +38,30 @@ from groupkit.situation.terms import Log, Logs, OutOfTime, Turn, common, end, ha
 def later_leaders(
     logs: Logs, terms: Mapping[str, int], leader: str | None, peers: Sequence[str], seconds: float
 ) -> list[list[Turn]]:
-    """Returns a way to each log with which a peer can lead, the short ways first. The last turn is its election.
+    """Returns a path to each log with which a peer can lead, the short paths first. The last turn is its election.
 
     Only the ``peers`` take part, and the first of them are preferred. They are a majority. Raises ``OutOfTime``."""
     until, present = time.process_time() + seconds, max(terms.values())
-    now, ways = _LogsAfter(logs, peers, present), dict[Log, list[Turn]]()
+    now, paths = _LogsAfter(logs, peers, present), dict[Log, list[Turn]]()
     # The moments from which new elections may follow: now, and after what the present leader may still do.
-    openings: list[Iterator[_LogsAfter]] = [iter([now])]
+    starting_points: list[Iterator[_LogsAfter]] = [iter([now])]
     if leader is not None:
         if terms[leader] == present:
-            ways[logs[leader]] = [Turn(present, leader, (), logs)]
+            paths[logs[leader]] = [Turn(present, leader, (), logs)]
         if not now.wins(logs[leader]):  # else it can do the same after a new election
-            openings.append(_last_acts(now, leader, terms))
-    for opening in openings:
-        for moment in opening:
+            starting_points.append(_remaining_moves_of_leader(now, leader, terms))
+    for moments in starting_points:
+        for moment in moments:
             if time.process_time() > until:
                 raise OutOfTime
             for log in dict.fromkeys(moment.logs[name] for name in peers):
-                if log not in ways and (ready := moment.after_making_electable(log)):
-                    ways[log] = ready.elect(log).turns
-    return sorted(ways.values(), key=len)
+                if log not in paths and (ready := moment.after_making_electable(log)):
+                    paths[log] = ready.elect(log).turns
+    return sorted(paths.values(), key=len)
 
 
 class _LogsAfter:
-    """The logs after some ``turns``. ``term`` is the highest term so far."""
+    """A *moment*: the logs after some ``turns``. ``term`` is the highest term so far."""
 
     def __init__(self, logs: Logs, peers: Sequence[str], term: int, turns: Sequence[Turn] = ()) -> None:
         self.logs, self.peers, self.term, self.turns = logs, peers, term, list(turns)
@@ -82,28 +87,33 @@ class _LogsAfter:
         changed = {name: _cut(self.logs[name], log) for name in cuts} | {leader: (*log, term) if appends else log}
         return self.after(Turn(term, leader, self.voters(log), {**self.logs, **changed}))
 
-    def after_making_electable(self, low: Log) -> _LogsAfter | None:
-        """Returns a later moment at which the log ``low`` wins an election, or None if there is none."""
-        if self.wins(low):
+    def after_making_electable(self, target: Log) -> _LogsAfter | None:
+        """Returns a later moment at which the log ``target`` wins an election, or None if there is none."""
+        if self.wins(target):
             return self
-        best, *better = self._better_than(low)
-        other = next((log for log in better if _stem(log, low) != _stem(best, low)), None)
+        best, *better = self._better_than(target)
+        other = next((log for log in better if _stem(log, target) != _stem(best, target)), None)
         ready = None if other is None else self.after_making_electable(other)
-        return ready and ready._gain_votes(low)
+        return ready and ready._gain_votes(target)
 
-    def _better_than(self, low: Log) -> list[Log]:
-        """Returns the logs that are more up to date than ``low``, the best first."""
-        return sorted({self.logs[name] for name in self.peers if end(self.logs[name]) > end(low)}, key=end)[::-1]
+    def _better_than(self, target: Log) -> list[Log]:
+        """Returns the logs that are more up to date than ``target``, the best first."""
+        return sorted({self.logs[name] for name in self.peers if end(self.logs[name]) > end(target)}, key=end)[::-1]
 
-    def _gain_votes(self, low: Log) -> _LogsAfter:
-        """Returns the moment after one to three terms that let ``low`` win. Two stems can lead."""
-        missing, accepting = self.missing_votes(low), self.voters(low)
+    def _gain_votes(self, target: Log) -> _LogsAfter:
+        """Returns the moment after one to three terms that let ``target`` win.
+
+        The caller ensures that two logs with different stems can win now.
+        """
+        missing, accepting = self.missing_votes(target), self.voters(target)
         if missing <= 0:
             return self
         refusing = [name for name in self.peers if name not in accepting]
-        electable = [log for log in self._better_than(low) if self.wins(log)]
-        # For each log that can win: the refusing peers that would accept ``low`` once its leader has cut their logs.
-        gains = {log: [name for name in refusing if end(_cut(self.logs[name], log)) <= end(low)] for log in electable}
+        electable = [log for log in self._better_than(target) if self.wins(log)]
+        # For each log that can win: the refusing peers that would accept ``target`` once its leader has cut their logs.
+        gains = {
+            log: [name for name in refusing if end(_cut(self.logs[name], log)) <= end(target)] for log in electable
+        }
         for cutter in electable:
             if len(gains[cutter]) >= missing:
                 return self.elect(cutter, gains[cutter][:missing])
@@ -117,9 +127,9 @@ class _LogsAfter:
         return moment.elect(moment.logs[keeper], [*direct, *overwritten])
 
 
-def _stem(log: Log, low: Log) -> Log:
-    """Returns the longest beginning of ``log`` that is not more up to date than ``low``."""
-    limit = end(low)
+def _stem(log: Log, target: Log) -> Log:
+    """Returns the longest beginning of ``log`` that is not more up to date than ``target``."""
+    limit = end(target)
     for length, term in enumerate(log, 1):
         if (term, length) > limit:
             return log[: length - 1]
@@ -132,7 +142,7 @@ def _cut(log: Log, leaders: Log) -> Log:
     return leaders[: same + 1] if same < len(leaders) else log
 
 
-def _last_acts(now: _LogsAfter, leader: str, terms: Mapping[str, int]) -> Iterator[_LogsAfter]:
+def _remaining_moves_of_leader(now: _LogsAfter, leader: str, terms: Mapping[str, int]) -> Iterator[_LogsAfter]:
     """Yields what a leader that cannot win again may still do: append an entry, and make logs less up to date."""
     own, term = now.logs[leader], terms[leader]
     for log in [own] if term in own else [own, (*own, term)]:

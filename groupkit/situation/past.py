@@ -1,7 +1,7 @@
 """Searches for a Raft history that leads from empty logs to given ones: ``Situation.past()``.
 
 A log is a tuple of the terms of its entries, and ``end(log)`` is what voters compare: the last term, then the length.
-A *way* is such a history, as one ``Turn`` for each term with a leader. A *part* of a log is a prefix of it.
+A history has one ``Turn`` for each term with a leader: who was elected by whom, and all logs at the end of the term.
 
 How it works
 ------------
@@ -9,12 +9,12 @@ The search goes backwards, one term a step. Its state has a *set* for each peer:
 end of this term. At first that is its given log. To go back over a term, it chooses the leader, its log, and voters:
 
 - The leader had its log without the entries of this term.
-- A peer whose set has a part of the leader's log can have got that part in this term. So before, it may have had any
-  log that does not begin with that part.
+- A peer whose set has a prefix of the leader's log can have received that prefix in this term. So before, it may have
+  had any log that does not begin with that prefix.
 - A voter had a log that was not more up to date than the leader's (5.4.1).
 
-A term may also have had no leader. There is a way if no set is empty before term 1. The logs are numbered in the order
-in which voters compare them, and a set is a bitmask with a bit for each log.
+A term may also have had no leader. A history exists if no set is empty before term 1. The logs are numbered in the
+order in which voters compare them, and a set is a bitmask with a bit for each log.
 
 Commit indexes
 --------------
@@ -24,10 +24,10 @@ majority has it at the end of its term. Heartbeats can then bring the commit ind
 
 Entries that vanished again
 ---------------------------
-The first search knows only the beginnings of the given logs, which gives the plainest story. But a way may need entries
-that are in no log any more. So a "no" comes from a second search, in which each log may go on with such entries. It
-keeps only the last term of them, and allows all that any such entries could allow. If only that search finds a way, it
-may be none in Raft, and the question stays open.
+The first search uses only prefixes of the given logs, which gives the simplest history. But a history may need entries
+that were overwritten later, and are in no log any more. So a "no" comes from a second search, in which each prefix may
+have a *tail* of such entries. A tail is represented by one entry, its last, and allows all that any such entries could
+allow. That is an over-approximation: if only the second search succeeds, the question stays open.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ from typing import Final, NamedTuple
 from groupkit.situation.terms import VOTING_RULE, Log, OutOfTime, Turn, common, end, listed, log_text, voters_of
 
 Sets = tuple[int, ...]  # for each peer, the bitmask of the logs that it may have
-LATER_TERMS: Final = 2  # for which a "no" holds beyond the newest entry, if the present term is not given
+LATER_TERMS: Final = 2  # if the present term is not given, a "no" covers so many terms after the newest entry
 
 
 class Question(NamedTuple):
-    """The logs to arrive at; None is any log. Without ``terms``, the present term is open."""
+    """The logs to arrive at; None is any log. ``terms`` has the present term of each peer, or is None if unknown."""
 
     logs: Mapping[str, Log | None]
     terms: Mapping[str, int] | None
@@ -76,17 +76,18 @@ class Move(NamedTuple):
 
 
 def past(question: Question, seconds: float) -> list[Turn] | str | None:
-    """Returns the terms that lead to the logs; or why there are none; or None if the searches do not decide that.
+    """Returns a history that leads to the logs ("yes"), a text that says why there is none ("no"), or None (undecided).
 
-    The logs must be free of a ``contradiction``. Raises ``OutOfTime``."""
+    The caller has checked the logs with ``terms.contradiction``. Raises ``OutOfTime``."""
     until, last = time.process_time() + seconds, question.last
     farthest = last if question.terms else last + len(question.logs)
     for commits in _commits(question):
         if (turns := _Search(question, farthest, until, commits, vanished=False).turns()) is not None:
             return turns
-    generous = _Search(question, last, until, {}, vanished=True)
-    if generous.moves(last) is None:
-        return generous.obstacle()
+    with_vanished = _Search(question, last, until, {}, vanished=True)
+    if with_vanished.moves(last) is None:
+        return with_vanished.obstacle()
+    # The logs alone are not ruled out, but their commit indexes may be.
     searches = (_Search(question, last, until, commits, vanished=True) for commits in _commits(question))
     if not question.committed or any(search.moves(last) is not None for search in searches):
         return None
@@ -115,14 +116,19 @@ def _commits(question: Question) -> Iterator[dict[int, Log]]:
 
 
 class _Search:
-    """One backward search over the terms up to ``last``. ``vanished``: with entries that vanished again."""
+    """One backward search over the terms up to ``last``. Peers are identified by their position in ``question.logs``.
+
+    ``until`` is the deadline in processor time, and ``commits`` one choice of ``_commits``. With ``vanished``, logs may
+    have a tail of entries that were overwritten later.
+    """
 
     def __init__(self, question: Question, last: int, until: float, commits: Mapping[int, Log], vanished: bool) -> None:
         self._question, self._last, self._until, self._commits = question, last, until, commits
         self._names = list(question.logs)
         self._terms = [question.terms[name] if question.terms else last for name in self._names]
         known = {log[:size] for log in question.logs.values() if log for size in range(len(log) + 1)} | {()}
-        self._longest = {log[-1]: log for log in sorted(known, key=len) if log}  # that ends in each term
+        # For each term, the longest known log that ends with an entry of that term.
+        self._longest = {log[-1]: log for log in sorted(known, key=len) if log}
         tails: dict[Log, list[Log]] = defaultdict(list)  # a known log -> the same with one entry that vanished again
         for term in range(1, last + 1) if vanished else ():
             for log in [self._longest[term]] if term in self._longest else known:
@@ -134,10 +140,8 @@ class _Search:
         self._bit = bit = {log: 1 << position for position, log in enumerate(self._logs)}
         self._not_ahead_of = {end(log): 2 * bit[log] - 1 for log in self._logs}  # the logs that are not more up to date
         by_term = {term: logs for (term, _), logs in self._not_ahead_of.items()}
-        self._older_than_term = [
-            0,
-            *accumulate((by_term.get(term, 0) for term in range(last + 1)), or_),
-        ]  # than each term
+        # For each term, the logs whose entries are all of earlier terms.
+        self._older_than_term = [0, *accumulate((by_term.get(term, 0) for term in range(last + 1)), or_)]
         self._prefixes = dict.fromkeys(self._logs, 0)  # the logs with which each log begins
         self._extensions = dict.fromkeys(self._logs, 0)  # the logs that begin with each log
         for log in self._logs:
@@ -147,8 +151,9 @@ class _Search:
                 self._extensions[log[:size]] |= bit[log]
         # What the leader that has written the end of each log had when it was elected:
         self._elected_with = {log: [log[: log.index(log[-1])]] for log in self._logs if log}
+        # A tail stands for any entries up to its term. So it may begin with each tail of an earlier term.
         for logs in tails.values():
-            for position, log in enumerate(logs):  # its last entry stands for several, also of the earlier terms
+            for position, log in enumerate(logs):
                 self._prefixes[log] |= sum(map(bit.__getitem__, logs[:position]))
                 self._extensions[log] = 0
                 if log[-1] not in self._longest:
@@ -156,9 +161,8 @@ class _Search:
 
         self._tried: set[object] = set()  # states, without the order of the peers
         self._failed: dict[int, list[int]] = defaultdict(list)  # by term: the largest sets, joined into one number
-        self._possible_voters: dict[int, set[int]] = defaultdict(
-            set
-        )  # by term: the peers that could vote in some state
+        # By term: the peers that could vote in some state. ``obstacle`` names the others.
+        self._possible_voters: dict[int, set[int]] = defaultdict(set)
 
     def _check_time(self) -> None:
         if time.process_time() > self._until:
@@ -199,32 +203,34 @@ class _Search:
     def _choices(self, term: int, sets: Sets) -> Iterator[tuple[Move | None, Sets]]:
         """Yields each way to go back over ``term``, with the sets before it. None is a term without a leader."""
         older = self._older_than_term[term]
+        # ``present``: the peers that have reached this term. ``given``: its leader, if the question names one.
         present = [position for position, reached in enumerate(self._terms) if term <= reached]
         given = [p for p in present if self._names[p] == self._question.leader and self._terms[p] == term]
         unchanged = tuple(logs & older for logs in sets)
-        optional = all(unchanged) and not given
-        if optional:
+        may_be_leaderless = all(unchanged) and not given
+        if may_be_leaderless:
             yield None, unchanged
-        finals = list(self._question.logs.values())  # the plainest leader is a peer that keeps the entries of the term
+        # For a simple history, first try the leaders whose final logs have the most entries of this term.
+        finals = list(self._question.logs.values())
         for leader in given or sorted(present, key=lambda position: -(finals[position] or ()).count(term)):
             for log in self._logs_in(sets[leader] if all(unchanged) else sets[leader] & ~older):
                 self._check_time()
                 before = list(unchanged)
                 for position in present:
-                    if copied := sets[position] & self._prefixes[log]:  # its highest bit is the longest such part
+                    if copied := sets[position] & self._prefixes[log]:  # its highest bit is the longest such prefix
                         before[position] |= older & ~self._extensions[self._logs[copied.bit_length() - 1]]
                 for elected in self._elected_with[log] if log[-1:] == (term,) else [log]:
                     before[leader] = self._bit[elected]
                     # A leader that allows no more than the term without a leader did need not be tried.
-                    if all(before) and not (optional and all(x & y == x for x, y in zip(before, unchanged))):
+                    if all(before) and not (may_be_leaderless and all(x & y == x for x, y in zip(before, unchanged))):
                         for voted in self._votes(term, before, present, elected):
                             yield Move(term, leader, log, sets), voted
 
     def _votes(self, term: int, sets: list[int], present: list[int], elected: Log) -> Iterator[Sets]:
         """Yields the sets for each majority that can vote for a candidate with the log ``elected``."""
-        low = self._not_ahead_of[end(elected)]
-        self._possible_voters[term].update(position for position in present if sets[position] & low)
-        return _with_majority(sets, present, low)
+        may_vote = self._not_ahead_of[end(elected)]
+        self._possible_voters[term].update(position for position in present if sets[position] & may_vote)
+        return _with_majority(sets, present, may_vote)
 
     def _logs_in(self, logs: int) -> Iterator[Log]:
         """Yields the logs of a bitmask, from its lowest bit on."""
@@ -233,7 +239,10 @@ class _Search:
             logs &= logs - 1
 
     def turns(self) -> list[Turn] | None:
-        """Returns a way that ends in the earliest term, or None. A peer gets its final entries as early as it can."""
+        """Returns a history that ends in the earliest term, or None.
+
+        It plays the moves forwards, and picks one log from each set. A peer gets its final entries as early as it can.
+        """
         lasts = range(self._question.newest, self._last + 1)
         moves = next((found for found in map(self.moves, lasts) if found is not None), None)
         if moves is None:
@@ -254,7 +263,7 @@ class _Search:
         return turns
 
     def obstacle(self) -> str:
-        """Returns why no way was found: the earliest election that the search came to, and could not get past."""
+        """Returns why there is no history: the earliest election that the search came to, and could not get past."""
         term, leader = min(term for term, failed in self._failed.items() if failed), self._question.leader
         if term in self._longest:
             log = self._elected_with[self._longest[term]][0]

@@ -1,8 +1,12 @@
 """Plays elections and whole terms message by message, in the real handlers of the nodes.
 
-The searches of ``Situation`` treat a whole term as one move, a ``Turn``. ``Play`` confirms such an answer: it delivers
-or loses each single message so that the nodes arrive at the same logs. It runs on the model of ``explore``, and not in
-a cluster. A *story* is the resulting list of steps, which a user can go through in the stepper widget.
+``Situation`` answers questions about given Raft logs, such as "can this entry be overwritten?". Its searches treat a
+whole term as one move, a ``Turn``. ``Answer`` confirms each "yes" with a ``Play``, which delivers or loses each single
+message so that the nodes arrive at the same logs. A *story* is the resulting list of steps, which a user can go through
+in the stepper widget.
+
+There is no cluster and no clock. ``Play`` uses the *model* of the model checker ``explore``. That numbers the states of
+a node, and computes the outcome of one ``Action`` in one state: the next state, and the messages that were sent.
 """
 
 from __future__ import annotations
@@ -20,7 +24,7 @@ from groupkit.experiments.explore.space import Left
 from groupkit.situation.terms import Log, Logs, Turn
 from groupkit.textbook import Raft
 
-SPARE_FAULTS: Final = 2  # losses, timers and crashes beyond those of a story, so that a stepper can leave it
+SPARE_FAULTS: Final = 2  # extra losses, timers and crashes, so that a user of the stepper can deviate from the story
 MAX_MESSAGES: Final = 20_000  # that follow one event
 
 
@@ -60,22 +64,23 @@ class Play:
     def __init__(self, start: GivenLogs) -> None:
         self._subject = checked_subject(start, peers=3, rules=None, ignore=(), ordered=True)
         self._model = model_of(self._subject)
-        self._skipped = start.first - 1  # entries of the common beginning
-        self._states: dict[str, int] = {}
+        self._skipped = start.first - 1  # how many entries all logs share before those that the user has given
+        self._states: dict[str, int] = {}  # for each peer, the model's number of its present state
         self._under_way: deque[Action] = deque()
         self.actions: list[Action] = []
         for action in self._model.starts(()):
-            self._keep(action.peer, self._model.outcome(-1, action))
+            self._keep(action.peer, self._model.outcome(-1, action))  # -1: there is no state before the start
 
     def node(self, name: str) -> Any:
         """Returns the node of a peer as it is now."""
         return self._model.view(self._states[name])
 
     def log(self, name: str) -> Log:
-        """Returns the terms in the log of a peer, behind the common beginning."""
+        """Returns the terms in the log of a peer, without the first ``_skipped`` entries."""
         return tuple(term for term, _ in self.node(name).log[self._skipped :])
 
     def _keep(self, peer: str, outcome: StepOutcome) -> None:
+        """Stores the new state of the peer, and queues the messages that it has sent to peers that are up."""
         if outcome.error:
             raise RuntimeError(outcome.error)
         self._states[peer] = outcome.state
@@ -115,17 +120,20 @@ class Play:
         term, leader, voters, logs, commits = turn
 
         def arrives(message: UnderWay) -> bool:
+            """Vote requests reach only the voters, and entries reach a follower only until it has the planned log."""
             if message.kind == "request_vote":
                 return message.dst in voters
             return message.kind != "append_entries" or self.log(message.dst) != logs[message.dst]
 
-        if not voters:  # the heartbeats that it loses come first, so that a stepper can begin behind them
+        # Without voters, the leader is in office already, and its heartbeats are on their way. Put those that are lost
+        # first, so that a stepper can begin after these losses.
+        if not voters:
             self._under_way = deque(sorted(self._under_way, key=lambda action: arrives(self._message(action))))
-        while self.node(leader).term < term:
+        while self.node(leader).term < term:  # each timeout raises its term; the elections before ``term`` must fail
             self.pass_messages(lambda message: False)
             self.time_out(leader)
         self.pass_messages(arrives)
-        for _ in logs[leader][len(self.log(leader)) :]:
+        for _ in logs[leader][len(self.log(leader)) :]:  # a client request for each entry that the leader appends
             self._take(self._model.request(leader, term))
             self.pass_messages(arrives)
         node, differs = self.node(leader), any(self.log(name) != log for name, log in logs.items())
@@ -146,7 +154,11 @@ class Play:
 
 
 def election(given: GivenLogs, candidate: str, new_term: bool = True) -> tuple[list[str], bool]:
-    """Returns who votes for a candidate, and whether it wins. Without ``new_term``, it stands in its own next term."""
+    """Returns who votes for a candidate, and whether it wins.
+
+    With ``new_term``, all peers first move to the highest term among them, so the election is in a term that is new to
+    all. Otherwise each peer keeps its term, and the candidate raises only its own.
+    """
     term = max(peer.term for peer in given._peers.values()) if new_term else given._peers[candidate].term
     followers = {
         name: GivenPeer(log, term if new_term else own, committed, role.replace("leader", "follower"))

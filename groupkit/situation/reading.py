@@ -1,8 +1,14 @@
-"""Reads logs as people type and paste them.
+"""Parses the argument ``logs`` of ``Situation``: Raft logs as people type them, or paste them from slides and tables.
 
-Input is read in silence only if it has one sensible reading. Otherwise the message has the call for each reading. It
-is a warning if the plain reading can be meant, in which each row is a peer and each number an entry; else an error.
-``ambiguities.py`` finds the other readings.
+A log is written as the terms of its entries. ``read_logs`` takes a list, a dict, or a text such as::
+
+    index: 4 5 6             <- an optional *heading*
+    S1: 1 1 3  # leads       <- a *row* with a name, a log, and a *remark* that stands for ``leader="S1"``
+    S2: 1 1
+
+A text can have several *readings*: ``113`` may be one term or three. In the *plain* reading, each row is a peer and
+each number an entry. ``ambiguities.py`` finds the others. If there are any, the user is shown an unambiguous call
+``Situation(...)`` for each reading: in a warning if the plain reading is plausible, and otherwise in a ``ValueError``.
 """
 
 from __future__ import annotations
@@ -27,9 +33,11 @@ LINE: Final = "'S1: 1 1 3'"
 REMARK: Final = re.compile(r"(leads|is down|is gone)|(term|committed) ([0-9]{1,9})")  # as ``str(situation)`` has them
 SPREADSHEET_ERROR: Final = re.compile(r"#N/A|#[A-Z/0]{3,6}[!?]")
 TABLE_RULE: Final = re.compile(r"(?=.*\|)(?=.*-)[-|: ]+")  # the second line of a table in Markdown
+# A line that only decorates: a code fence, or a border such as +---+.
 RULE: Final = re.compile(r"(```|~~~).*|(?=.*[-=\u2500-\u257f]{2})[-=+|:\s\u2500-\u257f]*+")
 HEADING: Final = re.compile(r"(log[ _]?)?(index|indexes|indices|idx)|(log|peer|server|node|name)s?", re.IGNORECASE)
 TITLE: Final = re.compile(r"(figure|fig\.|question|exercise|example)\b.*", re.IGNORECASE)
+# Words that suggest another argument of ``Situation``, as in "S1 (leader)" or "S2 crashed".
 SETTING: Final = re.compile(r"term\b|\bcommit|\b(leads|down|crashed)\b|.\bleader\b|\bleader\b.|\*", re.IGNORECASE)
 FORMS: Final = {  # of a line that begins with a name
     "colon": re.compile(r"(?P<name>[^:=]*?)(?::|=|->|→)(?P<log>.*)"),  # Server 1: 1 1
@@ -119,8 +127,8 @@ def _shortened(call: str) -> str:
     return call if len(call) <= LONGEST_CALL else f"{call[:100]} … {call[-100:]}"
 
 
-def _lines(text: str, first: int | None) -> tuple[str, list[tuple[Any, Any, str]], dict[int | None, str]]:
-    """Returns the heading or ""; the name, log and line of each row; and comments by their row, or None above all."""
+def _split_off_comments(text: str) -> tuple[list[tuple[str, str]], dict[int | None, str]]:
+    """Returns each line as (content, comment); and ``{None: "term 4"}`` if "# term 4" stands above them, or ``{}``."""
     lines, comments = list[tuple[str, str]](), dict[int | None, str]()
     for line in plain(text, MOST_PEERS * LONGEST_ROW).splitlines():
         if error := SPREADSHEET_ERROR.search(line):  # it would begin a comment
@@ -131,19 +139,33 @@ def _lines(text: str, first: int | None) -> tuple[str, list[tuple[Any, Any, str]
             lines.append((line, comment))
         elif comment.startswith("term ") and REMARK.fullmatch(comment) and not _trimmed(lines):
             comments[None] = comment
-    lines = _trimmed(lines)
+    return _trimmed(lines), comments
+
+
+def _split_single_line(line: str, comment: str) -> list[tuple[str, str]]:
+    """Splits a text of one line, such as "1 1 3 / 1 / -", into (content, comment) for each peer."""
+    parts = re.split(r"[/;]|,(?=\s*+[^\W\d]\w*+\s*+:)", line, maxsplit=MOST_PEERS + 1)  # a comma only before "name:"
+    if len(parts) == 1 and _named(plain(parts[0]))[0] is None:
+        log = short_repr(parts[0].strip())
+        if several := logs_on_one_line(parts[0]):
+            raise ValueError(
+                f"{log} seems to have {len(several)} logs on one line: give each a line of its own, or write "
+                f"{_shortened(f'Situation({several})')}"
+            )
+        raise ValueError(f"{log} is one log: give one for each peer, such as [{log}, '?', '?']")
+    return [(part.strip() or "-", comment if len(parts) == 1 else "") for part in parts]
+
+
+def _lines(text: str, first: int | None) -> tuple[str, list[tuple[Any, Any, str]], dict[int | None, str]]:
+    """Splits a text into its heading (or ""), its rows, and its comments.
+
+    A row is (name or None, text of the log, whole line). The key of a comment is the position of its row, or None for
+    a comment above all rows.
+    """
+    lines, comments = _split_off_comments(text)
     is_one_line = len(lines) == 1
     if is_one_line:
-        parts = re.split(r"[/;]|,(?=\s*+[^\W\d]\w*+\s*+:)", lines[0][0], maxsplit=MOST_PEERS + 1)
-        if len(parts) == 1 and _named(plain(parts[0]))[0] is None:
-            log = short_repr(parts[0].strip())
-            if several := logs_on_one_line(parts[0]):
-                raise ValueError(
-                    f"{log} seems to have {len(several)} logs on one line: give each a line of its own, or write "
-                    f"{_shortened(f'Situation({several})')}"
-                )
-            raise ValueError(f"{log} is one log: give one for each peer, such as [{log}, '?', '?']")
-        lines = [(part.strip() or "-", lines[0][1] if len(parts) == 1 else "") for part in parts]
+        lines = _split_single_line(*lines[0])
     is_table = len(lines) > 1 and bool(TABLE_RULE.fullmatch(lines[1][0].strip()))
     if is_table:
         del lines[1]
@@ -183,6 +205,7 @@ def _is_heading(rows: list[tuple[Any, Any, str]], is_table: bool, first: int | N
         return bool(HEADING.fullmatch(name))
     numbers = _numbers(columns)
     terms = [number for _, log, _ in others for number in _numbers(log)]
+    # With ``first=10``, the line "10 11 12" above logs with lower terms has the indexes.
     is_announced = bool(line and terms) and counts(numbers) and numbers[0] == first and numbers[0] > max(terms)
     return is_table or is_announced or bool(others and all(name for name, _, _ in others))
 
@@ -229,20 +252,22 @@ def _named(line: str) -> tuple[str | None, str]:
                     f"the line {quoted} says more than a name and a log: give the rest as term=, leader=, down= or "
                     "committed="
                 )
-            return name or None, BLANK + log if form == "table" and re.match(r" *[|\t;,]", log) else log
+            first_cell_is_empty = form == "table" and re.match(r" *[|\t;,]", log)
+            return name or None, BLANK + log if first_cell_is_empty else log
     if re.match(r"[^\W\d_]", line) and not EMPTY.fullmatch(line.strip()):
         raise ValueError(f"the line {quoted} has no colon behind its name: write it like {LINE}")
     return None, line
 
 
 def _remarks(names: list[str], comments: Mapping[int | None, str]) -> Remarks:
-    """Returns what the comments say that are written as ``str(situation)`` writes them."""
+    """Parses comments such as "# leads, term 4", in the form in which ``str(situation)`` writes them."""
+    # For each kind of remark: the peers that have it, each with the number in the remark, or 0.
     said: dict[str, dict[str, int]] = {word: {} for word in ("leads", "is down", "is gone", "term", "committed")}
     unread = ""
     for position, name in enumerate(names):
         comment = comments.get(position, "")
         parts = [match for part in comment.split(", ") if (match := REMARK.fullmatch(part))]
-        if len(parts) > comment.count(", "):
+        if len(parts) > comment.count(", "):  # each part of the comment is a known remark
             for part in parts:
                 said[part[1] or part[2]][name] = int(part[3] or 0)
         elif SETTING.search(f" {comment}"):

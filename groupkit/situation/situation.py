@@ -1,4 +1,12 @@
-"""``Situation``: peers with given logs, and the questions about them."""
+"""``Situation``: peers with given logs, and the questions about them.
+
+This file has the public class, and puts its answers into words. ``past.py`` searches how the logs can have arisen, and
+``future.py`` which peers can still lead. Both return *paths*: lists with one ``Turn`` for each term, which has the
+leader and all logs at the end of that term.
+
+A log is a tuple of the terms of its entries. ``_known_logs()`` has the whole logs. ``_shown_logs()`` has them from the
+index ``first`` on, as the searches take them; a ``place`` is a position in these, from 1.
+"""
 
 from __future__ import annotations
 
@@ -161,8 +169,8 @@ class Situation(GivenLogs):
         while True:
             logs = random_logs(random, names)
             if not kind or has_trap(kind, logs):
-                ways = later_leaders(logs, dict.fromkeys(names, MAX_TERM_OR_LENGTH), None, names, math.inf)
-                if {"safe", "open"} <= set(_fates(logs, ways).values()):
+                paths = later_leaders(logs, dict.fromkeys(names, MAX_TERM_OR_LENGTH), None, names, math.inf)
+                if {"safe", "open"} <= set(_fates(logs, paths).values()):
                     return cls(logs)
 
     @property
@@ -274,14 +282,14 @@ class Situation(GivenLogs):
         place, peers = index - self.first + 1, self._remaining
         try:
             notes = [f"the logs are as given, but {IMPOSSIBLE}"] if self._is_impossible("overwrite", seconds) else []
-            ways = self._leaders(peers, seconds)
+            paths = self._leaders(peers, seconds)
         except OutOfTime:
             return _gave_up(seconds)
-        leading = [way[-1].logs[way[-1].leader] for way in ways]
-        way = next((way for way, log in zip(ways, leading) if not has(log, place, term)), None)
+        leading = [path[-1].logs[path[-1].leader] for path in paths]  # the log of each possible leader
+        path = next((path for path, log in zip(paths, leading) if not has(log, place, term)), None)
         entry = f"The entry of term {term} at index {index}"
         notes += [f"the peers that are gone stay away: {', '.join(self.gone)}"] if self.gone else []
-        if way is None:
+        if path is None:
             able = [name for name, log in logs.items() if name in peers and log in leading]
             why = (
                 f"{entry} is safe. Each peer that can be elected has it: {listed(able)}. A candidate without it is "
@@ -290,7 +298,7 @@ class Situation(GivenLogs):
             leads = f"only {self.leader} leads" if self.leader else "no peer leads"
             present = f"{leads}, no peer is beyond term {self.term}, and no earlier message is on its way"
             return Answer("no", why, [*notes, present, *self._rules])
-        turns = [*way[:-1], without_entry(way[-1], place, term, peers)]
+        turns = [*path[:-1], without_entry(path[-1], place, term, peers)]
         node = OneEntryAtATime if needs_single_entries(logs, turns) else Raft
         start = Situation(
             logs, term=self._terms, leader=self.leader, gone=self.gone, first=self.first, committed=self.committed,
@@ -332,7 +340,8 @@ class Situation(GivenLogs):
             return Answer("no", f"{found}.", [f"no peer is beyond term {question.last}{later}", *self._rules])
         empty: Logs = dict.fromkeys(self._peers, ())
         node, leader = OneEntryAtATime if needs_single_entries(empty, found) else Raft, None
-        if self.first > 1 and found and found[0].term == 1:  # this leader has written the common beginning
+        # The entries before ``first`` have term 1. So a leader of term 1 has written them, and needs no election.
+        if self.first > 1 and found and found[0].term == 1:
             leader, found[0] = found[0].leader, found[0]._replace(voters=())
         start = Situation(empty, first=self.first, leader=leader, node=node)
         last = found[-1].term if found else 0
@@ -355,7 +364,7 @@ class Situation(GivenLogs):
             )
 
     def _is_impossible(self, question: str, seconds: float) -> bool:
-        """Whether a short search shows that the logs cannot arise. Raises an error if their future is not defined."""
+        """Whether a short search shows that the logs cannot arise. Raises ``ValueError`` if that is obvious."""
         self._check_rules(question, seconds)
         self._known_logs()
         if why := self._contradiction(seconds):
@@ -388,6 +397,7 @@ class Situation(GivenLogs):
         return ""
 
     def _leaders(self, peers: list[str], seconds: float) -> list[list[Turn]]:
+        """Returns a path to each log with which one of these peers can lead, now or later."""
         if 2 * len(peers) <= len(self._peers):
             raise ValueError(
                 f"only {len(peers)} of {len(self._peers)} peers are not gone, so no leader is ever elected again: "
@@ -467,9 +477,9 @@ class Situation(GivenLogs):
         return f"Situation({', '.join(arguments)})"
 
 
-def _fates(logs: Logs, ways: list[list[Turn]], first: int = 1) -> dict[tuple[int, int], str]:
-    """Returns the fate of each entry, by its index and its term. ``ways`` lead to all later leaders."""
-    leading, fates = [way[-1].logs[way[-1].leader] for way in ways], {}
+def _fates(logs: Logs, paths: list[list[Turn]], first: int = 1) -> dict[tuple[int, int], str]:
+    """Returns the fate of each entry, by its index and its term. ``paths`` lead to all later leaders."""
+    leading, fates = [path[-1].logs[path[-1].leader] for path in paths], {}
     for place, term in sorted({entry for log in logs.values() for entry in enumerate(log, 1)}):
         kept = [has(log, place, term) for log in leading]
         fates[place + first - 1, term] = "safe" if all(kept) else "open" if any(kept) else "lost"

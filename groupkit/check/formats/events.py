@@ -1,4 +1,9 @@
-"""Pairs Jepsen's events, such as `{:process 0, :type :invoke, :f :write, :value 3}`, into operations."""
+"""Pairs Jepsen's events, such as `{:process 0, :type :invoke, :f :write, :value 3}`, into operations.
+
+Jepsen is a tool that tests distributed systems. It records a call as an `invoke` event. The next event of the same
+process says how the call ended: `ok`, `fail` (it had no effect), or `info` (unknown). The linearizability checker needs
+one `Operation` for each call. A call with an unknown outcome stays *pending*: it has no time of return.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +76,8 @@ def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
         if not (isinstance(item, dict) and item.get("process") in ("nemesis", ":nemesis"))
     ]
     times.check()
-    # A nemesis of another name calls nothing, and reports other things than the clients call.
+    # The nemesis may have another name. So if a process has only `info` events, drop those whose function is neither
+    # one of the ready-made models (`NAMES`) nor called by a client.
     clients = {event.process for event in events if event.kind != "info"}
     names = NAMES | {event.name for event in events if event.kind != "info"}
     return [event for event in events if event.process in clients or event.name in names]
@@ -131,7 +137,7 @@ def _simultaneous_groups(events: list[JepsenEvent]) -> list[list[JepsenEvent]]:
     Different processes are concurrent. A process that returns and calls again keeps this order, if it is the only one:
     no times can keep the orders of two processes without making up an order between them.
     """
-    seen, again = set(), set()
+    seen, again = set(), set()  # processes: all so far, and those that call after an event of their own
     for event in events:
         if event.kind == "invoke" and event.process in seen:
             again.add(event.process)
@@ -151,6 +157,7 @@ def _has_keys(calls: list[JepsenEvent]) -> bool:
     pairs = [call for call in calls if _is_pair(call.value) and not call.key]
     if any(call.name == "read" for call in pairs):
         return True
+    # A pair alone proves nothing for a compare-and-set: it has [old new] without a key, and [key [old new]] with one.
     swaps = [call.value for call in pairs if call.name == "cas"]
     nested = all(isinstance(key, int | str) and _is_pair(value) for key, value in swaps)
     return len(pairs) == len(calls) and bool(swaps) and nested
@@ -172,22 +179,22 @@ def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation
 
 def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
     """Returns the output of an operation that succeeded, as the ready-made models expect it."""
-    asked, result = call.value, answer.value
+    call_value, result = call.value, answer.value
     if call.key and answer.key and not same(call.key, answer.key):
         raise ValueError(f"{answer.where} has the :key {short_repr(answer.key[0])}, and its call has another one")
-    if keyed and _is_pair(asked) and result is not None:
-        key, asked_value = asked
+    if keyed and _is_pair(call_value) and result is not None:
+        key, value_without_key = call_value
         if _is_pair(result) and same(result[0], key):
             _, result = result
-            asked = asked_value
+            call_value = value_without_key
         elif call.name in READS:
             raise ValueError(f"{answer.where} has the :value {short_repr(result)}: write [{short_repr(key)} value]")
     if call.name == "cas":
-        if not (result in (None, "ok") or isinstance(result, bool) or same(result, asked)):
+        if not (result in (None, "ok") or isinstance(result, bool) or same(result, call_value)):
             raise ValueError(f"{answer.where}: a cas returns its [old new], true or false, not {short_repr(result)}")
         return result is not False
-    if call.name in NAMES and call.name not in READS and same(result, asked):
-        return None  # Jepsen repeats what was asked for
+    if call.name in NAMES and call.name not in READS and same(result, call_value):
+        return None  # the `ok` event only repeats the argument of the call
     return result
 
 

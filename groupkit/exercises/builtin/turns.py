@@ -1,5 +1,8 @@
 """``Turns``: the base of generated runs, in which one peer acts at a time and messages arrive only on demand.
 
+A *run* is a test of a student's protocol in a simulated cluster. The ``generated_runs.py`` of Raft and of Paxos
+subclass ``Turns``, and choose for each *turn* which peer acts and which peers its messages reach.
+
 Such a run counts messages and not seconds, so it comes into the same situations whatever timers a solution has. All
 clocks are stopped, and all links are so slow that no message arrives by itself. A message is in one of two pools:
 
@@ -24,7 +27,7 @@ NEVER: Final = 100_000.0  # seconds that a message takes unless it is delivered
 
 
 class Sent(NamedTuple):
-    """A message on its way, as the recorder has it."""
+    """A message on its way, as a row of the simulation's record of sent messages."""
 
     number: int
     time: float
@@ -49,10 +52,10 @@ class Turns:
         self._new: list[Sent] = []
         self._old: list[Sent] = []
         self.cluster.set_latency(NEVER)
-        run.only_clock()
+        run.only_clock()  # without arguments, it stops the clocks of all peers
 
     def node(self, peer: str) -> Any:
-        """Returns the node of a peer itself. A copy would cost more than a message."""
+        """Returns the live node of a peer, without the cost of copying it."""
         return protocol_of(self.cluster).host(peer).node
 
     def chance(self, probability: float) -> bool:
@@ -64,7 +67,7 @@ class Turns:
         return self.random.sample([name for name in self.names if name != peer], len(self.names) - 1)
 
     def new_messages(self, *senders: str) -> list[Sent]:
-        """Returns the new messages of these peers."""
+        """Adds all messages sent since the last call to the new pool. Returns the new messages of these peers."""
         rows = self._world.recorders[0].sent
         self._new += [Sent(*row) for row in rows[bisect_right(rows, self._last_number, key=itemgetter(0)) :]]
         self._last_number = self._world.serial
@@ -116,12 +119,14 @@ class Turns:
         await self.deliver(self.take_new(*receivers), [peer] if answered else [])
 
     def _copy(self, original: Sent) -> Sent:
+        """Duplicates a message in the simulation, and returns the copy, which is in neither pool."""
         self.new_messages()  # fills the pool up to now, so that only the copy is skipped below
         duplicate_message(self._world, original.number, 0.0)
         self._last_number = self._world.serial  # a copy does not count as new
         return original._replace(number=self._last_number)
 
     async def _arrive(self, messages: Sequence[Sent]) -> None:
+        """Delivers the messages after ``STEP`` seconds, and waits for that. Some leave a copy in the old pool."""
         world = self._world
         for sent in messages:
             if self.chance(self.late) or self.twice:

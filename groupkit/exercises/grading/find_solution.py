@@ -11,6 +11,9 @@ the lecturer names the class, it is chosen in these steps:
 5. If the exercise takes several classes, add the others (``_with_partners``).
 
 The other attempts are returned too, so that ``grading_process.py`` can refuse a grade if one of them is better.
+
+A class's *fingerprint* is a hash of its body, which shows whether the student has changed it. ``exercise.takes`` names
+the classes of a solution, such as a coordinator and a worker; those after the first are its *partners*.
 """
 
 from __future__ import annotations
@@ -66,7 +69,9 @@ class _Candidates:
             definition.name: definition for definition in loaded.defined if definition.name not in loaded.broken
         }
         self.examples = {definition.cls for definition in loaded.defined if self._is_example(definition)}
-        self.answers = {  # examples that a solution must not inherit from
+        # The unchanged examples of lessons, which a solution must not inherit from. It may inherit from the
+        # ``SCAFFOLDS``, and from the templates, whose names begin with "My".
+        self.answers = {
             cls
             for name, cls, _, fingerprint in loaded.defined
             if (name, fingerprint) in lesson_classes() and name not in SCAFFOLDS and not name.startswith("My")
@@ -155,7 +160,8 @@ class _Candidates:
     def _is_example(self, definition: ClassDefinition) -> bool:
         """Whether this class is an example of a lesson.
 
-        In a lesson, an example stays one if the student has changed it, but not if it is written from scratch.
+        If the file is a lesson, an edited class with the name of an example counts as an example, too. The exception
+        is a direct subclass of ``Node`` that has an expected name or is passed to ``check``.
         """
         name, cls, _, fingerprint = definition
         if name in self.exercise.names:
@@ -169,9 +175,10 @@ class _Candidates:
     def _why_not(self, definition: ClassDefinition) -> str:
         """Returns why this class is no attempt at the exercise, or "" if it is one."""
         exercise, cls = self.exercise, definition.cls
-        start = getattr(exercise, "Start", None)
+        start = getattr(exercise, "Start", None)  # the base class that the exercise provides, if any
         if cls in self.examples:
             return f"{definition.name} belongs to another part of a lesson"
+        # With a provided base class, only the origin of the methods that the student has to write (``own``) matters.
         bases = [owner(cls, name) for name in exercise.own] if start else cls.__mro__
         for base in bases:
             if base in self.answers:

@@ -54,17 +54,21 @@ def judge(
     seed: int = 1,
     report: Callable[..., None] = do_nothing,
 ) -> FileResult:
-    """Grades the solution in a loaded file. ``report`` is called with the classes whose check begins."""
+    """Grades the solution in a loaded file.
+
+    ``report`` records which step begins. If the process is stopped after ``report(classes=...)``, these classes fail
+    the exercise. If it is stopped after ``report()``, the file is not graded.
+    """
     try:
-        solution, others, unwritten = choose(exercise, loaded, names)
+        solution, others, why_unwritten = choose(exercise, loaded, names)  # ``others``: the student's other attempts
     except Unclear as why:
         return ungraded(exercise, f"{file} {why}", file, "nothing" if isinstance(why, NoSolution) else "unclear")
     classes = tuple([definition.name for definition in solution])
-    if unwritten:
-        return as_result(replace(exercise.failed(unwritten), classes=classes), file, content="template")
+    if why_unwritten:  # the class is still the template
+        return as_result(replace(exercise.failed(why_unwritten), classes=classes), file, content="template")
     report(classes=classes)
     grade = replace(_check(exercise, solution, seed), classes=classes)
-    report()
+    report()  # an endless loop in another attempt must not count against the solution
     doubt = (
         grade.doubt or _missing_definition(grade, loaded) or _better_attempt(exercise, grade, solution, others, seed)
     )
@@ -91,7 +95,7 @@ def _missing_definition(grade: Grade, loaded: LoadedFile) -> str:
 
 def _better_attempt(exercise: Exercise, grade: Grade, solution: Solution, others: Sequence[Solution], seed: int) -> str:
     """Returns a sentence if another attempt in the file could get more points, or else ""."""
-    if grade:
+    if grade:  # a ``Grade`` is true if all parts have passed
         return ""
     advice = "Name the class that is to be graded, or remove the others"
     if len(others) > MOST_OTHERS:

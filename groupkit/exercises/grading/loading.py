@@ -125,9 +125,12 @@ class LoadedFile:
         for statement in tree.body:
             self._flags |= _future_flags(statement)
             place = f"{block.name}, line {statement.lineno}"
+            # A ``def`` does not run its body, so the classes and names in it are not defined by this statement.
             nodes = [] if isinstance(statement, ast.FunctionDef) else list(ast.walk(statement))
             classes = {node.name: node for node in nodes if isinstance(node, ast.ClassDef)}
-            self._report(statement=place, scratch=not any(isinstance(node, DEFINES) for node in nodes))
+            has_definition = any(isinstance(node, DEFINES) for node in nodes)
+            # ``grading_process.py`` gives a "scratch" statement, such as a loop that prints, only a few seconds.
+            self._report(statement=place, scratch=not has_definition)
             try:
                 if place in self.skipped:
                     raise TimeoutError(f"{place} does not end")
@@ -141,10 +144,11 @@ class LoadedFile:
     def _write_file(self, block: Block) -> str:
         """Does what ``%%writefile`` does, so that later cells can import the file. Returns the text of the file."""
         name = re.sub(r"(^|\s)(-a|--append)\b", "", block.writes)
+        has_append_option = name != block.writes
         parts = [part for part in re.split(r"[/\\:]", name.strip(" '\"")) if part.strip(". ")]
         path = self._folder.joinpath(*parts)
         path.parent.mkdir(parents=True, exist_ok=True)
-        with open(path, "w" if name == block.writes else "a", encoding="utf-8") as file:
+        with open(path, "a" if has_append_option else "w", encoding="utf-8") as file:
             file.write(block.text)
         importlib.invalidate_caches()
         return path.read_text(encoding="utf-8")
@@ -162,6 +166,7 @@ class LoadedFile:
             if isinstance(node, ast.alias):
                 self.undefined[node.asname or node.name.partition(".")[0]] = text
             elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store) and not classes:
+                # An assigned variable. Statements with a class are left out: names in its body are no globals.
                 self.undefined[node.id] = text
 
     def _collect_classes(self, place: str, classes: dict[str, ast.ClassDef]) -> None:

@@ -1,10 +1,17 @@
-"""Generated runs on Paxos: who proposes, whom each phase reaches, who restarts, and which old messages arrive.
+"""Generated tests of a student's Paxos: who proposes, whom each phase reaches, who restarts, which messages are late.
+
+The public functions are the *runs* (test functions) of the exercise. A run fails if two values are chosen, which an
+invariant checks after each event, or if a client gets a wrong answer. The student then reads the run's docstring.
+
+The base class ``Turns`` stops all clocks, and holds each message until it is delivered explicitly. A message is *new*
+at first. If it is passed over, as by ``deliver(messages, [])``, it becomes *old*, and may arrive in a later turn.
 
 Two values can only be chosen in one way: some proposals stay incomplete, one is completed, some more stay incomplete,
 and another one is completed. All runs have this form. Some list their turns (``_play_each``), and the others draw them
 at random (``_play_random``).
 
-Peers have names of one letter, so a string such as ``b + c`` is a list of peers.
+Peers have names of one letter, so a string such as ``b + c`` is a list of peers. For example, ``Turn(a, b + c, b)``
+means that a proposes, its prepare messages (phase 1) reach b and c, and its accept messages (phase 2) reach only b.
 """
 
 from __future__ import annotations
@@ -124,7 +131,9 @@ class Proposals(Turns):
 
     async def play(self, steps: Iterable[Step]) -> bool:
         """Plays the steps, and returns whether a value was chosen. After a violation, the ``Mistake`` lists them."""
-        announcements = []  # of a chosen value. They arrive last, since they end all proposals
+        # The messages that are left after each step, such as "x is chosen". They would end all further proposals, so
+        # they are delivered last.
+        announcements = []
         try:
             for step in steps:
                 if isinstance(step, Turn):
@@ -180,7 +189,8 @@ class Proposals(Turns):
         for attempt in range(2 if turn.phase_2 is None else ATTEMPTS):
             if self.node(peer).chosen is not None or not await self.sends(peer, TIME_LIMIT):
                 return
-            # A first message with a value repeats an earlier phase 2. Its refusal leads to a new phase 1.
+            # In attempt 0, a message of phase 2 only repeats an earlier proposal. It is delivered like phase 1, so
+            # that its refusal makes the peer begin a new proposal.
             if any(self.run.is_phase_2(sent.message) for sent in self.new_messages(peer)) and attempt:
                 await self._play_phase_2(peer, turn.phase_2 or [], turn.answered)
                 return
@@ -190,7 +200,9 @@ class Proposals(Turns):
             await self.exchange(peer, turn.phase_1, answered=turn.phase_2 is not None)
 
     async def _play_phase_2(self, peer: str, phase_2: Sequence[str], answered: bool) -> None:
-        if self.run.seed % 2:  # where acceptors inform all peers, the proposer's acceptance would end the run early
+        # In some solutions each acceptor informs all peers. The proposer's own "accepted" would then end the run
+        # early. So with every second seed, only its first message to each peer is kept.
+        if self.run.seed % 2:
             self.keep_first(peer)
         if self.crowded and self.chance(0.15):
             self._ask(peer)
@@ -202,7 +214,8 @@ class Proposals(Turns):
         self.steps.append(str(step))
         if step.asked:
             self._ask(peer)
-        await self.deliver(self.take_new(peer), [])  # after a new phase 1, the others would refuse an old proposal
+        # Hold back the peer's new phase 1: after it, the others would refuse a proposal with an old number.
+        await self.deliver(self.take_new(peer), [])
         if step.echo:
             await self.repeat_old(peer, step.echo)
             await self.deliver(self.take_new(step.echo), [])

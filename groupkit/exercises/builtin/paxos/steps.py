@@ -1,4 +1,9 @@
-"""``Peers``: the steps of which the runs on Paxos are made, and the property that they check."""
+"""``Peers``: steps for testing a student's Paxos, and the invariant ``Agreement``.
+
+A *run* is a test function in ``written_runs.py`` or ``generated_runs.py``. It gets a ``Peers`` as its argument. In a
+*turn*, the clocks of all peers but one proposer are stopped, and a filter decides which peers its messages reach.
+Students name their messages as they like, so the phase of a message is guessed from its content (``is_phase_2``).
+"""
 
 from __future__ import annotations
 
@@ -38,7 +43,8 @@ class Peers(Directed):
     Peers have names of one letter, so a string such as "bc" is a list of peers.
     """
 
-    _phase_1_kind: str | None = None  # the kind of phase 1's message if that contains the value, "" if it does not
+    # The kind of phase 1's message if that contains the value, "" if it does not, and None before the first message.
+    _phase_1_kind: str | None = None
 
     def invariants(self) -> list[Any]:
         """Returns the invariant of a new cluster, in which nothing is proposed yet."""
@@ -107,9 +113,10 @@ class Peers(Directed):
         """
         world = run_of(self.cluster).world
         self._phase_2_began: float | None = None
-        self._phase_1_times: set[float] = set()
+        self._phase_1_times: set[float] = set()  # messages that are sent at the same time are one attempt
 
         def out_of_reach(message: Any) -> bool:
+            """Whether to drop this message. Also counts the attempts, and records when phase 2 begins."""
             if message.src != peer or message.dst == peer:  # only answers and messages to oneself arrive
                 return message.dst not in (peer, message.src)
             if self._phase_2_began is None and self.is_phase_2(message):
@@ -127,7 +134,11 @@ class Peers(Directed):
             self.propose(peer, name)
 
     def is_phase_2(self, message: Any) -> bool:
-        """Whether a proposer's message belongs to phase 2."""
+        """Whether a proposer's message belongs to phase 2, which shows in that it contains a proposed value.
+
+        A solution may send the value in phase 1, too. So the first message that is passed here counts as phase 1, and
+        so do all later messages of its kind.
+        """
         has_value = any(repr(value) in repr(message.payload) for value in self.proposed)
         if self._phase_1_kind is None:
             self._phase_1_kind = message.kind if has_value else ""
@@ -152,7 +163,7 @@ class Peers(Directed):
         await self.hops()
 
     async def outbid(self, peer: str) -> None:
-        """Lets the peer try as often as all have before, so that its number is the highest. It reaches no peer."""
+        """Gives the peer the highest proposal number: it retries as often as all peers have, and reaches no peer."""
         enough = self.attempts
         self.turn(peer)
         await self.reach(f"{peer} tries again", lambda nodes: len(self._phase_1_times) >= enough)

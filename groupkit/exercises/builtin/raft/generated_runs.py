@@ -1,4 +1,11 @@
-"""Generated runs on Raft: who is elected by whom, how far its entries get, who restarts, which old messages arrive."""
+"""Random tests of a student's Raft: who is elected by whom, how far its entries get, which old messages arrive.
+
+``exercises.py`` lists the *runs* (test functions) at the end of this file. They assert nothing themselves: Raft's
+safety properties are checked after each event. A student reads the docstring of a run that fails.
+
+The base class ``Turns`` stops all clocks, and holds each message until it is delivered explicitly. A message that is
+passed over becomes *old*, and may arrive in a later turn. A *round* delivers one server's messages and their answers.
+"""
 
 from __future__ import annotations
 
@@ -26,14 +33,14 @@ class Leaderships(Turns):
         self.restarts = restarts
 
     async def play(self) -> None:
-        """Plays all turns. Most go to a server that can be elected, and first to a dangerous one."""
+        """Plays all turns. It prefers electable servers, above all those that lack a committed entry."""
         server = ""
         for _ in range(TURNS):
             others = [name for name in self.names if name != server]
             electable = [name for name in others if self._possible_voters(name)] if self.chance(0.85) else []
             server = self.random.choice(self._dangerous_candidates() or electable or others)
             await self._turn(server)
-            await self.deliver(self.take_new(*self.names), [])
+            await self.deliver(self.take_new(*self.names), [])  # no receivers: the remaining messages become old
 
     async def _turn(self, server: str) -> None:
         """Elects the server. It then replicates commands to none, to its voters, or to the voters and the others."""
@@ -41,8 +48,9 @@ class Leaderships(Turns):
         if not await self._elected(server, voters):
             return
         rest = [name for name in self.others(server) if name not in voters]
-        for followers in (voters, rest)[: self.random.choice((0, 1, 2, 2))]:
-            self.run.ask(server, self.random.choice((0, 1, 1)))
+        groups_reached = self.random.choice((0, 1, 2, 2))
+        for followers in (voters, rest)[:groups_reached]:
+            self.run.ask(server, self.random.choice((0, 1, 1)))  # a client sends so many commands
             listeners = followers if self.chance(0.7) else followers[:1]
             for _ in range(self.random.choice((1, 2, 4, 8, 8))):
                 await self._round(server, listeners)
@@ -50,7 +58,7 @@ class Leaderships(Turns):
                     return
                 if all(self._log(name) == self._log(server) for name in listeners):
                     break
-        self.run.ask(server, self.random.choice((0, 1, 2)))  # these stay in its own log
+        self.run.ask(server, self.random.choice((0, 1, 2)))  # these commands are not replicated in this turn
 
     def _log(self, server: str) -> list[Entry]:
         return self.run.history.logs[server]
@@ -76,7 +84,8 @@ class Leaderships(Turns):
             await self._round(server, voters)
             if self.node(server).role == "leader":
                 if any(self.node(voter).term > self.node(server).term for voter in voters):
-                    self.run.crash_and_restart(server)  # the others need not tell a leader that it is replaced
+                    # Force this outdated leader to step down: a solution may ignore its messages without an answer.
+                    self.run.crash_and_restart(server)
                     continue
                 return True
         return False

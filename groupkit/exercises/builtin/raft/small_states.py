@@ -1,6 +1,13 @@
-"""The specifications of ``vote``, ``append``, ``commit`` and ``disk``, and the small states on which they are tried.
+"""Grades a student's Raft rules by trying them in all small states, such as all logs of up to three entries.
 
-Each search yields the wrong cases of a solution, each with a topic. See ``small_cases.py`` and ``renamings.py``.
+In the exercises ``vote``, ``append`` and ``commit``, a student writes a *rule*: a method of ``textbook.Raft`` such as
+``grants_vote``. A simulated cluster meets only some of the states in which a rule can be wrong. So the *searches*
+``votes``, ``appends`` and ``commits`` put one server without a network (a ``Bench``) into each small state, send it
+messages, and compare its reaction with the Raft paper. For ``disk``, only the list of durable attributes is checked.
+
+A search yields a ``Case`` for each wrong reaction. Its *topic* names the part of the exercise that fails: for example,
+``exercises.py`` has a part with ``Rule(votes, "term")``. Each search is repeated under *renamings*: the same states
+with other numbers and commands, such as term 1100 for term 1, which shows ``is`` in place of ``==``.
 
 A state is reached by the messages of ``textbook.Raft``, and is never set: a solution may keep a record of its own. What
 counts is what the server then does, not what the student's method returns. For example, ``can_commit`` need not be true
@@ -24,35 +31,40 @@ from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
 
 # A solution may replace these methods, and the specifications still hold for it.
-FREE: Final = (
+REPLACEABLE_METHODS: Final = (
     "__init__", "on_start", "apply", "wait_for_leader", "term_at", "election_timeout", "grants_vote", "fits", "take",
     "can_commit",
 )  # fmt: skip
 # The other methods. Each message of a search passes through them.
-REST: Final = tuple(
-    [name for name, value in vars(Raft).items() if callable(value) and name not in FREE and not name.startswith("__")]
+PROTOCOL_METHODS: Final = tuple(
+    [
+        name
+        for name, value in vars(Raft).items()
+        if callable(value) and name not in REPLACEABLE_METHODS and not name.startswith("__")
+    ]
 )
 
 
 class Rule(SmallCases):
-    """Small cases that assume the rest of ``textbook.Raft``.
+    """Decides which wrong cases of one search and one topic count against a student's class.
 
-    A solution that replaces more, for example to add a pre-vote, can be right although it differs in such a case. So
-    its rules are tried again with the textbook's methods in place of its own:
+    The searches assume that the ``PROTOCOL_METHODS`` are those of ``textbook.Raft``. If they are, each wrong case
+    counts. But a subclass that overrides some of them, for example to add a pre-vote, can react differently and still
+    be right. So the search is repeated with the overridden methods restored to those of ``textbook.Raft``:
 
-    - It fails if it does something unsafe, or if its own methods make no difference to the wrong cases.
-    - It passes if its rules are right then, or with only one of the textbook's methods. The runs judge its own
-      methods, and the grade says so.
-    - Otherwise only a person can judge it, and it is not graded.
+    - The class fails if it did something unsafe, or if both searches find the same wrong cases.
+    - No case counts (``NotReached``) if restoring all of these methods, or a single one, removes the wrong cases; or
+      if the class overrides all protocol methods. Then the simulated clusters decide, and the grade says so.
+    - Otherwise a person has to judge the class, and it gets no grade (``NoVerdict``).
 
-    A class that does not inherit from ``Raft`` may have messages of its own. If it is right in all small states, it has
-    the textbook's, and the renamings judge it. Otherwise only the runs do.
+    For a class that does not inherit from ``Raft``, see ``_wrong_in_own_protocol``.
     """
 
     def smallest(self, trial: Trial) -> str:
+        """Returns the text of the smallest wrong case that counts, or "". ``Exercise.check`` calls it."""
         solution = trial.solution[0]
         if issubclass(solution, Raft):
-            # A state machine is no part of a rule, and may not understand the commands of a search.
+            # Restore ``apply``: the student's state machine may not accept the commands of a search, such as "x".
             return self._first(self._wrong_in_subclass(trial, _with_textbook(solution, ["apply"])))
         return self._first(self._wrong_in_own_protocol(trial, solution))
 
@@ -60,30 +72,32 @@ class Rule(SmallCases):
         """Returns the wrong cases of this topic that count against a subclass of ``textbook.Raft``."""
         of_all_topics = self._wrong_cases(trial, solution)
         wrong = self._of_topic(of_all_topics)
-        methods = (*REST, "send", "broadcast", "receive")
+        methods = (*PROTOCOL_METHODS, "send", "broadcast", "receive")
         replaced = [name for name in methods if owner(solution, name) not in (Raft, Node)]
-        # A state that was missed has one topic, but could have shown a mistake in any.
+        # Cases of other topics matter, too. A state that the server did not reach is reported under one topic only,
+        # although the other topics were not tested in it either.
         if of_all_topics and replaced:
             if unsafe := [case for case in wrong if case.unsafe]:
                 return unsafe
-            wrong_alone = self._of_topic(self._wrong_cases(trial, _with_textbook(solution, replaced), "alone"))
-            if wrong_alone != wrong:
-                raise self._why_undecided(trial, solution, replaced, wrong_alone)
+            wrong_with_textbook = self._of_topic(self._wrong_cases(trial, _with_textbook(solution, replaced), "alone"))
+            if wrong_with_textbook != wrong:
+                raise self._why_undecided(trial, solution, replaced, wrong_with_textbook)
         return wrong
 
     def _why_undecided(
-        self, trial: Trial, solution: type[Node], replaced: list[str], wrong_alone: list[Case]
+        self, trial: Trial, solution: type[Node], replaced: list[str], wrong_with_textbook: list[Case]
     ) -> NotReached:
         """Returns the error for a class whose ``replaced`` methods change which cases are wrong.
 
-        ``wrong_alone`` are the wrong cases with the textbook's methods in their place.
+        ``wrong_with_textbook`` are the wrong cases with the textbook's methods in their place.
         """
         since = f"since the class replaces {names_of(replaced)}"
-        is_own_protocol = set(REST) <= set(replaced)
-        if wrong_alone and not is_own_protocol and not self._is_right_with_one_of(replaced, trial, solution):
+        is_own_protocol = set(PROTOCOL_METHODS) <= set(replaced)
+        if wrong_with_textbook and not is_own_protocol and not self._is_right_with_one_of(replaced, trial, solution):
             return NoVerdict(
                 f"the small states were not all reached, {since}. With the textbook's methods instead, a case "
-                f"fails. A person has to judge whether the class's own methods rule it out.\n{self._first(wrong_alone)}"
+                f"fails. A person has to judge whether the class's own methods rule it out.\n"
+                f"{self._first(wrong_with_textbook)}"
             )
         return NotReached(
             f"a verdict on the class as a whole in the small states, {since}. These methods may be the only cause "
@@ -91,15 +105,22 @@ class Rule(SmallCases):
         )
 
     def _is_right_with_one_of(self, replaced: list[str], trial: Trial, solution: type[Node]) -> bool:
-        """Whether one method of the textbook makes all cases right. The rule may rely on the class's other ones."""
-        key = f"{self.search.__name__} with one method"
+        """Whether restoring a single one of the ``replaced`` methods leaves no wrong case.
+
+        Restoring all of them can break a right rule that relies on another of the student's methods.
+        """
+        key = f"{self.search.__name__} with one method"  # ``trial.shared`` caches the result for the other topics
         if key not in trial.shared:
             searches = (self.search(_with_textbook(solution, [name])) for name in replaced)
             trial.shared[key] = any(next(cases, None) is None for cases in searches)
         return bool(trial.shared[key])
 
     def _wrong_in_own_protocol(self, trial: Trial, solution: type[Node]) -> list[Case]:
-        """Returns the wrong cases of this topic under the renamings, if the class is right without them."""
+        """Returns the wrong cases of this topic that count against a class that does not inherit from ``Raft``.
+
+        Such a class may use other messages than the search sends. So cases count only if the class reaches each state,
+        and is right in all that are not renamed. That shows that it uses the messages of ``textbook.Raft``.
+        """
         key = f"{self.search.__name__} of own protocol"
         if key not in trial.shared:
             trial.shared[key] = []
@@ -112,7 +133,7 @@ class Rule(SmallCases):
 
 
 class _StateMissed(Exception):
-    """The messages that should bring a server into a state have not. The text says what it has instead."""
+    """The server did not reach the state that was to be tested. The text names the attribute that differs."""
 
 
 def _with_textbook(solution: type[Node], methods: Iterable[str]) -> type[Node]:
@@ -216,18 +237,22 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
     ends = [(renaming.indexes[index], renaming.term(term)) for index, term in small_ends]
     # The pasts differ in no number but the term, so two of them are enough for a renaming.
     pasts = PASTS if renaming is UNCHANGED else PASTS[:2]
-    for log, step, past, (last_index, last_term) in product(logs, (1, 0, -1, 2), pasts, ends):
-        # The lowest term in which the server can have this log and past, and be asked by this candidate.
-        own_term = max(_last_term(log) + (past != PASTS[0] or step < 1), last_term + 1 - step)
-        term = own_term + step
+    # ``terms_ahead`` is the term of the request minus the term of the server.
+    for log, terms_ahead, past, (last_index, last_term) in product(logs, (1, 0, -1, 2), pasts, ends):
+        # The server gets the lowest term that meets two conditions. The term of its last entry has had a leader, so
+        # an election in the server's own term needs a later one. And the candidate asks in a term after ``last_term``.
+        has_election_in_own_term = past != PASTS[0] or terms_ahead < 1
+        own_term = max(_last_term(log) + has_election_in_own_term, last_term + 1 - terms_ahead)
+        term = own_term + terms_ahead
         own_end = _last_term(log), len(log)
         up_to_date = (last_term, last_index) >= own_end
-        if past.voted_for == "a" and step == 0 and not up_to_date:
+        if past.voted_for == "a" and terms_ahead == 0 and not up_to_date:
             continue  # a would not have got the vote
-        voted_for = past.voted_for if step < 1 else ""
-        free = step >= 0 and not voted_for
+        voted_for = past.voted_for if terms_ahead < 1 else ""
+        free = terms_ahead >= 0 and not voted_for  # the server still has its vote for the term of the request
+        # Whether the server may grant the vote, and whether it must. If it only may, both answers are right.
         may = (free and up_to_date) or voted_for == "a"  # to confirm a vote changes nothing
-        must = free and up_to_date and (step > 0 or not past.led_by)  # nobody can win a term that has a leader
+        must = free and up_to_date and (terms_ahead > 0 or not past.led_by)  # nobody can win a term that has a leader
 
         if must:
             topic = "granted" if (last_term, last_index) == own_end else "log"
@@ -235,7 +260,10 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
         elif free:
             topic, why = "log", "The log of a is less up to date than yours"
         else:
-            topic, why = "term", "The request is of an earlier term" if step < 0 else "A server has one vote in a term"
+            topic, why = (
+                "term",
+                "The request is of an earlier term" if terms_ahead < 0 else "A server has one vote in a term",
+            )
         asked = f"grants_vote('a', {term=}, {last_index=}, {last_term=})"
         granted = missed = False
         try:
@@ -250,7 +278,7 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
         except Exception as error:
             outcome = f"{asked} {raised(error)}"
         state = f"Your log is {_log_text(log)}. You are in term {own_term}, and {past.text}"
-        if step > 0:
+        if terms_ahead > 0:
             state += f". Then a request begins term {term}"
         yield Case(topic, f"{state}. {outcome}.", unsafe=granted, missed=missed)
 
@@ -311,6 +339,7 @@ def _messages(length: int, terms: int) -> list[tuple[Append, int]]:
         shared = sum(log[:size] == leader[:size] for size in range(1, min(len(log), len(leader)) + 1))
         if any(own[0] == other[0] for own, other in zip(log[shared:], leader[shared:])):
             continue  # Log Matching rules these two logs out
+        # A leader that lacks the server's last entry cannot have written it, so it leads a later term.
         lowest_term = max(1, _last_term(leader), _last_term(log) + (shared < len(log)))
         for prev, end in combinations_with_replacement(range(len(leader) + 1), 2):
             for term, committed in product((lowest_term, lowest_term + 1), {0, shared}):
@@ -425,7 +454,8 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
     except Exception as error:
         return Case("committed", f"can_commit {raised(error)}")
 
-    on_majority = sorted(match.values())[(len(match) - 1) // 2]
+    # The commit index has to lie between ``must`` and ``may``.
+    on_majority = sorted(match.values())[(len(match) - 1) // 2]  # the highest index that a majority has stored
     its_term = _last_term(log[:on_majority])
     must = on_majority if its_term == term else 0
     # Two more kinds of entries are safe. All servers have the entry (5.4.2). Or a majority has it, and it is of the
@@ -447,8 +477,8 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
 def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: int) -> Bench | None:
     """Returns the server b, which leads in this term. It has got the entries of this term from clients.
 
-    A leader may begin its term with an entry of its own (8), which then stands for the first of these. If the log has
-    none, such a leader is never in this state, and the result is None.
+    A leader may begin its term with a no-op entry (section 8), which then replaces the first entry of ``term`` in
+    ``log``. If ``log`` has no entry of ``term``, such a leader is never in this state, and the result is None.
     """
     earlier = tuple([entry for entry in log if entry[0] < term])
     bench = _follower(solution, earlier, committed, peers)
@@ -465,7 +495,8 @@ def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: in
     for _, command in log[logged:]:
         bench.node.on_client_request(None, command)
     _expect(bench, log, term=term, role="leader")
-    bench.node.term = distinct(bench.node.term)  # its entries have this very object, which Python does not promise
+    # The new entries hold the same int object as ``node.term``. Copy it, so that comparing terms with ``is`` fails.
+    bench.node.term = distinct(bench.node.term)
     return bench
 
 

@@ -1,4 +1,12 @@
-"""``Servers``: the steps of which the runs on Raft are made."""
+"""``Servers``: steps for testing a student's Raft, such as "elect a" or "commit a command".
+
+A *run* is a test function in ``written_runs.py`` or ``generated_runs.py``. It gets a ``Servers`` as its argument. The
+steps must work whatever timers the student has chosen. So they decide who acts by stopping clocks: after
+``only_clock("a")``, only the timers of a run out, and the other servers just answer messages.
+
+A step raises ``Mistake`` if the solution is wrong. It raises ``NotReached`` if it could not arrange its situation,
+which can happen with a right solution, too.
+"""
 
 from __future__ import annotations
 
@@ -39,11 +47,13 @@ class Servers(Directed):
     async def prepare(self) -> None:
         """Measures ``timeout``, about the longest election timeout. It limits the waits for what must not happen.
 
-        A solution that answers from timers is replaced, see ``late_answers.py``.
+        If the solution delays its answers with timers, stopped clocks would block them. ``self.solution`` then
+        becomes a subclass that answers at once. This method is called before each run, so ``self.shared`` caches both
+        results.
         """
         if "timeout" not in self.shared:
             times = []
-            with suppress(Mistake, NodeFailed, SafetyViolated):  # the runs will show it
+            with suppress(Mistake, NodeFailed, SafetyViolated):  # only the runs report mistakes
                 for seed in range(3):
                     self.start(seed=seed, record=False)
                     await self.leader()
@@ -70,7 +80,7 @@ class Servers(Directed):
             return not await self.until(lambda nodes: nodes["a"].committed == len(nodes["a"].log), self.timeout)
         except NotReached:
             return True
-        except (Mistake, NodeFailed, SafetyViolated):  # the runs will show it
+        except (Mistake, NodeFailed, SafetyViolated):  # only the runs report mistakes
             return False
 
     def later(self, timeouts: int = 20) -> float:
@@ -130,7 +140,7 @@ class Servers(Directed):
             self.only_clock(server)
             if await self.until(lambda nodes: condition(nodes[server]), timeouts * self.timeout):
                 return True
-            if timeouts == 3:
+            if timeouts == 3:  # between the two attempts
                 await self._forget_leader(server)
         return False
 

@@ -1,5 +1,13 @@
 """The runs that check a two-phase commit. They are generated: each fault at each step of a transaction.
 
+A *run* is a test function for a student's classes. If it fails, the student reads its docstring. Its usual steps:
+
+- ``run.cases("", "b")`` checks a transaction without faults for each given list of workers that vote no. It returns
+  pairs ``(no, moment)``: such a list, and a time at which to try a fault.
+- ``run.begin(no)`` starts a new cluster, and a transaction in which the workers in ``no`` must vote no.
+- ``run.completed(worker)`` checks that the client and the waiting peers, except this worker, learn the decision.
+- ``run.end()`` lets timers run out, and checks that the decisions still agree with the answer to the client.
+
 Workers have names of one letter, so a string such as "ab" is a list of workers.
 """
 
@@ -143,10 +151,12 @@ async def _restart_coordinator(run: Transaction) -> None:
     run.crash_and_restart(COORDINATOR)
     try:
         await run.wait(1.0)
-    except NodeFailed:  # The task asks for no recovery, so to stop at a late vote is only another crash.
+    except NodeFailed:
+        # A handler has raised an exception. The task asks for no recovery, so the restarted coordinator may do that
+        # at a late vote. It only counts as another crash.
         await run.wait(ANSWER_LIMIT)
         run.cluster.restart(COORDINATOR)
-        run.check()  # whether it was a worker that stopped
+        run.check()  # still raises if the exception came from a worker
 
 
 async def cut_off_coordinator(run: Transaction) -> None:
