@@ -5,8 +5,8 @@ errors, and the other peers go on. So:
 
 - It is logged, unless it is raised in the cell or in the main task itself.
 - A test gets a warning, unless its main task *holds* it (see below).
-- With ``strict``, a run with apps raises it in place of the log line and the warning, unless it is held. Other runs do
-  not: a test may break a machine on purpose.
+- With ``strict``, a run with apps raises it in place of the log line and the warning, unless code outside the apps has
+  read it. Other runs do not: a test may break a machine on purpose.
 
 An error is *handed* out when a future gets it. It is *raised* when it comes out of an ``await`` of the main task. It is
 *held* if it is raised, or if that task has read it in another way. An *app* is a user's coroutine on a peer.
@@ -120,7 +120,9 @@ class MachineErrors:
         return self._raised or any(handed.held for handed in self._handed)
 
     def _report(self) -> None:
-        if self._first is not None and self._run.strict and apps_of(self._run) and not self._is_held():
+        # In a script, a task that has read the error may still pass it on to the main task.
+        is_read = self._is_held() or (in_script() and any(handed.read_outside_apps for handed in self._handed))
+        if self._first is not None and self._run.strict and apps_of(self._run) and not is_read:
             self._raised = True
             self._run.pump.errors.raise_in_waiters(self._first, fails_run=True)
         self._log_unless_raised()

@@ -161,11 +161,12 @@ def test_an_exception_that_the_main_task_gets_is_no_oversight_and_is_logged_unle
 
 @pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
 @pytest.mark.parametrize("way", WAYS)
-def test_an_exception_that_only_another_task_takes_is_logged_and_is_an_oversight(way, main_awaits, caplog):
+@pytest.mark.parametrize("with_app", [False, True])
+def test_an_exception_that_only_another_task_takes_is_logged_and_is_an_oversight(way, main_awaits, with_app, caplog):
     take, _ = WAYS[way]
 
     async def main():
-        cluster, call = await with_idle_app(False)
+        cluster, call = await with_idle_app(with_app)
         task = asyncio.create_task(swallowed(take(call)))
         if main_awaits == "the clock":
             await cluster.clock.sleep(8)
@@ -182,9 +183,10 @@ def test_an_exception_that_only_another_task_takes_is_logged_and_is_an_oversight
 
 @pytest.mark.parametrize("way", [awaited, returned_by_gather, asked_for])
 @pytest.mark.parametrize("holder", [asyncio.gather, lambda call: asyncio.create_task(passed_on(call))])
-def test_a_test_may_look_at_a_task_or_a_gather_later(holder, way):
+@pytest.mark.parametrize("with_app", [False, True])
+def test_a_test_may_look_at_a_task_or_a_gather_later(holder, way, with_app):
     async def main():
-        cluster, call = await with_idle_app(False)
+        cluster, call = await with_idle_app(with_app)
         holding = holder(call)
         await cluster.clock.advance(8)
         assert isinstance(await way(holding), ApplyFailed)
@@ -216,6 +218,21 @@ def test_a_fork_reports_the_exception_at_a_new_call(failed_before, caplog):
 
     run(main)
     assert sum("unlucky" in text for text in caplog.messages) == len(overlooked()) == 1
+
+
+@pytest.mark.parametrize("change", [lambda fork, _: fork.set_latency(0.02), lambda fork, peer: fork.kill(peer)])
+def test_a_fork_with_only_new_faults_does_not_report_the_recorded_exception_again(change, caplog):
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+        await cluster.clock.advance(5)
+        await awaited(cluster[leader].group.execute(INC(13)))
+        forked = fork(cluster.timeline, cluster.clock.now - 2)
+        change(forked, others(cluster, leader)[0])
+        await forked.clock.advance(4)
+        assert not forked[leader].alive
+
+    run(main)
+    assert not any("unlucky" in text for text in caplog.messages) and not overlooked()
 
 
 NOTEBOOK = """

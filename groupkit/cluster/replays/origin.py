@@ -93,16 +93,16 @@ class ForkNotes:
         self._reactions = reactions
         self._reacted = dict(reactions.found)  # see ``reactions_of``; a copy, which the user's new calls do not change
         self._named: set[str] = set()  # the faults and calls that have a sentence already
-        self._has_new_calls = False
+        self._has_new_requests = False
 
-    def user_call(self) -> None:
-        """Note that the user changes the run by a call now."""
-        self._has_new_calls = True
+    def user_call(self, by_client: bool) -> None:
+        """Note that the user changes the run by a call now. ``by_client``: it is a request or a client, no fault."""
+        self._has_new_requests |= by_client
         self.differs_from(self._reactions.moment())
 
     def repeats_stop(self, why: Reason) -> bool:
-        """Whether a peer has stopped for this reason in the recording, too, and the user has made no call since."""
-        if not self._has_new_calls:
+        """Whether a peer has stopped for this reason in the recording, too, and the user has added no request."""
+        if not self._has_new_requests:
             for row in rows_of_kind(self._recording.rows, "fault"):
                 match row:
                     case (_, "fault", _, "kill", (recorded,)) if recorded == why:

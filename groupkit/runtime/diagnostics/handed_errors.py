@@ -3,7 +3,7 @@
 When a state machine raises, the future of a command fails with ``ApplyFailed``. A task in the background may catch
 that error, and the bug would stay hidden. So ``cluster/machine_errors.py`` makes a ``HandedError`` just before it is
 set on the future, and later reads two properties. Unless the error was ``raised``, it is logged. Unless it is ``held``,
-a test gets a warning, or a run with ``strict=True`` may fail.
+a test gets a warning.
 
 The *main task* runs the script, test or cell. asyncio does not report which task retrieves an exception, so this module
 watches four paths. The main task *holds* the error if:
@@ -33,6 +33,7 @@ class HandedError:
 
     def __init__(self, error: BaseException, wait: Wait[Any] | None, main: asyncio.Task[Any] | None) -> None:
         self._error, self._main = error, main
+        self.read_outside_apps = wait is None  # whether any task but an app has retrieved the error
         self._read_by_main = False  # whether a main task has retrieved the error from ``wait``
         self._in_result = False  # whether it was in a future that a main task has awaited
         # A ``PendingError`` detects a raise in a main task. It also registers itself to be raised at the end of the
@@ -78,6 +79,7 @@ class HandedError:
         """Notes which task retrieves the error from ``wait``."""
         if current_app.get() is not None:  # an app, a user's coroutine on a peer, is never a main task
             return
+        self.read_outside_apps = True
         mains = mains_of(self._main)  # none in a test without async
         if not mains or asyncio.current_task() in mains:
             self._read_by_main = True
