@@ -63,6 +63,8 @@ function sampleValue(context, theme, store) {
   label(context, shorten(context, text, SAMPLE_WIDTH), SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2, context.font, theme.ink);
 }
 
+const sampleText = (text) => (context, theme) => label(context, text, SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2, `12px ${theme.font}`, theme.faint);
+
 const sampleMessages = (...messages) => (context, theme) =>
   messages.forEach((message, place) => {
     const x = (SAMPLE_WIDTH * (place + 1)) / (messages.length + 1) + (message.entries ? 8 : 0);
@@ -160,24 +162,25 @@ const sends = (kind) => (store) => store.meta.messages.includes(kind);
 
 // [the panels that have it, how its sample is drawn, text, what the protocol must have]
 const SIGNS = [
-  ["topology", samplePeer({ timer: TIMER }), "A follower. The arc is its election timer. It shows while the clock is slow, or a heartbeat is overdue.", records("election")],
+  ["topology", samplePeer({ timer: TIMER }), "A follower. The arc is its election timer. It shows while the run is paused or slow, or a heartbeat is overdue.", records("election")],
   ["topology", sampleValue, "The state of the machine. In the corner: what the named peers share. In bold: that of a peer that stays behind.", valueOf],
-  ["topology", samplePeer({ role: "leader", leads: true }), "The leader. Each term has a colour.", hasLeaders],
+  ["topology", samplePeer({ role: "leader", leads: true }), "The leader. The colour is its term; six colours repeat.", hasLeaders],
   ["topology", samplePeer({ role: "leader" }), "A former leader: it has no majority.", hasLeaders],
   ["topology", samplePeer({ role: "candidate" }), "A candidate. Beside it: how many votes it has, and how many it needs. A pre-vote only asks whether it could win.", records("vote")],
   ["topology", samplePeer({ role: "down" }), "A peer that is down. Click on a peer to stop it or to restart it."],
   ["topology", samplePeer({ faults: { freeze: "frozen" } }), "A frozen peer. It does nothing until it is thawed."],
   ["topology", samplePeer({ role: "observer" }), "An observer. It gets the log, but has no vote.", records("vote")],
+  ["topology", sampleText("voters"), "During a change of the voters: the names of those that this peer knows. A newcomer may not know yet that it is one.", records("vote")],
   ["topology", sampleMessages({ kind: "request" }, { kind: "reply", good: true }, { kind: "reply", good: false }), "Messages: a request, a yes, a no. One that is lost turns red."],
   ["topology", sampleMessages({ kind: "heartbeat" }, { kind: "append", entries: 2 }), "The leader's messages: a heartbeat, and log entries.", sends("heartbeat")],
   ["topology", samplePeer({ faults: { drift: "slow" } }), "A peer with a faulty disk or clock."],
-  ["topology", sampleClient, "A client, and the peer that it writes to. It turns amber while it waits.", (store) => store.latest.clients.size],
+  ["topology", sampleClient, "A client, and the peer that it writes to. It turns amber when it waits long or fails, and red without a majority.", (store) => store.latest.clients.size],
   ["topology", sampleCut(false), "A link that is cut. Click on a link to cut it or to repair it."],
   ["topology", sampleCut(true), "A link that is cut one way: messages in the direction of the arrow are lost."],
   ["topology", sampleDashes([4, 18], [52, 18], 1, [6, 4]), "A link that is slow, or loses messages. With an arrow: only in that direction."],
   ["topology", sampleDashes([34, 2], [22, 34], 2, [5, 6]), "A partition. To make one, draw a loop around some peers."],
   ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", (store) => store.meta.places.length],
-  ["logs", sampleEntry("committed"), "A log entry that is committed, as far as this peer knows. Its colour is its term."],
+  ["logs", sampleEntry("committed"), "A log entry that is committed, as far as this peer knows. Its text is its command, and its colour its term."],
   ["logs", sampleEntry("uncommitted"), "An entry that is not committed yet."],
   ["logs", sampleEntry("missing", ""), "An entry that only other peers have."],
   ["logs", sampleEntry("down"), "An entry of a peer that is down (×)."],
@@ -188,9 +191,10 @@ const SIGNS = [
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["timeline leadership", samplePaleBar, "A pale bar: a peer believes that it leads, but has no majority.", hasLeaders],
   ["timeline leadership", sampleBand("red"), "An outage: no leader has a majority. Click on it to zoom.", hasLeaders],
-  ["timeline leadership", sampleBand("amber"), "A client is stuck, or its calls fail, while the group works."],
+  ["timeline leadership", sampleBand("amber"), "The group works, but a client is stuck: none of its calls succeeds. “Call stuck” is a single call, from a cell or a click."],
   ["timeline leadership", sampleBar("amber"), "A fault. It is red where it stops the group, and grey when it is over."],
   ["timeline", sampleLines([]), "The commits of the group. In a close-up, a thin line is a peer that is behind.", (store) => store.history.steps.size],
+  ["timeline", sampleText("‹ now"), "Drag it to the left to see the group as it was.", (store) => store.isLive],
   ["timeline", sampleFall, "Acknowledged writes were lost here.", (store) => store.history.falls.length],
   ["timeline", sampleLines([4, 3]), "Dashed: the commits of the original run.", (store) => store.meta.fork.committed.length],
   ["spacetime", sampleBar("amber"), "A peer was frozen, or had a faulty disk or clock."],

@@ -130,7 +130,6 @@ export function wordsOf(store, cluster, namesInside, changing) {
     if (up.includes(peer) && (!crowd || peer === first)) {
       const role = ROLES_WITH_SIGNS.has(peer.role) ? (leads ? title : "") : peer.role;
       if (role) lines.push({ text: role, look: leads ? "bold" : "plain" });
-      if (peer.role === "observer" && changing) lines.push({ text: "observer", look: "quiet" });
       if (peer.role === "leader" && !leads && !signs[peer.name]) lines.push({ text: "no majority", look: "quiet" });
       if (peer.ballot && !crowd) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
       lines.push(...factLines(peer));

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from groupkit.timeline.recording import rules_off
 
-BONDED: Final = "a majority of the reachable peers is enough"
+BONDED: Final = "a majority of the connected peers is enough"
 
 WITHOUT_RULE: Final = {  # for each field of ``Rules``: what peers do if it is off
     "votes_persisted": "a restart forgets term and vote",

@@ -15,6 +15,6 @@ def test_all_rules_are_named_and_up_to_two_are_explained():
     rules = {"stale_ignored": False, "of_a_later_version": False}
     assert settings_line({"rules": rules}).endswith("stale_ignored (messages of old terms count), of_a_later_version")
     assert settings_line({"quorum": "bonded", "rules": {**rules, "pre_vote": False}}) == (
-        "bonded quorum (a majority of the reachable peers is enough), "
+        "bonded quorum (a majority of the connected peers is enough), "
         "rules off: stale_ignored, of_a_later_version, pre_vote"
     )
