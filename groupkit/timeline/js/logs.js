@@ -25,7 +25,7 @@ export class LogsPanel extends CanvasPanel {
     this.flashes = new Map(); // peer -> {from, to, time}
     this.toggle = h("button", { type: "button", class: "gk-small", "aria-pressed": "false", title: "Show the term of each entry instead of its command", onclick: () => this.toggleTerms() }, "Show terms");
     this.difference = h("span", { class: "gk-difference" });
-    this.dash = h("span", { class: "gk-off" });
+    this.dash = h("span", {});
     this.addTip();
     this.element = h("div", { class: "gk-logs-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Logs"), this.difference, this.dash, this.toggle), this.box);
     this.box.addEventListener("keydown", (event) => this.key(event));
