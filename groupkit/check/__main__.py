@@ -96,6 +96,8 @@ def _check(options: argparse.Namespace) -> int:
         status, verdict = NOT_KNOWN, str(result).replace("budget=", "--budget or --seconds")
     else:
         status, verdict = LINEARIZABLE if result.linearizable else NOT_LINEARIZABLE, str(result)
+    # ``other_start`` has at most one value: an initial value that would explain the failure. The verdict suggests it
+    # as Python, such as RegisterModel(3). A user of this command needs --initial=3 instead.
     for value in result.other_start:
         in_python = start_hint(result, f"{result.model}({short_repr(value)})")
         verdict = verdict.replace(in_python, start_hint(result, f"--initial={_as_argument(value)}"))
@@ -122,7 +124,10 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
             )
         if fitting != name:
             raise ValueError(f"{operation} is a call of the {fitting} model, not of the {name} model; {OWN_MODEL}")
-    if not options.model and options.initial is None and all(operation.input[0] == "read" for operation in calls):
+    # Reads alone look like calls of a register. If they return lists or dicts, the workload may be another one, and
+    # "not linearizable" would mislead. With --model or --initial, the user has confirmed the register.
+    is_guessed = not options.model and options.initial is None
+    if is_guessed and all(operation.input[0] == "read" for operation in calls):
         for operation in calls:
             if isinstance(operation.output, dict | list):
                 raise ValueError(
@@ -140,6 +145,8 @@ def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
         f"{len(history.failed):,} failed, {unknown:,} unknown."
     )
     yield from filter(None, [*history.notes, coarse_times(returned)])
+    # For each client and time: the first call that ends then. A call without duration may find itself here, which
+    # does not count.
     ends = {(operation.client, operation.ret): operation for operation in reversed(returned)}
     if any(ends.get((operation.client, operation.call), operation) is not operation for operation in returned):
         yield "Some calls start at the time at which another of the same client ends. They count as concurrent."

@@ -69,28 +69,30 @@ def _one_value(history: Sequence[Operation]) -> str:
 def unread_writes(history: Sequence[Operation], model: Model) -> list[Operation]:
     """Returns the acknowledged writes of a linearizable history if no answer shows their effect; else an empty list.
 
-    The model decides what a write and a read are, so this serves every model. A write changes the state at the start.
-    An answer shows the state if the model refuses it at the start, or after the first write to its key. So does the
-    answer to a call that changes neither of these states: it may be a read that depends on later writes.
+    An example is a history of `put` calls without a `get`. A user's model may have any names for its calls, so each
+    call is tried in two states: the initial one, and the one after the first write to its key. A call is a write if
+    it changes the initial state.
     """
     start = start_of(model)
     writes: dict[int, Operation] = {}  # by id
     returned, frozen_start = [operation for operation in history if operation.ret is not None], frozen(start)
-    first: dict[Hashable, tuple[float, Any]] = {}  # by key: the call of its first write, and the state after it
+    first: dict[Hashable, tuple[float, Any]] = {}  # by key: when its first write was called, and the state after it
     for operation in returned:
         fits, state = _tried(model, start, operation)
-        if not fits:
+        if not fits:  # such as a read of 3: only a write explains this answer
             return []
         if frozen(state) != frozen_start:
             writes[id(operation)] = operation
             if (key := key_in(model, operation)) not in first or operation.call < first[key][0]:
                 first[key] = operation.call, state
     for operation in returned:
-        written, state = first.get(key_in(model, operation), (inf, None))
-        if operation.ret is not None and operation.ret >= written:
+        first_write_at, state = first.get(key_in(model, operation), (inf, None))
+        if operation.ret is not None and operation.ret >= first_write_at:  # an earlier answer cannot show a write
             fits, after = _tried(model, state, operation)
-            if not fits or (id(operation) not in writes and frozen(after) == frozen(state)):
+            if not fits:  # the answer fits only one of the two states, so it depends on the state
                 return []
+            if id(operation) not in writes and frozen(after) == frozen(state):
+                return []  # the call changes neither state, so it may be a read that depends on later writes
     return list(writes.values())
 
 
@@ -114,6 +116,7 @@ def coarse_times(history: Sequence[Operation]) -> str:
 
 def warn_user(text: str) -> None:
     """Warns where a user's code takes a result as true. An invariant is exempt: its history is still growing."""
+    # Frame 1 is `LinearizabilityResult.__bool__`. So `modules` begins with the code that tests the result.
     modules = [frame.f_globals.get("__name__", "") for frame, _ in walk_stack(sys._getframe(2))]
     if not modules[0].startswith("groupkit.") and "groupkit.cluster.invariants" not in modules:
         warnings.warn(text, HistoryWarning, stacklevel=3)

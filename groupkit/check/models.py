@@ -114,6 +114,8 @@ class RegisterModel:
             case ("write", value):
                 return True, value
             case ("cas", old, new):
+                # If the values are only `alike`, as [1] and (1,), both outputs are right, so the output decides. The
+                # input from a `groupkit.Register` is a `RegisterSwap`, for which True and 1 are alike, too.
                 swaps = same(state, old) or (output is not False and alike(state, old, type(input) is RegisterSwap))
                 return same(swaps, output), new if swaps else state
         raise ValueError(f'a register takes ("read",), ("write", v) and ("cas", old, new), not {short_repr(input)}')
@@ -263,7 +265,8 @@ class CounterModel:
             case _:
                 inputs = '("inc", n), ("dec", n), ("reset",) and ("value",)'
                 raise ValueError(f"a counter takes {inputs}, not {short_repr(input)}")
-        # True is an acknowledgement, and an `Index`, what `execute` returns, is a place in the log.
+        # Subclasses of int are not taken as the new number: True only acknowledges the call, and the `Index` that
+        # `group.execute` returns is a position in the log.
         is_number = type(output) is int or (isinstance(output, Real) and not isinstance(output, int))
         return not is_number or same(output, new), new
 

@@ -48,11 +48,11 @@ def _labels(drawn: Drawing) -> Iterator[tuple[CallBar, str]]:
         needed = 6.5 * len(label) + 8  # a character is about 6.5 pixels wide
         x, anchor, end = left + 4, "start", right
         if needed > right - left:
-            if right + needed <= min(later, default=WIDTH):
+            if right + needed <= min(later, default=WIDTH):  # there is room right of the bar
                 x, end = right + 4, right + needed
-            elif left - needed >= ends[bar.row]:
+            elif left - needed >= ends[bar.row]:  # there is room left of the bar
                 x, anchor = left - 4, "end"
-            else:
+            else:  # shorten the label to the characters that fit into the bar
                 fits = int((right - left - 4) / 6.5)
                 label = label[: fits - 1] + "…" if fits > 2 else ""
         ends[bar.row] = end
@@ -220,15 +220,15 @@ def lay_out(
 
 def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]]:
     """Returns the names of the rows, and each call's row by `id`. Overlapping calls of a client get further rows."""
-    ends: dict[str, list[float]] = {}
-    place: dict[int, tuple[str, int]] = {}
+    ends: dict[str, list[float]] = {}  # by client: for each of its rows, when the last call in that row ends
+    place: dict[int, tuple[str, int]] = {}  # by id of a call: its client, and which of that client's rows (its level)
     for operation in sorted(shown, key=lambda operation: operation.call):
         client = short_text(operation.client)
-        free = ends.setdefault(client, [])
-        level = next((level for level, end in enumerate(free) if end <= operation.call), len(free))
-        free[level : level + 1] = [inf if operation.ret is None else operation.ret]
+        row_ends = ends.setdefault(client, [])
+        level = next((level for level, end in enumerate(row_ends) if end <= operation.call), len(row_ends))
+        row_ends[level : level + 1] = [inf if operation.ret is None else operation.ret]  # adds a row if none was free
         place[id(operation)] = client, level
-    firsts: dict[str, int] = {}
+    firsts: dict[str, int] = {}  # by client: the number of its first row
     names: list[str] = []
     for client, levels in ends.items():
         firsts[client] = len(names)
@@ -238,7 +238,8 @@ def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]
 
 def _effects(order: tuple[Operation, ...], end: float) -> dict[int, float]:
     """Returns a time for each operation's effect, by `id`: between its call and its return, and in this order."""
-    latest_end: list[float] = []
+    # An effect must come before its own return, and before the returns of all operations that follow it in the order.
+    latest_end: list[float] = []  # that bound for each operation, the last one first
     soonest = end
     for operation in reversed(order):
         soonest = soonest if operation.ret is None else min(soonest, float(operation.ret))

@@ -138,18 +138,19 @@ class Network(HelpfulHandle):
         check_switch(strict, "strict")
         reopened = rerun_networks.get()  # a list during ``rerun``, which records each network and returns it
         self._world = World(default_seed() if seed is None else seed)
-        self._world.built = self._world.latency = latencies
+        self._world.built = self._world.latency = latencies  # ``recover`` returns to ``built``
         pace = checked_pace(default_pace() if pace is None else pace)
         self._run = Run(self._world, pace, record=record or reopened is not None, strict=strict)
-        self._pump = self._run.pump
-        self._pump.waiters.stuck.standstill = partial(standstill, weakref.proxy(self._run))  # the pump knows no Raft
+        self._pump = self._run.pump  # runs the simulation's events on the asyncio event loop
+        # The pump reports waits that are stuck. It has no code for Raft, so it gets that part of the diagnosis here.
+        self._pump.waiters.stuck.standstill = partial(standstill, weakref.proxy(self._run))
         self._protocol = protocol
         # Weak, since each ``Peer`` refers to this network. Without a cycle, a forgotten network is freed at once.
         self._peers: weakref.WeakValueDictionary[str, Peer] = weakref.WeakValueDictionary()
         protocol.start(self._run)
         if reopened is not None:
             reopened.append(self)
-        if (use := seed_use.get()) is not None:
+        if (use := seed_use.get()) is not None:  # a sweep over many seeds checks that its runs differ
             use.add(self._run, seed_given=seed is not None)
         close_former(self._run)  # a cell that runs again would otherwise leave its old cluster running
         earlier_clusters.note_names()
@@ -492,6 +493,8 @@ class Network(HelpfulHandle):
         seed : int, default 1
             The same seed gives the same faults. In a sweep, give it the seed of the run.
         """
+        # The default is a subclass of int, so ``is`` distinguishes it from a given 1. A sweep warns if several of its
+        # runs use the default, since they get the same faults.
         if seed is FAULT_SEED:
             seed = int(seed)
             note_default_faults()
@@ -553,7 +556,7 @@ class Network(HelpfulHandle):
         """Returns the name of a fault, or else a function: ``self.kill`` gives "kill", "recover" gives the method."""
         if getattr(verb, "__self__", None) is self and verb.__name__ in VERBS:
             return verb.__name__
-        if verb in ("recover", "add_peer") and hasattr(self, verb):
+        if verb in ("recover", "add_peer") and hasattr(self, verb):  # not in ``VERBS``; only a cluster adds peers
             return getattr(self, verb)
         return verb
 
@@ -565,7 +568,7 @@ class Network(HelpfulHandle):
             raise TypeError(
                 f"at(seconds, {name}) calls a plain function: write def {name}({self._kind}), without async"
             )
-        if isinstance(owner, Handle):
+        if isinstance(owner, Handle):  # a method of groupkit, such as ``group.execute``
             check_function(function, f"at(seconds, {name}, ...) calls {name}(...)", *arguments)
             # Every function gets the network first. For a method of this network, that is its ``self``.
             if owner is self:
@@ -684,7 +687,8 @@ class Network(HelpfulHandle):
         with interruptible():
             history = self._protocol.history(weak=weak)
         lacks = getattr(history, "incomplete", "")
-        if failed and not lacks and self.timeline.dropped.rows:  # users' nodes keep their other requests themselves
+        # With users' nodes, the history stays complete when the recorder drops rows. But failed calls come from rows.
+        if failed and not lacks and self.timeline.dropped.rows:
             lacks = f"The history lacks the failed calls before {self.timeline.start:.4g} s, which were dropped."
         if lacks:
             from groupkit.timeline.timeline import RowsLetGo
@@ -762,6 +766,7 @@ class Network(HelpfulHandle):
         await self.close()
 
     def _where(self, name: str) -> str:
+        """Returns what the ``AttributeError`` for the missing attribute ``name`` suggests instead, or ""."""
         from groupkit.timeline.timeline import Timeline
 
         if name == "group":

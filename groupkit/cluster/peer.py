@@ -100,6 +100,7 @@ class Peer(HelpfulHandle):
         return answer
 
     def _where(self, name: str) -> str:
+        """Returns what the ``AttributeError`` for the missing attribute ``name`` suggests instead, or ""."""
         if hasattr(Group, name):
             return f"peer.group.{name}"
         if name in ("machine", "log"):

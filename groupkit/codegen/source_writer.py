@@ -113,6 +113,7 @@ class SourceWriter:
 
     def _enum_member(self, member: Enum) -> str:
         kind = type(member)
+        # ``Enum("Kind", ["class", "a-b"])`` has members whose names cannot follow a dot.
         if member.name in kind.__members__ and _is_python(f"kind.{member.name}") and member.name.isidentifier():
             return f"{self._name(kind)}.{member.name}"
         return self._call(kind, _positional(member.value))  # several flags have no single name
@@ -123,11 +124,12 @@ class SourceWriter:
         Its ``repr`` will not do: it has no module in numpy 1, and that of a large array lacks elements.
         """
         dtype = getattr(value, "dtype", None)
-        if dtype is None or dtype.kind not in "biufcUS" or dtype.char in "gG":  # Python has no such values
+        # Only booleans (b), numbers (iufc), text (U) and bytes (S) are written. Long doubles (gG) do not fit a float.
+        if dtype is None or dtype.kind not in "biufcUS" or dtype.char in "gG":
             return self._give_up(value)
         if type(value).__name__ == "ndarray":
             return f"{self._dotted_name('numpy.array')}({self.write(value.tolist())}, dtype='{dtype}')"
-        if value.shape:
+        if value.shape:  # a subclass of ndarray, such as a masked array
             return self._give_up(value)
         return f"{self._dotted_name(f'numpy.{type(value).__name__}')}({self.write(value.item())})"
 
@@ -145,6 +147,7 @@ class SourceWriter:
             return self._call(kind, [*_positional(value.func, *value.args), *value.keywords.items()])
         if (arguments := _base_arguments(value)) is not None:
             return self._call(kind, arguments)
+        # Use the repr if it calls the class, and its arguments contain no name that would need an import.
         callee, _, rest = full_repr(value).partition("(")
         _, _, callee_name = callee.rpartition(".")
         if callee_name == kind.__name__ and _names_in(f"callee({rest}") == {"callee"}:
@@ -157,13 +160,14 @@ class SourceWriter:
         arguments = _base_arguments(value) or _guessed_arguments(value)
         # A second writer finds the classes inside the object, which its repr may name.
         inner = SourceWriter()
-        inner._inside = self._inside
-        inner._listed(arguments or [])
+        inner._inside = self._inside  # shared, so that an object which contains itself ends the recursion
+        inner._listed(arguments or [])  # only to fill ``inner.definitions``
         available = {class_name(definition).partition(".")[0]: definition for definition in (kind, *inner.definitions)}
-        names = _names_in(text)
+        names = _names_in(text)  # empty for "<Foo at 0x...>", and for "[1, 2]", which would lose the class
         callee = text.partition("(")[0]
-        calls_other_name = callee.isidentifier() and callee != kind.__name__
-        shows_fields = is_dataclass(kind) and _record_arguments(value) is None  # which are not its arguments
+        calls_other_name = callee.isidentifier() and callee != kind.__name__  # such as the repr of a base class
+        # The repr of a dataclass lists its fields. It cannot run if the constructor takes other arguments.
+        shows_fields = is_dataclass(kind) and _record_arguments(value) is None
         is_usable = names and not calls_other_name and not shows_fields
         if is_usable and all(name in available or hasattr(builtins, name) for name in names):
             self.definitions += [definition for name, definition in available.items() if name in names]
@@ -278,6 +282,8 @@ def lambda_source(function: Any) -> str:
         for node in ast.walk(ast.parse("".join(linecache.getlines(code.co_filename)))):
             if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno:
                 text = ast.unparse(node)
+                # An outer lambda binds the variables of the closure. Without it they would compile as globals, and
+                # the instructions would differ.
                 enclosing = _first_function(compile(f"lambda {', '.join(code.co_freevars)}: {text}", "", "eval"))
                 if same_instructions(_first_function(enclosing), code):  # there may be several in this line
                     return text

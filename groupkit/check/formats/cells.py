@@ -96,19 +96,23 @@ class WrittenValues:
             raise _two_spellings(self.numbers[value], text)
 
     def read(self, text: str) -> Any:
-        """Parses a result cell in the light of these values."""
-        if text in self.texts and text not in self.others:  # CSV has removed its quotes
+        """Parses a result cell as one of these values, if possible. Refuses a second spelling of a written number."""
+        # After `put x "3"`, the result 3 is that text: a CSV reader removes the quotes around a cell.
+        if text in self.texts and text not in self.others:
             return text
         value = value_of(text)
+        # After `append x "1"` and `append x "2"`, the result 12 is a text, unless calls also write numbers.
         if self.appended and not self.numbers and value is not None and not isinstance(value, str):
             return text
+        # After `put x 1200`, the result 1,200 may be that number with a thousands separator. It would parse as 1.2.
         if (grouped := GROUPED_NUMBER.fullmatch(text)) and value not in self.numbers:
             number = value_of(text.replace(grouped["mark"], ""))
             if number in self.numbers:
                 raise _two_spellings(self.numbers[number], text)
         if type(value) in (int, float):
             written = self.numbers.get(value, text)
-            # Spreadsheets and pandas change the decimal mark of a column, and write 1 as 1.0.
+            # 1.1 and 1.10 are one number, but may be two texts. Only the decimal mark and a final .0 may differ, since
+            # spreadsheets and pandas change these.
             if len({re.sub(r"\.0+$", "", spelling.replace(",", ".")) for spelling in (written, text)}) > 1:
                 raise _two_spellings(written, text)
         return value
@@ -137,7 +141,9 @@ class Cells:
 
     def call(self, text: str) -> Call:
         """Parses a call cell, `put x 3` or `("put", "x", 3)`, and notes its key and values."""
-        if text[0] in "([":
+        # `parts` gets the name and the arguments as values, and `words` the spelling of each.
+        is_literal = text[0] in "(["
+        if is_literal:
             parts = value_of(text)
             if not isinstance(parts, tuple | list) or not parts:
                 raise ValueError(f'call is {short_repr(text)}: write it as put x 3, or as ("put", "x", 3)')
@@ -152,17 +158,17 @@ class Cells:
         model, written = model_for(tuple(parts)), self._written(tuple(parts))
         if model and parts[0] == "cas":
             *_, old, new = words
-            if old[-1] in ",:;" and new[-1] != old[-1]:
+            if old[-1] in ",:;" and new[-1] != old[-1]:  # `cas 1, 2`: the comma would be part of the old value
                 raise _punctuation(f"{short_repr(old)} ends with {old[-1]!r}")
         arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
         if model == "key-value":
             key, key_word = arguments.pop(0)
-            if text[0] not in "([" or isinstance(key, str):
+            if not is_literal or isinstance(key, str):  # in ("get", (1,)), the punctuation of the key is meant
                 self._check_key(key_word)
             self._keys.add(key, key_word)
             if parts[0] == "append" and isinstance(parts[-1], str):
                 written.appended = True
-        if model != "counter":
+        if model != "counter":  # the 3 of `inc 3` is an amount, not a value that is stored
             for value, word in arguments:
                 written.add(value, word)
         return tuple(parts)
@@ -182,20 +188,27 @@ class Cells:
         return self._values[token(key)]
 
     def result(self, call: Call, text: str, returned: bool) -> Any:
-        """Parses the result cell of a call. Returns its output, or a `CallStatus`."""
+        """Parses the result cell of a call. Returns its output, or a `CallStatus`.
+
+        `returned` says whether the row has an end time.
+        """
         written, word, model = self._written(call), plain_word(text), model_for(call)
         status = STATUSES.get(word)
         if not returned:
+            # Without an end, the cell may be empty or report a problem. "ok", which the pattern has too, is an answer.
             if status or value_of(text) is None or (word != "ok" and AMBIGUOUS_RESULT.search(word)):
                 return status or CallStatus.UNKNOWN
             raise ValueError(f"the result is {short_repr(text)}, but end is empty: add the end, or remove the result")
         if model is not None and call[0] not in READS:
             return _result_of_change(call, text)
-        if text and text not in written.texts and text[0] not in "\"'[({":
-            # For another model a failure may be an answer to check, as for a lock that is taken.
+        # This is a read, or a call of a user's model (`model` is None). A result such as `timeout` is a value if a call
+        # has written that text, or if it is in quotes or brackets.
+        may_be_status = text and text not in written.texts and text[0] not in "\"'[({"
+        if may_be_status:
+            # For a user's model, `failed` may be an answer to check, as for a lock that is taken.
             if status is CallStatus.UNKNOWN or (status and model):
                 return status
-            if model and not written.appended and AMBIGUOUS_RESULT.search(word):
+            if model and not written.appended and AMBIGUOUS_RESULT.search(word):  # appends can build any word
                 raise _not_understood(call, text, "the value (nothing if there was none, in quotes if it is this text)")
         return written.read(text)
 
@@ -210,14 +223,14 @@ def _result_of_change(call: Call, text: str) -> Any:
         raise _not_understood(call, text, "true, false")
     if value is False and name != "delete":  # of a delete it may mean that the key was missing
         status = CallStatus.FAILED
-    repeats = name in ("write", "put", "append") and same(value, call[-1])
+    repeats = name in ("write", "put", "append") and same(value, call[-1])  # the result echoes the written value
     if status:
         if not repeats:
             return status
         raise ValueError(f"the result {text!r} may be the outcome or the value written: write ok, :fail or :info")
     if value is None or word in SUCCESS_WORDS or repeats:
         return value
-    if name == "append" and isinstance(appended := call[-1], str):
+    if name == "append" and isinstance(appended := call[-1], str):  # an append may return the whole new text
         new = value if isinstance(value, str) else text
         if new.endswith(appended):
             return new

@@ -67,22 +67,23 @@ class EdnParser:
         self.place = 0  # the index in the text after the last token
         self._text = text
         self._tokens = TOKEN.finditer(text)
-        self._counted, self._line = 0, line
+        self._counted, self._line = 0, line  # an index in the text, and the number of its line
 
     def line(self, token: Token) -> int:
         """Returns the line of a token. It counts from the token that was asked for last, to stay fast."""
         place = token.start(token.lastgroup or 0)
+        # The token may lie after `_counted` or before it. One of the two ranges is empty.
         self._line += self._text.count("\n", self._counted, place) - self._text.count("\n", place, self._counted)
         self._counted = place
         return self._line
 
     def token(self, depth: int) -> Token:
-        """Returns the next token, after tags and discarded values."""
+        """Returns the next token, after tags and discarded values (`#_ value`). `depth` is its level of nesting."""
         tag = None
         while True:
             token = next(self._tokens)
             kind, self.place = token.lastgroup, token.end()
-            if depth > MAX_DEPTH + 1:  # the event is a level, too
+            if depth > MAX_DEPTH + 1:  # the limit is for a value, and the map {:type :ok, :value ...} adds a level
                 raise self._error(token, TOO_DEEP)
             if kind == "discard":
                 self.value(self.token(depth + 1), depth + 1)
@@ -155,7 +156,7 @@ def _word(text: str) -> Any:
 
 
 def _collection(bracket: str, parts: list[Any]) -> Any:
-    if bracket == "#{":
+    if bracket == "#{":  # a set: integers by size, then the rest by `repr`, since mixed types cannot be compared
         return sorted(parts, key=lambda part: (0, part) if type(part) is int else (1, repr(_hashable(part))))
     if bracket != "{":
         return parts

@@ -53,8 +53,8 @@ class OrderSearch:
         # A failed compare-and-set changes nothing. So if no order explains the part without them, none explains it with
         # them, and the smaller search may be much faster.
         self._relaxed: OrderSearch | None = None
-        # `ending` has the dead writes that may end a state which a failed compare-and-set must avoid. They make the
-        # search slow. In the hints, only a failed compare-and-set has `avoids`.
+        # That second search is made only if there are `ending` writes, which make this one slow: a failed "cas 3 4"
+        # needs any state but 3, so the place of a dead write near "write 3" matters. Only a failed cas has `avoids`.
         if self._lookahead.ending:
             rest = [timed for timed in part.operations if model.hints[model.kind_of(timed.operation)].avoids is None]
             self._relaxed = OrderSearch(Subhistory(part.key, tuple(rest)), model)
@@ -67,6 +67,7 @@ class OrderSearch:
     def run(self, steps: int) -> bool | None:
         """Continues the search for about `steps` steps, and returns `outcome`."""
         stop = self.steps + steps
+        # The relaxed search gets half of the steps. Its failure decides; an order that it finds proves nothing.
         if self._relaxed is not None and self.outcome is None:
             before = self._relaxed.steps
             outcome = self._relaxed.run(steps // 2)
@@ -139,11 +140,11 @@ class OrderSearch:
             yield None
             for number, kind in self._pending_candidates(waiting, used, excluded):
                 result = self._after(state, kind)
-                if result == state or (guard and guard.forbids(result)):
+                if result == state or (guard and guard.forbids(result)):  # without an effect, it need not be placed
                     continue
                 now_used, longer = used | 1 << number, (*detour, ~number)
                 rest, settled = self._settle(waiting, result)
-                if settled:
+                if settled:  # a returned operation fits now, such as a read of the new value, so the detour ends
                     yield rest, result, now_used, longer + settled
                 elif self._is_new(waiting, result, now_used):
                     detours.append((result, now_used, longer))
@@ -151,11 +152,13 @@ class OrderSearch:
     def _candidates(self, waiting: Waiting) -> tuple[list[tuple[int, int]], frozenset[int]]:
         """Returns the waiting operations that may be next, as (index, kind), and the kinds that may not.
 
-        While a dead write waits, no other operation may overwrite the state: it can always do so after the dead write.
+        If a dead write waits, no other write that overwrites the state is tried before it. No order is missed: the
+        dead write can always stand right before such a write, which hides its value.
         """
         kinds, reads, lookahead = self._table.kinds, self._table.reads, self._lookahead
-        # Operations of one kind are interchangeable, so only the one that returns first is tried. `_settle` has reads.
-        first: dict[int, int] = {}
+        # Operations of one kind are interchangeable, so only the one that returns first is tried. Reads are no
+        # candidates: `_settle` places them as soon as they fit.
+        first: dict[int, int] = {}  # kind -> index in `waiting`
         for index, number in enumerate(waiting):
             if not reads[number]:
                 first.setdefault(kinds[number], index)
@@ -167,7 +170,8 @@ class OrderSearch:
 
     def _pending_candidates(self, waiting: Waiting, used: int, excluded: frozenset[int]) -> Iterator[tuple[int, int]]:
         """Yields (number, kind) of the first unused pending operation of each useful kind, if it is called by now."""
-        # Pending operations with a number below `called` are called by now. As a default, it means that none is left.
+        # Pending operations with a number below `called` are called by now. If all of a kind are used, `next` returns
+        # `called` itself, so that kind is skipped.
         called, numbers = self._table.pending_called_by[waiting[0]], self._table.pending_by_kind
         for kind in self._lookahead.useful_kinds(waiting):
             number = next((number for number in numbers.get(kind, ()) if not used >> number & 1), called)

@@ -27,7 +27,8 @@ class CachedModel:
         self.model = model
         self.states: list[Any] = []  # by number
         self._state_numbers: dict[Hashable, int] = {}
-        self._frozen_states: list[Hashable | None] = []  # None for states that cannot be changed in place
+        # By number: a copy with which `_ask` detects that `step` has changed a state in place. None if it is hashable.
+        self._frozen_states: list[Hashable | None] = []
         self._kind_numbers: dict[Hashable, int] = {}
         self._examples: list[Operation] = []  # by kind: the first operation of that kind
         self._answers: list[dict[int, int]] = []  # by kind: state -> state afterwards
@@ -35,7 +36,10 @@ class CachedModel:
         self.reads: list[bool] = []  # by kind: leaves every state as it is
         self.hints: list[OperationHint] = []  # by kind
         self._hint = hints_of(model)
-        self._frozen = exact if self._hint is None else frozen  # only the ready-made models are known to ignore order
+        # Both functions make a hashable key of a value. `frozen` ignores the order of dicts and sets, which is safe
+        # only for the ready-made models. A user's `step` may depend on that order, and `exact` keeps it.
+        is_ready_made = self._hint is not None
+        self._frozen = frozen if is_ready_made else exact
         self._tokens: dict[int, Token | None] = {}
         self._is_read: Callable[[Any, Any], bool] | None = getattr(model, "is_read", None)
         self.start = self._number(start_of(model))
@@ -101,6 +105,7 @@ class CachedModel:
         if returned and not ok:
             return WRONG_OUTPUT
         result = self._number(new_state)
+        # A read may return an equal dict in another order. That state has another number, but is no change.
         if self.reads[kind] and result != number and frozen(new_state) != frozen(state):
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
         return result

@@ -15,6 +15,9 @@ outputs. If an operation that changes the state has no hint, nothing is excluded
 - The exception is an *ending write*: a dead write that may have to end a state which another operation (a
   compare-and-set that failed) must avoid. It is searched like any other write.
 
+Hints name a state by its `Token`, a hashable pair such as `("number", 3)`. A value of a user's class has no token.
+The *call rank* of an operation that returned is its position in the order of calls.
+
 If every value is written once, as in most tests, the search then hardly ever has to go back.
 """
 
@@ -98,6 +101,7 @@ class Lookahead:
         if result is None:
             current = self._model.token(state)
             result = state
+            # `span` has the needs that a state can meet. A state without a token meets none, since all needs have one.
             if current is None or (not self._needed.span(current) and current not in self._never_dead):
                 self._dead = state if self._dead is None else self._dead
                 result = self._dead
@@ -109,7 +113,10 @@ class Lookahead:
         return state == self._dead
 
     def guard(self, state: int, waiting: tuple[int, ...], used: int) -> Guard | None:
-        """Returns a guard if this state is needed and only waiting operations can write it again, or else None."""
+        """Returns a guard if this state is needed and only waiting operations can write it again, or else None.
+
+        `used` has a bit for each pending operation that is in the order already.
+        """
         needed, table = self._needed, self._table
         current = self._model.token(state) if needed is not None else None
         if needed is None or current is None:
@@ -147,13 +154,13 @@ class Lookahead:
     def _find_needs(self) -> NeededStates | None:
         """Collects which states are written, avoided and needed. Returns None if the hints do not cover everything."""
         hints, table = self._model.hints, self._table
-        states = [self._model.token(self._model.start)]
+        states = [self._model.token(self._model.start)]  # gets all needed and written states, too
         for kind in self._kinds:
             hint = hints[kind]
             if hint.gives is not None:
                 self._writers.setdefault(hint.gives, []).append(kind)
             elif not self._model.reads[kind] and hint.appends is None:
-                return None
+                return None  # this operation may lead to any state
             if hint.needs is not None:
                 states.append(hint.needs)
         self._avoided = {state for kind in self._kinds if (state := hints[kind].avoids) is not None}
@@ -165,24 +172,34 @@ class Lookahead:
             need = hints[kind].needs
             if need is not None:
                 needs.append((need, table.call_ranks[number]))
-        if None in states or self._swaps_alike(states):
+        if None in states or self._swaps_alike(states):  # tokens cannot decide which state meets a need
             return None
         if all(hints[kind].appends is None for kind in self._kinds):
-            self._pending_writers = {}
-            for kind in table.pending_by_kind:
-                given = hints[kind].gives
-                if given is not None:
-                    self._pending_writers.setdefault(given, []).append(kind)
-            chained = {hints[kind].needs for kind in table.pending_by_kind}
-            self._chained = [
-                kind for given, kinds in self._pending_writers.items() if given in chained for kind in kinds
-            ]
+            self._index_pending_writers()
             return NeededValues(needs, self._writers)
+        # With appends, the state "a" may still meet the need "ab". That comparison works only if all states are texts.
         is_text = all(state is not None and state[0] == "str" for state in states)  # a token begins with its type
         return NeededTexts(needs, self._writers) if is_text else None
 
+    def _index_pending_writers(self) -> None:
+        """Sets `_pending_writers` and `_chained` for `useful_kinds`, in a part without appends.
+
+        A pending "write 1" can help a read of 2 through a pending "cas 1 2". Such a write is *chained*.
+        """
+        hints, table = self._model.hints, self._table
+        self._pending_writers = {}
+        for kind in table.pending_by_kind:
+            given = hints[kind].gives
+            if given is not None:
+                self._pending_writers.setdefault(given, []).append(kind)
+        needs = {hints[kind].needs for kind in table.pending_by_kind}
+        self._chained = [kind for given, kinds in self._pending_writers.items() if given in needs for kind in kinds]
+
     def _swaps_alike(self, states: list[Token | None]) -> bool:
-        """Whether a compare-and-set may succeed in one of these states although its hint names another one."""
+        """Whether a compare-and-set may succeed in one of these states although its hint names another one.
+
+        For example, one that expects the list [1] may succeed on the tuple (1,). Both have the same `alike_token`.
+        """
         hints = [self._model.hints[kind] for kind in self._kinds]
         expected = {hint.needs for hint in hints if hint.needs is not None and hint.gives is not None}
         if not expected:
@@ -193,14 +210,14 @@ class Lookahead:
     def _find_dead_writes(self, needed: NeededStates) -> None:
         """Sets `dead_writes`, `ending` and `overwriting`, and turns on the merging of dead states, if that is safe."""
         hints = {kind: self._model.hints[kind] for kind in self._kinds}
-        if NO_HINT in hints.values():
+        if NO_HINT in hints.values():  # an operation without a hint may need any state
             return
         if self._never_dead and isinstance(needed, NeededTexts):  # appends may lead to such a state from many others
             return
         self._merged = {}
         dead_writes = set()
         for kind, hint in hints.items():
-            if hint.blind and hint.gives is not None:
+            if hint.blind and hint.gives is not None:  # a plain write, which gives its value from every state
                 if not needed.span(hint.gives) and hint.gives not in self._never_dead:
                     dead_writes.add(kind)
             elif (
@@ -208,7 +225,7 @@ class Lookahead:
                 and hint.needs is None
                 and isinstance(needed, NeededTexts)
                 and not needed.contain(hint.appends)
-            ):
+            ):  # an append that fits every state, and whose text occurs in no needed state
                 dead_writes.add(kind)
         self.ending = self._find_ending_writes(dead_writes)
         self.dead_writes = frozenset(dead_writes) - self.ending
@@ -220,12 +237,13 @@ class Lookahead:
         One that returned can do so only if it overlaps the write of that state; otherwise their order is fixed.
         """
         table = self._table
-        avoided = {kind for state in self._avoided for kind in self._writers.get(state, ())}
+        avoided_writers = {kind for state in self._avoided for kind in self._writers.get(state, ())}
         ending: set[int] = set()
-        if avoided or self._model.token(self._model.start) in self._avoided:
+        # If an avoided state can occur at all, any pending dead write may be the one that ends it.
+        if avoided_writers or self._model.token(self._model.start) in self._avoided:
             ending = dead_writes.intersection(table.pending_kinds)
         spans = [(timed.call, inf if timed.ret is None else timed.ret, kind) for timed, kind in table.all()]
-        writers = sorted((call, end) for call, end, kind in spans if kind in avoided)
+        writers = sorted((call, end) for call, end, kind in spans if kind in avoided_writers)
         calls = [call for call, _ in writers]
         latest = list(accumulate((end for _, end in writers), max))  # the latest end among the writers up to each
         for call, end, kind in spans:
@@ -278,6 +296,6 @@ class Guard:
         if self.sources - (kind in self.source_kinds) > 0:  # another waiting operation can write it again
             return False
         following = self.lookahead.token(state)
-        if self.lookahead.last_lost(self.current, following) >= self.called:
+        if self.lookahead.last_lost(self.current, following) >= self.called:  # a later call would lose its state
             return True
         return any(other != number and not self.needed.may_become(following, need) for other, need in self.needs)

@@ -407,7 +407,9 @@ class Group(HelpfulHandle):
         """Check the commands that the method ``verb`` was ``given``, submit them, and return their future."""
         if not given:
             raise NoCommands(f"{verb}([]) has nothing to do: hand in at least one command")
-        if len(given) == 1:  # the usual case needs no new tuple
+        # ``commands`` has the form for the log; errors carry the objects in ``given``. Usually there is one command,
+        # which ``checked`` returns unchanged. Then the tuple from ``execute`` is used again, for speed.
+        if len(given) == 1:
             only = checked(given[0])
             commands = given if only is given[0] and type(given) is tuple else (only,)
         else:
@@ -420,7 +422,7 @@ class Group(HelpfulHandle):
         pump = run.pump
         member.check_call(verb)
         wait: Wait[Any] = RevealingWait(pump, _call_text(verb, host.id), ANSWER)
-        wait.obstacle = member.obstacle
+        wait.obstacle = member.obstacle  # a function that explains why the wait cannot end, such as a lost majority
         if app_has_ended():  # the calls of an app on a killed peer have no effect
             return wait
         run.journal_request("submit", host.id, verb, commands, timeout=after)
@@ -494,6 +496,7 @@ class Group(HelpfulHandle):
         set_timeout(member.run.pump, wait, after, give_up)
 
     def _where(self, name: str) -> str:
+        """Returns what the ``AttributeError`` for the missing attribute ``name`` suggests instead, or ""."""
         if name in ("machine", "log"):
             return f"cluster[peer].node.{name}"
         if name in ("write", "submit", "propose"):
@@ -519,7 +522,9 @@ def record_step(host: RaftHost, submission: ClientSubmission, event: str, why: R
         recorder.rows.append((host.world.now, "command", host.id, number, event, info))
         if committed and len(submission.results) == count:
             recorder.results[number] = tuple(map(copied, submission.results))  # the client may change its own
-    if committed and host.acked is not None:  # bonded quorum
+    # Only with quorum "bonded" can a committed entry be lost. ``acked`` exists then, and records such a loss. It gets
+    # the identity of the last command: (client, serial number).
+    if committed and host.acked is not None:
         host.acked.add(number, position, (host.requests.client, submission.serial + count - 1))
 
 

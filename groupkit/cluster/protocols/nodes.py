@@ -61,7 +61,7 @@ class NodeProtocol:
     def start(self, run: Run) -> None:
         """Attach the protocol to a new simulation. There are no nodes yet."""
         self._run = run
-        run.pump.around.captures = True
+        run.pump.around.captures = True  # what the handlers of nodes print is captured
 
     def build(self) -> None:
         """Make the node of each peer, and start them all."""
@@ -69,6 +69,8 @@ class NodeProtocol:
         recorder = run.recorder_for(GROUP, self._recorder_meta)
         self._shared = Shared(self._groups, world.built.extremes())
         self._shared.failed = self._node_failed
+        # ``GivenLogs`` starts a cluster in a prepared state. It fills each node in place of the first ``on_start``, and
+        # names the peers that are down at the start.
         given = self.machine if isinstance(self.machine, GivenLogs) else None
         self._shared.first_start = given._start if given else None
         for name, make in self._factories.items():
@@ -137,10 +139,11 @@ class NodeProtocol:
         after = None if timeout is None else seconds(timeout, "timeout")
         what = f"request({text}) to {peer}"
         run.pump.check_caller(what)
-        self.client_peers(peer)
+        self.client_peers(peer)  # only to raise an error if this node takes no requests
 
         run.journal_request("request", peer, plain_copy(value), key, timeout=after)
         wait: Wait[Any] = RevealingWait(run.pump, what, ANSWER)
+        # The wait cannot end while the peer is down or frozen, unless a planned or random fault may still change that.
         wait.obstacle = lambda: "" if run.changes_later() else obstacles.peer_stopped(host.process)
         if not host.process.alive:
             record_offline(host, (recorded,))
@@ -173,8 +176,13 @@ class NodeProtocol:
         return wait
 
     def ask(self, host: NodeHost, value: Any, key: Any, report: Callable[[str, Any], None]) -> int:
-        """Give a request to a node, as ``NodeHost.ask`` does, and record the call and its outcome."""
-        number = self._shared.tried + 1  # the reply may come before ``ask`` returns
+        """Give a request to a node, as ``NodeHost.ask`` does, and record the call and its outcome.
+
+        Returns the number of this attempt. ``report(outcome, result)`` gets "answer" or "refusal" with the node's
+        value, "failed" with the ``NodeFailed`` of a handler, or "offline" or "unknown" with a reason for
+        ``reason_text``.
+        """
+        number = self._shared.tried + 1  # ``host.ask`` will return this number, but may call ``record`` before that
 
         def record(outcome: str, result: Any) -> None:
             if outcome == "answer":
@@ -185,7 +193,7 @@ class NodeProtocol:
                 host.record("call", number, "unknown", ("went_down", result.peer) if outcome == "failed" else result)
             report(outcome, result)
 
-        host.record("call", number, "submitted", (1, (checked(value),)))
+        host.record("call", number, "submitted", (1, (checked(value),)))  # (count, commands), as for Raft
         return host.ask(plain_copy(value), key, record)
 
     def give_up(self, number: int) -> None:
@@ -251,6 +259,7 @@ class NodeProtocol:
             del self._shared.attempts[number]
             host.record("call", number, "unknown", ("no_answer", after))
 
+        # This row links the client to the number that ``ask`` will give its call. A call to a peer that is down has 0.
         host.record("caller", self._shared.tried + 1 if host.process.alive else 0, client)
         if host.process.alive:
             number = self.ask(host, opened(command), None, lambda outcome, _: done(outcome == "answer"))

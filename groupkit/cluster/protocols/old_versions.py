@@ -1,4 +1,4 @@
-"""Keeps the disks and runs of earlier versions true where a cluster has changed since.
+"""Compatibility with disks and recorded runs of earlier versions, in which a cluster behaved differently.
 
 - Only in 0.5.0 did ``Register.CompareAndSet`` tell a list from a tuple, and True from 1. Its runs replay with that
   comparison. A disk of that time does not say which version wrote it, so it gets a warning if that matters.
@@ -69,8 +69,12 @@ def _strict_class(cls: Any) -> Any:
 
 
 def _shows_strict_swap(recorder: Recorder) -> bool:
-    """Whether an answer in a run fits only the comparison of 0.5.0. A pickled run does not name its version."""
-    submitted: dict[int, Iterable[Any]] = {}
+    """Whether an answer in a run fits only the comparison of 0.5.0. A pickled run does not name its version.
+
+    The committed commands are applied twice: to ``value`` with today's comparison, and to ``strict_value`` with that of
+    0.5.0. The first query that is answered while the two differ decides. A row is (time, kind, peer, call number, ...).
+    """
+    submitted: dict[int, Iterable[Any]] = {}  # the commands, by the number of their call
     value = strict_value = None
     for row in recorder.rows:
         match row:
@@ -107,13 +111,15 @@ def _first_unclear_swap(value: Any, commands: Iterable[tuple[int, Any]]) -> tupl
 def warn_of_unclear_swap(disk: LogStorage, replica: Replica) -> None:
     """Warns if the log on the disk of a register gave another value in 0.5.0, which may have written it."""
     machine, unclear = replica.machine, None
+    # ``release`` is None for a file of 0.5.0 or earlier. Later versions store their number in it.
     if not (isinstance(machine, Register) and isinstance(disk, SqliteLog) and disk.release is None):
         return
     with suppress(Exception):  # a disk that cannot be read stops its peer as it starts
-        _, _, base, entries, snapshot = disk.read()
+        _, _, base, entries, snapshot = disk.read()  # the entries begin after the index ``base``
         value = getattr(machine, "value", None)
         if snapshot is not None and snapshot.data is not None:
             state = replica.states.load(snapshot.data, machine)
+            # A snapshot has the attributes of the machine as a dict. A subclass may store the value alone.
             value = state.get("value", state) if isinstance(state, dict) else state
         unclear = _first_unclear_swap(value, enumerate([command for _, command, _ in entries], base + 1))
     if unclear is not None:

@@ -96,7 +96,8 @@ class RaftCluster(RaftProtocol):
         bonds.bond_all(hosts)
         for host in hosts:
             host.boot(self._config.bootstrap_delay)
-        for recorder in self.run.recorders.values():  # a run can be replayed if all its disks were empty
+        # ``meta["cluster"]`` says whether the run can be replayed. For that, all disks must be readable and empty.
+        for recorder in self.run.recorders.values():
             recorder.meta["cluster"] = not any(host.failed or host.node.term or host.node.log.last for host in hosts)
 
     def _config_for(self, disks: dict[str, LogStorage]) -> ConsensusConfig:
@@ -104,6 +105,8 @@ class RaftCluster(RaftProtocol):
         given, config = self._as_given, self._config
         if given is not None and given.voters is not None:
             return config
+        # Up to 0.5.0, a config that named no quorum could make a cluster bonded. The quorum is part of the group's id,
+        # which each disk stores. So a cluster with such disks has to stay bonded.
         if given is not None and not given.quorum_named and not config.bonded:
             bonded = replace(config, quorum=Quorum.BONDED, voters=None)
             if old_versions.stays_bonded(disks, lambda name: disk_owner(name, self._id(bonded, self._machines[name]))):
@@ -111,7 +114,8 @@ class RaftCluster(RaftProtocol):
         return _with_voters_of(list(disks.values()), config)
 
     def _id(self, config: ConsensusConfig, machine: StateMachine) -> GroupId:
-        if config.bootstrap_delay == ConsensusConfig.bootstrap_delay:  # up to 0.5.0 it counted as 0, as disks remember
+        """Returns the group's id. Disks store it, so the same arguments must give the same id in every version."""
+        if config.bootstrap_delay == ConsensusConfig.bootstrap_delay:  # up to 0.5.0, a cluster made this default 0
             config = replace(config, bootstrap_delay=0.0)
         return group_id(self._key, config, self._rules, machine)
 
@@ -217,9 +221,11 @@ class RaftCluster(RaftProtocol):
 
         def report(submission: ClientSubmission, event: str, why: Reason) -> None:
             record_step(host, submission, event, why)
-            if event != "indexed":
+            if event != "indexed":  # every other event is final: "committed", or a failure such as "lost"
                 done(event == "committed")
-            if isinstance(host.failed, ApplyError):  # a mistake in the user's code, and this write has no future for it
+            # The user's ``apply`` has raised an exception. A client's write has no future that could raise it, so all
+            # code that waits gets it.
+            if isinstance(host.failed, ApplyError):
                 error = command_error(event, "", (opened(command),), host)
                 self.run.machine_errors.handing_out(error)
                 self.run.pump.errors.raise_in_waiters(error)
@@ -229,7 +235,7 @@ class RaftCluster(RaftProtocol):
             record_step(host, submission, "unknown" if submission.sent else "offline", ("no_answer", after))
 
         if host.left or not host.process.alive:
-            host.record("caller", 0, client)
+            host.record("caller", 0, client)  # 0 is the number of a call that no peer has taken
             record_offline(host, (command,))
             done(False)
         else:
@@ -247,7 +253,8 @@ class RaftCluster(RaftProtocol):
             try:
                 ask_machine(host, self.run.pump.clocks, number, query)
             except QueryError as error:
-                if client not in self._failed_readers:  # a mistake in the user's code, and this read has no future
+                # The user's machine has raised an exception. All code that waits gets it, once for each client.
+                if client not in self._failed_readers:
                     self._failed_readers.add(client)
                     self.run.pump.errors.raise_in_waiters(error)
                 done(False)
@@ -345,6 +352,7 @@ def _checked_config(config: Any, quorum: Quorum, names: list[str], voters: list[
     if config is not None and not isinstance(config, ConsensusConfig):
         raise TypeError(f"config takes a ConsensusConfig, not {config!r}")
     config = config or DEFAULT_CONFIG
+    # ``quorum_named`` and ``delay_named`` say whether the user gave that field. If not, the cluster's default applies.
     if config.quorum_named and config.bonded:
         quorum = Quorum.BONDED
     delay = config.bootstrap_delay if config.delay_named else 0.0
@@ -385,7 +393,7 @@ def _with_voters_of(disks: list[LogStorage], config: ConsensusConfig) -> Consens
                 _, newest_change = snapshot.voters
                 changes.append(newest_change)
             if changes:
-                return replace(config, voters=changes[0].first)
+                return replace(config, voters=changes[0].first)  # every change also stores the first voters
     return config
 
 

@@ -61,14 +61,14 @@ class BetweenCells:
         A planned fault does not count a second time when it comes.
         """
         run = self._run()
-        if run is None or run.pump.in_turn:
+        if run is None or run.pump.in_turn:  # ``in_turn``: the simulation is running events, so the fault was planned
             return
         self.faults += 1
         self._next.clear()
         cell = cells.calling_cell()
         self._cell_has_fault = cell is not None
         if cell is not None:
-            cell.at_end[self._cell_ended] = None
+            cell.at_end[self._cell_ended] = None  # an ordered set of callbacks, so several faults add it once
 
     def note_returned(self, viewer: Viewer) -> None:
         """Note that a cell has received the new leader of ``viewer``, so that none receives it again."""
@@ -83,14 +83,16 @@ class BetweenCells:
     def _cell_ended(self) -> None:
         """Start to wait for the next leader of each peer and of the cluster."""
         run = self._run()
-        if run is None or not self._cell_has_fault or run.pump.closed or run.world.random_faults is not None:
+        if run is None or not self._cell_has_fault or run.pump.closed:
+            return
+        if run.world.random_faults is not None:  # faults keep coming, so the next leader may not be due to this cell
             return
         for process in run.world.processes.values():
             for host in process.hosts.values():
                 if isinstance(host, RaftHost):
                     check = partial(_new_leader_of_peer, run, host.node.leader if process.alive else None)
                     changes_of(host).states.add(self._wait_for(run, host), check)
-        if run.changes is not None:
+        if run.changes is not None:  # only a ``Cluster`` has a leader of its own, and a plain ``Network`` has none
             check = partial(_new_leader, run, run.changes.leader())
             run.changes.subscribe(run.changes.leaders, self._wait_for(run, None), check)
 
@@ -145,21 +147,23 @@ class LeaderWait(ChangeWait[PeerId]):
         if not self.done():
             between_cells = self.search.run.between_cells
             self._faults_at_result = between_cells.faults
-            if self._awaited_by is not None and self._awaited_by is cells.running_cell():
+            if self._awaited_by is not None and self._awaited_by is cells.running_cell():  # that cell receives it
                 between_cells.note_returned(self.search.host)
         super().resolve(value)
 
     def _note_awaited(self) -> None:
+        """If a cell awaits this future: plan to take the kept leader, or discard it if the future has its result."""
         cell, between_cells = cells.calling_cell(), self.search.run.between_cells
         if cell is None:
             return
         self._awaited_by = cell
         if not self.done():
             self.get_loop().call_soon(self._take_kept_leader)
-        elif self._faults_at_result == between_cells.faults:  # otherwise its result is older than the kept one
+        elif self._faults_at_result == between_cells.faults:  # after a later fault, the kept leader is a newer one
             between_cells.note_returned(self.search.host)
 
     def _take_kept_leader(self) -> None:
+        """Resolve this future with the kept leader, if that came before the call. A later one resolves it as usual."""
         search = self.search
         kept = search.run.between_cells.kept(search.host)
         if kept is not None and kept.time <= search.called_at and not self.done():

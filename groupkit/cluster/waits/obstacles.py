@@ -4,6 +4,10 @@ Waits that cannot end, failed commands and displays show these texts. Each funct
 finds none. It gives only reasons that are certain, since a script fails on them.
 
 The argument ``outcome`` is the part of the text that says what cannot happen, such as ``NO_LEADER``.
+
+A *host* runs the Raft node of one peer. It is ``awake`` if it runs or only waits for its disk. During a joint change,
+``node.before`` has the old voters; otherwise it is empty. With *bonded* quorum there are no fixed voters: a peer needs
+a majority of the peers that it has a connection (a *bond*) with.
 """
 
 from __future__ import annotations
@@ -69,7 +73,7 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
     outcome = "it can commit no command"  # the others can elect a leader, or have one
     if leader.node.config.bonded:
         why = f"{outcome} until it loses its bonds with the peers that do not follow it"
-    elif can_lead(leader, hosts):
+    elif can_lead(leader, hosts):  # it reaches a majority, so ``has_majority`` has failed only on the terms
         why = f"other peers are in a later term: {outcome}"
     else:
         why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
@@ -83,7 +87,7 @@ def _cut_off(hosts: Sequence[RaftHost]) -> str:
     if len(sides) < 2 or any(host.node.config.bonded for host in hosts):
         return ""
     small = [side for side in sides if not any(can_lead(host, hosts) for host in side)]
-    if len(small) in (0, len(sides)):
+    if len(small) in (0, len(sides)):  # no side is cut off, or there is no majority to be cut off from
         return ""
     names = sorted(host.id for side in small for host in side)
     who = ", ".join(names) if len(names) <= MOST_NAMES else f"{len(names)} peers"
@@ -126,6 +130,7 @@ def for_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
     if not host.awake:
         return peer_stopped(host.process)
     electable = [other for other in hosts if can_lead(other, hosts)] if outcome else []
+    # The group can elect a leader, but not this peer, and the link from each possible leader to this peer is cut.
     if electable and host not in electable and all(host.world.link(other.id, host.id).cut for other in electable):
         return f"{host.id} is cut off from the majority: it can follow no leader until the links are healed"
     return for_group(hosts, outcome)
@@ -149,7 +154,7 @@ def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
     if not hosts or any(can_lead(host, hosts) for host in hosts):
         return ""
     witness = next((host for host in hosts if host.awake), hosts[0])
-    if witness.node.config.bonded:
+    if witness.node.config.bonded:  # one running peer is enough, since it can go on alone
         return _too_few_running([host.process for host in hosts], 1, "peers", outcome)
     return _missing_voters(witness, hosts, outcome) or f"no peer reaches a majority, since {_links_cut(hosts, outcome)}"
 
@@ -228,7 +233,7 @@ def can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
 
 def _reached(host: RaftHost, hosts: Sequence[RaftHost]) -> set[str]:
     """Returns the peers that could give ``host`` their vote, itself included; none if it cannot be elected."""
-    if not host.awake or host.node.passive:
+    if not host.awake or host.node.passive:  # ``passive``: an observer, which neither votes nor leads
         return set()
     able = [other.id for other in hosts if other is not host and other.awake and not other.node.passive]
     return {host.id, *(name for name in able if host.world.joined(host.id, name))}
@@ -272,7 +277,8 @@ def steady_leader(hosts: Sequence[RaftHost]) -> RaftHost | None:
     """Returns the leader that all running peers will follow until the next fault, or None."""
     running = [host for host in hosts if host.awake]
     leader = next((host for host in running if host.node.role == LEADER), None)
-    if leader is None or leader.world.rules or leader.world.alarms:  # a task that sleeps may act later
+    # A rule of ``cluster.drop`` may drop heartbeats. An alarm may wake a sleeping task, which then causes a fault.
+    if leader is None or leader.world.rules or leader.world.alarms:
         return None
     return leader if all(_keeps_following(host, leader) for host in running) else None
 
@@ -289,10 +295,11 @@ def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
     node = host.node
     if not host.running:  # it waits for its disk
         return False
-    if host is leader:
+    if host is leader:  # it may step down after a change of the voters (queued or joint), or a leadership transfer
         return not (node.asked or node.before or node.transfer)
     links: list[Any] = [host.world.link(*ends) for ends in ((host.id, leader.id), (leader.id, host.id))]
-    # The longest time from one heartbeat until the answer to the next one.
+    # The longest time from one heartbeat until the answer to the next one. ``rate`` is the speed of a peer's clock,
+    # and ``low + span`` the highest latency of a link. The election timeout must outlast it on the faster clock.
     slowest = max(leader.heartbeat_range) / leader.process.rate + sum(link.low + link.span for link in links)
     return (
         (node.leader, node.term) == (leader.id, leader.node.term)

@@ -279,6 +279,8 @@ class CursorWatcher(Conditions, Generic[ValueT]):
         name = self._member.host.id
         self._member.check_call(f"async for over {self._name}() of {name}")
         what = f"the next change of {self._name}() on {name}"
+        # A stream that gets the present value skips repeated values. The committed index needs that: a restart reports
+        # 0 even if it was 0 before.
         stream = Stream(self._member.run.pump, what, self._value() if self._name == "committed" else None)
         self._topic().add_stream(stream)
         return stream
@@ -286,11 +288,15 @@ class CursorWatcher(Conditions, Generic[ValueT]):
     def _future(
         self, what: str, timeout: float | None, *, forwards: bool = False, backwards: bool = False
     ) -> Wait[ValueT]:
-        """Returns a new future. ``forwards`` and ``backwards`` say which moves it misses if it is called too late."""
+        """Returns a new future. ``forwards`` and ``backwards`` say which moves of the position it waits for.
+
+        They only serve to explain a wait that does not end: such a move may have come before the call. ``reaches``
+        sets neither, since it cannot miss a move.
+        """
         change = None
         if forwards or backwards:
             change = missed_changes.position_moved(self._name, forwards, backwards)
-        if backwards and not forwards:
+        if backwards and not forwards:  # ``reverted()`` needs a fault, so the writes of clients do not end it
             writes = Writes.NOTHING
         elif self._name == "committed":
             writes = Writes.COMMIT
@@ -414,6 +420,7 @@ class ClusterWhen(Conditions, HelpfulHandle):
         return "<when() of the cluster>"
 
     def _where(self, name: str) -> str:
+        """Returns what the ``AttributeError`` for the missing attribute ``name`` suggests instead, or ""."""
         return f"cluster[peer].group.when().{name}" if hasattr(When, name) else ""
 
     def _future(
