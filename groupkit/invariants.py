@@ -89,6 +89,7 @@ def checks_each_step(invariants: Iterable[Callable[..., Any]]) -> bool:
 def committed_entries(node: Any) -> list[Any]:
     """Returns the entries that ``node`` has committed; none if it does not run Raft."""
     try:
+        # ``role`` and ``term`` are read only to raise ``AttributeError`` for a node that lacks them.
         _, _, entries = node.role, node.term, _log_up_to(node, node.committed)
     except AttributeError:
         return []
@@ -123,13 +124,16 @@ def _groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Sequence[
     """Returns the nodes of each group that runs Raft.
 
     Without named groups, those are the nodes with the first of these ``choices`` of attributes that any node has.
+    With named groups (``node.groups`` is not empty), a node needs all of ``OF_RAFT``, and its ``peers`` are its group.
     """
     if not nodes or not getattr(nodes[0], "groups", None):
         for names in choices:
             if rafts := [node for node in nodes if isinstance(node, Raft) or all(hasattr(node, one) for one in names)]:
                 return [rafts]
-        # Perhaps only a watcher is alive. But if all nodes lack an attribute, the invariant must raise its error.
-        return [] if getattr(nodes, "_down", ()) else [nodes]
+        # No live node has the attributes. If some peers are down, those may be the Raft peers: check nothing.
+        # Otherwise the class lacks an attribute: return all nodes, so that the invariant raises ``AttributeError``.
+        down_peers = getattr(nodes, "_down", ())  # see ``Nodes``; a plain list has none
+        return [] if down_peers else [nodes]
     groups: dict[tuple[str, ...], list[Any]] = {}
     for node in nodes:
         if all(hasattr(node, name) for name in OF_RAFT):
@@ -141,5 +145,6 @@ def _differ(log: Sequence[Any], other: Sequence[Any]) -> bool:
     """Whether two logs differ in length, in a term or in a command. None stands for what a peer has not kept."""
     if log == other:
         return False
+    # The pairs of terms and the pairs of commands, at each index where both logs have kept the entry.
     parts = (pair for x, y in zip(log, other) if x and y for pair in zip(x[:2], y[:2]))
     return len(log) != len(other) or any(x != y and x is not None and y is not None for x, y in parts)

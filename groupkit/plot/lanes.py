@@ -8,6 +8,9 @@ other shapes each time that matplotlib draws it, from the limits and scales that
 
 ``Room`` shrinks the axes inside their place, to leave room for the lanes above and below. Twins shrink with them. The
 lanes of a second run in the same axes stand between those of the first and the middle lane.
+
+Shapes are measured in *pixels* (see ``pixel_size``), with y downwards from the top of the lanes. *Dots* are
+matplotlib's display coordinates, which depend on the dpi. *Twins* are the axes that ``twinx`` and ``twiny`` make.
 """
 
 from __future__ import annotations
@@ -143,15 +146,17 @@ class Room:
     def layouts(self) -> list[Layout]:
         """Returns the layout of each run for the present size. Runs side by side get middle lanes of one height."""
         first, *later = self.runs
+        # ``row``: the outermost run of these axes, and that of all other axes with the same top and bottom.
         level = self.box.intervaly.round().tolist()
         beside = [lanes for ax in self._ax.figure.axes for lanes in _lanes_in(ax)[:1] if lanes.room is not self]
         row = [first, *(lanes for lanes in beside if lanes.room.box.intervaly.round().tolist() == level)]
         panes = [lanes.pane for lanes in [*row, *later]]
         height = self.box.height / first.dots - headroom(panes)
-        layouts = [Layout(lanes.content, lanes.time, height) for lanes in row]
-        layouts[0].align_with(layouts)
-        del layouts[1:]
-        for lanes in later:
+        row_layouts = [Layout(lanes.content, lanes.time, height) for lanes in row]
+        outermost = row_layouts[0]
+        outermost.align_with(row_layouts)
+        layouts = [outermost]
+        for lanes in later:  # each further run is laid out inside the middle lane of the run before it
             layouts.append(Layout(lanes.content, lanes.time, layouts[-1].bottom - layouts[-1].top))
         return layouts
 
@@ -337,31 +342,46 @@ class Lanes(Artist):
         self.stale = False
 
     def _shapes(self, layout: Layout, top: float, outermost: bool) -> tuple[list[Shape], list[Shape]]:
-        """Returns the shapes behind the line of the group, and those in front of it."""
+        """Returns the shapes behind the line of the group, and those in front of it.
+
+        ``top`` is the y of the middle lane. Only the ``outermost`` run of the axes draws the texts above the lanes.
+        """
         ax, width, bottom = self.ax, layout.time.last, top + self.ax.bbox.height / self.dots
-        closeups, number = self.pane.closeups if outermost else (), self.pane.number
+        closeups = self.pane.closeups if outermost else ()
         y = TickedScale(ax.yaxis, *((top, bottom) if ax.yaxis_inverted() else (bottom, top)))
         shapes = [*layout.bars(self.measure), *numbers(closeups, layout.time)]
         shapes += self.middle.shapes(layout, y, self.measure)
         if ax.xaxis_inverted() or any(str(twin.yaxis.get_label_position()) == "right" for twin in self.room.twins):
-            shapes = [shape for shape in shapes if not (isinstance(shape, Label) and shape.x > width)]  # among ticks
+            # A label beyond the end of the time axis, such as the last index, would overlap the labels of a y axis.
+            shapes = [shape for shape in shapes if not (isinstance(shape, Label) and shape.x > width)]
         if ax.xaxis_inverted():
             shapes = [_mirrored(shape, width) for shape in shapes]
+        if outermost:
+            shapes += self._heading_shapes(width)
+        # The line of the group is recognised by its width. It is left out, since ``self.line`` draws it.
+        lines = [n for n, shape in enumerate(shapes) if isinstance(shape, Line) and shape.width == GROUP_LINE]
+        return (shapes[: lines[-1]], shapes[lines[-1] + 1 :]) if lines else (shapes, [])
+
+    def _heading_shapes(self, width: float) -> list[Shape]:
+        """Returns the texts above the lanes: one line with the captions of all runs, below two lines on lost writes."""
+        shapes: list[Shape] = []
+        number = self.pane.number  # of a close-up, which shows it in a badge before the caption; otherwise 0
+        caption_y = -CAPTION / 2 - 1 - (NUMBERS_HEIGHT if self.pane.closeups else 0)
         captions = [fitting(lanes.pane.captions, width / len(self.room.runs), self.measure) for lanes in self.room.runs]
-        if outermost and any(captions):
-            x, above = (2 * BADGE_RADIUS + 5) * bool(number), -CAPTION / 2 - 1 - NUMBERS_HEIGHT * bool(closeups)
-            shapes += badge(number, BADGE_RADIUS, above) if number else []
-            shapes.append(Label(" | ".join(filter(None, captions)), x, above, "ink", "left"))
-        if outermost and self.pane.loss is not None:
-            lead, why, _ = self.pane.loss
-            above = -CAPTION / 2 - 1 - NUMBERS_HEIGHT * bool(closeups) - CAPTION * any(captions)
+        if any(captions):
+            x = 2 * BADGE_RADIUS + 5 if number else 0
+            shapes += badge(number, BADGE_RADIUS, caption_y) if number else []
+            shapes.append(Label(" | ".join(filter(None, captions)), x, caption_y, "ink", "left"))
+        if self.pane.loss is not None:
+            lead, why, _ = self.pane.loss  # how many writes were lost and when; the cause
+            above = caption_y - CAPTION if any(captions) else caption_y
+            # ``loss.reason`` is the cause and the violated property. If not even the cause fits, its font gets smaller.
             reason = fitting([self.pane.loss.reason, why], width, self.measure)
-            size = FONT if reason else FONT * width / self.measure(why, FONT)  # the cause is never left out
+            size = FONT if reason else FONT * width / self.measure(why, FONT)
             lead_size = FONT * min(1.0, width / (BOLD * self.measure(f"{lead}:", FONT)))
             shapes.append(Label(f"{lead}:", 0, above - CAPTION, "red", "left", lead_size, bold=True))
             shapes.append(Label(reason or why, 0, above, "ink", "left", size))
-        lines = [n for n, shape in enumerate(shapes) if isinstance(shape, Line) and shape.width == GROUP_LINE]
-        return (shapes[: lines[-1]], shapes[lines[-1] + 1 :]) if lines else (shapes, [])
+        return shapes
 
     def _artists(self, shapes: Iterable[Shape], transform: Transform) -> Iterator[Artist]:
         """Yields artists for the shapes. Consecutive areas or lines become one artist: a long run has thousands."""

@@ -1,4 +1,10 @@
-"""Plots of one run in lanes on a time axis: the committed index, leadership and roles, each above the faults."""
+"""Plots of one run in lanes on a time axis: the committed index, leadership and roles, each above the faults.
+
+A figure has one *pane* for its whole time, and one for each close-up of an outage. For each of them, ``draw`` calls one
+of the functions ``_..._pane`` with ``start``, ``end`` and ``close`` (whether it is a close-up). That returns the pane,
+and the height of its *middle lane* in pixels. The middle lane lies between the lane of the leaders and that of the
+faults. It is a ``CommittedIndex`` or ``Rows``.
+"""
 
 from __future__ import annotations
 
@@ -209,19 +215,22 @@ def roles(
 def _roles_pane(
     timeline: Timeline, start: float, end: float, close: bool, states: ShownStates | None = None
 ) -> tuple[Pane, float]:
+    """Returns a pane with a row for each peer. ``states`` has the bars for nodes without the attribute ``role``."""
     content = content_of(timeline, start, end)
     bars: dict[str, list[Bar]] = {peer: [] for peer in peers_by_place(timeline)}
     for span in roles_of(timeline):
         if states is not None and span.role == NO_ROLE:
             bars[span.peer] += states.bars(span) or [_role_bar(span)]
-        elif span.role not in ("leader", "down"):
+        elif span.role not in ("leader", "down"):  # the bars of these two come from ``content``, below
             bars[span.peer].append(_role_bar(span))
     for bar in content.faults:
         for peer in bar.members if bar.style == DOWN else ():
-            timed = [f"down {DURATION}"] if DURATION in bar.labels[0] else []  # else it may have begun earlier
+            # ``DURATION`` is a placeholder for the bar's length. A fault that may have begun before the pane has none.
+            timed = [f"down {DURATION}"] if DURATION in bar.labels[0] else []
             bars[peer].append(bar._replace(labels=(*timed, "down")))
     leader_bars = _bars_by_leader(content)
     rows = [(name, bars[peer] + leader_bars.get(peer, [])) for peer, name in lane_names(timeline).items()]
+    # Leaders and crashes are in the rows now, so they are removed from their own lanes.
     content = content._replace(leaders=None, faults=[bar for bar in content.faults if bar.style != DOWN])
     captions = _captions(timeline, states.caption if states else "")
     return Pane(start, end, content, Rows(rows), captions), _height(rows, close)
@@ -259,8 +268,8 @@ class CommittedIndex:
         return f"{value:.0f}"
 
     def shapes(self, layout: Layout, y: Scale, measure: Measure) -> Iterator[Shape]:
-        total = bool(self.beside)
-        if y.first > y.last:
+        total = bool(self.beside)  # whether the last index is written at the right end; not in a close-up
+        if y.first > y.last:  # the usual axis, since pixels count downwards. Otherwise the user has inverted it
             return layout.commits(y, measure, total)
         upright = copy(y)  # the lane places its labels for an index that rises upwards
         upright.first, upright.last = y.last, y.first
@@ -285,6 +294,10 @@ class Rows:
         self._order = [name for name, _ in rows]  # of the rows of the axis, which other runs may share
 
     def limits(self, sharing: Sequence[Middle]) -> tuple[float, float]:
+        """Returns the bottom and the top of the y axis. Also gives all runs ``sharing`` it one order of the rows.
+
+        That is the order of a run which has all rows. Without one, the peers are sorted, above the two special rows.
+        """
         lanes = [other for other in sharing if isinstance(other, Rows)]
         names = [[name for name, _ in other._rows] for other in lanes]
         order = max(names, key=len)
@@ -295,7 +308,8 @@ class Rows:
         return max(1, len(order)) - 0.5, -0.5
 
     def ticks(self, y: Scale) -> Sequence[float]:
-        return range(0, len(self._order), int(y.unit * (FONT + 1)) + 1)
+        rows_per_label = int(y.unit * (FONT + 1)) + 1  # ``y.unit``: rows per pixel
+        return range(0, len(self._order), rows_per_label)
 
     def tick_text(self, value: float) -> str:
         return self._order[round(value)] if 0 <= round(value) < len(self._order) else ""
@@ -345,7 +359,7 @@ def _bars_by_leader(content: Content) -> Mapping[str, list[Bar]]:
 
 
 def _height(rows: Sequence[object], close: bool) -> float:
-    return min(ALL_ROWS / (1 + close), ROW_HEIGHT * max(2, len(rows)))
+    return min(ALL_ROWS / (2 if close else 1), ROW_HEIGHT * max(2, len(rows)))
 
 
 def _captions(timeline: Timeline, title: str = "") -> list[str]:

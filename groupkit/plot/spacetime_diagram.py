@@ -57,7 +57,7 @@ LABEL_PLACES = (0.45, 0.3, 0.6, 0.8)  # where the label of an arrow may stand, a
 STUB = (0.02, 0.3)  # the size of a message that is still on its way: a part of the plot's width, and of a lane
 LOST = ("lost", "lost beat")  # families of arrows
 PALE = ("other", "beat", "pre-request", "pre-vote")
-ARRIVED = ("delivered", "duplicate")  # fates
+ARRIVED = ("delivered", "duplicate")  # the *fates* of messages that arrive; others say why not, such as "cut"
 
 
 class _Limit(NamedTuple):
@@ -112,18 +112,19 @@ def spacetime(
     check_run(timeline, ax, start=start, end=end, around=around)
     if not is_whole(messages) or messages < 1:
         raise ValueError(f"messages is how many to show, 1 or more, not {messages!r}")
+    limit: _Limit | None = None  # with both ``start`` and ``end`` there is none
     if around is not None:
-        limit: _Limit | None = _Limit(messages, around, before=messages // 3)
-    elif start is None:
-        limit = _Limit(messages, math.inf, before=messages)
-    else:
-        limit = _Limit(messages, start, before=0) if end is None else None
-    if around is not None:
+        limit = _Limit(messages, around, before=messages // 3)
+        # Begin with the time that an election takes, and narrow it to the messages. It must still include ``around``.
         earliest, latest = window(timeline, start, end, around)
         first_message, _ = _window_of_messages(timeline, None, around, max(1, messages // 3))
         start = max(earliest or 0.0, first_message or 0.0)
         _, last_message = _window_of_messages(timeline, start, None, messages)
         end = min(latest or 0.0, max(around, last_message or 0.0))
+    elif start is None:  # the last messages
+        limit = _Limit(messages, math.inf, before=messages)
+    elif end is None:  # the first messages from ``start`` on
+        limit = _Limit(messages, start, before=0)
     start, end = _window_of_messages(timeline, start, end, messages)
     return _diagram(timeline, ax, start, end, limit=limit)
 
@@ -237,7 +238,8 @@ def _usual_latency(timeline: Timeline) -> float:
 def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
     """Returns an arrow for each message that is visible."""
     recorder, now = scene.timeline.recorder, scene.timeline.end
-    usual_latency, explained = _usual_latency(scene.timeline), recorded(recorder).messages
+    usual_latency = _usual_latency(scene.timeline)
+    explained = recorded(recorder).messages  # the kinds that the legend explains: those of groupkit's Raft, or none
     heartbeats = _heartbeats(scene, explained)
     arrows = []
     for number, sent, arrival, src, dst, message in recorder.messages:
@@ -247,22 +249,15 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
         if end < scene.start or src not in lane_of or dst not in lane_of:
             continue
         kind, payload = kind_of(message), message.payload
-        fate, _ = recorder.fates.get(number, ("delivered", end))
+        fate, _ = recorder.fates.get(number, ("delivered", end))  # only losses and duplicates are recorded
         reach = _reach(fate)
         refuses = payload.get("granted") is False or payload.get("ok") is False
         family = _family(kind, payload, explained) if fate in ARRIVED else "lost"
         if kind in heartbeats:
-            family, text = "beat" if fate in ARRIVED else "lost beat", ""
-        elif kind not in explained:
-            text = kind
-        elif kind == "snapshot":
-            text = f"snapshot up to {payload.get('index')}"
-        elif family == "refusal":
-            index = payload.get("index")  # all logs match at 0
-            text = f"no match at #{index}" if index else "later term"
-        else:
-            text = _entries_text(message) if family == "entries" else ""
-        if fate == "delivered" and end > now:
+            family = "beat" if fate in ARRIVED else "lost beat"
+        text = "" if kind in heartbeats else _arrow_text(message, kind, family, explained)
+        still_on_its_way = fate == "delivered" and end > now
+        if still_on_its_way:  # choose ``reach`` and ``end`` so that the part up to ``tip()`` has the size ``STUB``
             width, height = STUB
             reach = height / max(1, abs(lane_of[dst] - lane_of[src]))
             family, end = "stub", sent + width * (scene.end - scene.start) / reach
@@ -270,6 +265,18 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
             MessageArrow(kind, message.term, sent, end, lane_of[src], lane_of[dst], reach, refuses, family, text)
         )
     return arrows
+
+
+def _arrow_text(message: Any, kind: str, family: str, explained: Sequence[str]) -> str:
+    """Returns the label of a message's arrow, or "" if the legend says enough."""
+    if kind not in explained:
+        return kind
+    if kind == "snapshot":
+        return f"snapshot up to {message.payload.get('index')}"
+    if family == "refusal":
+        index = message.payload.get("index")  # all logs match at index 0, so a refusal with 0 is about the term
+        return f"no match at #{index}" if index else "later term"
+    return _entries_text(message) if family == "entries" else ""
 
 
 def _entries_text(message: Any) -> str:

@@ -32,7 +32,7 @@ WHOLE: Final = 10_000  # characters of a value that make two states different
 
 Values = dict[str, Any]
 Moments = dict[float, Values]  # of one peer, by time
-Key = tuple[tuple[str, str], ...]  # equal for equal states
+Key = tuple[tuple[str, str], ...]  # a state as sorted pairs of an attribute's name and the text of its value
 
 
 class _Period(NamedTuple):
@@ -56,6 +56,7 @@ class ShownStates:
         visible = {peer: _between(moments, start, end) for peer, moments in recorded.items()}
         restless = _left_out(_changes(recorded), _changes(visible))
         self._periods = {peer: _periods(moments, restless) for peer, moments in visible.items()}
+        # For each peer, the time of its first change after the picture. Its last period ends there.
         self._next = {peer: next((time for time in recorded[peer] if time > end), math.inf) for peer in recorded}
         self._colours = _colours(list(self._periods.values()))
         self.caption = f"changes too often to be shown: {drawable(', '.join(restless))}" if restless else ""
@@ -70,7 +71,8 @@ class ShownStates:
             end = periods[place + 1].start if place + 1 < len(periods) else self._next[span.peer]
             first, last = max(start, span.start), min(end, span.end)
             # A run often ends with the change that somebody has waited for. That state gets a bar without a length.
-            if values and (first < last or (span.open and start == span.end)):
+            begins_at_end_of_run = span.open and start == span.end
+            if values and (first < last or begins_at_end_of_run):
                 before = periods[place - 1].key if place else ()
                 new = [name for name, text in key if (name, text) not in before]
                 bars.append(Bar(span.peer, first, last, STATE, self._colours[key], _labels(values, new)))
@@ -120,16 +122,22 @@ def _changes(recorded: Mapping[str, Moments]) -> Counter[str]:
 def _left_out(in_run: Counter[str], in_picture: Counter[str]) -> list[str]:
     """Returns the attributes that are no part of a state, from the numbers of their changes.
 
-    A picture of a short time may have room for a counter. But beside a rare change, the counter would hide it.
+    Example: ``ticks`` changes all the time, and ``view`` rarely. A picture of a short time has room for the few values
+    of ``ticks`` in it. They are shown only if ``view`` does not change there, since they would hide that change.
     """
     restless = _too_often(in_picture)
-    in_long_run = _too_often(in_run)
-    if in_picture.keys() - {*restless, *in_long_run}:
-        restless += [name for name in in_long_run if name not in restless]
+    restless_in_run = _too_often(in_run)
+    rare_changes_in_picture = in_picture.keys() - {*restless, *restless_in_run}
+    if rare_changes_in_picture:
+        restless += [name for name in restless_in_run if name not in restless]
     return restless
 
 
 def _too_often(changes: Counter[str]) -> list[str]:
+    """Returns the attributes with more than ``FEW_CHANGES`` changes.
+
+    If that is all of them, the bars would show no change. Then those with the fewest stay, up to ``MOST_CHANGES``.
+    """
     fewest = min(changes.values(), default=0)
     allowed = fewest if FEW_CHANGES < fewest <= MOST_CHANGES else FEW_CHANGES
     return [name for name, count in changes.items() if count > allowed]

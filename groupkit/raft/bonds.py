@@ -115,7 +115,7 @@ class Pair:
         self._watching = False
         self._watch_token = 0  # likewise, for the next heartbeats of the watch
         self._next_tick = 0.0  # when these come
-        self.refused: Reason = ()  # why the last attempt was refused
+        self.refused: Reason = ()  # ("not_authorized", who refuses, whom). No attempt begins while it is set
 
     # -- what hosts use ------------------------------------------------------------------------------------------------
 
@@ -208,8 +208,8 @@ class Pair:
             if self._proven(dst, src, message):
                 self._send(dst, src, Proof(message.serial, dst.group, b"", self._proof(dst), dst.node.passive))
                 self._bring_up(dst, src, message.serial, ("key_proved",))
-                self._watch()
-        elif self._proven(dst, src, message):
+                self._watch()  # only this side is up, and the ``Proof`` may get lost
+        elif self._proven(dst, src, message):  # a ``Proof``
             self._bring_up(dst, src, message.serial, ("key_proved",))
 
     def _proof(self, host: RaftHost) -> bytes:
@@ -284,6 +284,7 @@ class Pair:
         if token != self._watch_token:
             return
         world = self.a.world
+        # ``&`` and not ``and``: the second heartbeat must be simulated whatever the first returns.
         fine = self._beat(world, self.a, self.b) & self._beat(world, self.b, self.a)
         if self.up and fine:
             self._watching = False
@@ -296,7 +297,9 @@ class Pair:
             return
         deadlines = [end.heard + _timeout(host) for host, end in held if host.awake]
         pause = self._interval()
-        if deadlines and self._severed():  # until something changes, no heartbeat can arrive
+        if deadlines and self._severed():
+            # No heartbeat can arrive, so skip to the first deadline, plus a random part of the heartbeat's jitter.
+            # If a link or a process changes before that, ``_watch`` plans an earlier tick.
             self._plan_tick(min(deadlines) + (self.a.spec.config.heartbeat_interval - pause))
         else:
             self._plan_tick(world.now + pause)
@@ -318,21 +321,27 @@ class Pair:
         return host.awake and other.id in host.bonds and host.world.link(other.id, host.id).cut is None
 
     def _beat(self, world: World, src: RaftHost, dst: RaftHost) -> bool:
-        """Simulate a heartbeat from ``src`` to ``dst``. Returns whether this direction needs no watch."""
+        """Simulate a heartbeat from ``src`` to ``dst``. End the side of ``dst`` if it has missed too many.
+
+        Returns whether this direction needs no watch: that side is down, or no later heartbeat can be missed.
+        """
         link, end = world.link(src.id, dst.id), self._end(dst, src)
         if end is None:
             return True
         senders_end: Any = src.bonds.get(dst.id)
-        able = src.awake and senders_end is not None and senders_end.serial == end.serial
-        passes = able and link.cut is None and not world.dropped(src.id, dst.id, PING)
+        sends = src.awake and senders_end is not None and senders_end.serial == end.serial
+        passes = sends and link.cut is None and not world.dropped(src.id, dst.id, PING)
         if passes and (not link.loss or world.seeds.stream("bonds").random() >= link.loss):
             end.heard = world.now
         timed_out = dst.awake and world.now >= end.heard + _timeout(dst)
+        # If only the direction to ``dst`` fails, Raft's messages must still pass from ``dst`` to ``src``. They need the
+        # bond, so with named voters it stays. Under bonded quorum, where the bonded peers are the voters, it ends.
         if timed_out and not (self._has_named_voters and self._hears(src, dst)):
             self._send(dst, src, Bye(end.serial, dst.group))
             self._drop(dst, src, ("missed_heartbeats", dst.spec.config.max_missed_heartbeats, src.id))
             return True
-        return able and link.cut is None and not link.loss and not world.rules and dst.awake
+        reliable = link.cut is None and not link.loss and not world.rules  # ``rules``: the user's drop rules
+        return sends and reliable and dst.awake
 
 
 def bond_all(hosts: Sequence[RaftHost]) -> None:
@@ -369,6 +378,7 @@ def meet(host: RaftHost) -> None:
             if other is not host and other.id not in host.pairs:
                 Pair(host, other).try_later(world.now)
         elif process.hosts and not any(group in host.process.hosts for group in process.hosts):
+            # The two processes share no group at all. Record what differs: the key, the machine or the configuration.
             for stranger in process.hosts.values():
                 code, *values = _difference(host, stranger)
                 host.record("bond", stranger.id, False, (code, stranger.id, *values))

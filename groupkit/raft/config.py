@@ -1,4 +1,10 @@
-"""``ConsensusConfig`` (timeouts, voters, snapshots) and ``Rules`` (the safety rules that users can switch off)."""
+"""``ConsensusConfig`` (timeouts, voters, snapshots) and ``Rules`` (the safety rules that users can switch off).
+
+A config remembers which of ``quorum`` and ``bootstrap_delay`` the user has *named*, that is, passed as an argument. The
+value does not show that: in a ``Cluster``, ``ConsensusConfig()`` has no delay, and one with ``bootstrap_delay=3``
+has 3 s, although the two are equal. The set ``_unnamed`` has those of the two settings that were not passed. It is an
+``InitVar``, so it is no field, but ``dataclasses.replace`` passes it on to a copy.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +82,7 @@ class ConsensusConfig:
         # ``replace(config, voters=None)`` and ``replace(config, voters=None, quorum=Quorum.BONDED)`` pass equal values,
         # and only their order differs: first what the caller has named, then the rest, which begins with ``_unnamed``.
         self, names = super().__new__(cls), [*cls.__match_args__[: len(values)], *settings]
-        if "_unnamed" in settings:
+        if "_unnamed" in settings:  # called by ``replace``: drop the names that it has copied from the original
             del names[names.index("_unnamed") :]
         vars(self)["_unnamed"] = settings.get("_unnamed", OF_THE_CLUSTER).difference(names)
         return self
@@ -86,12 +92,15 @@ class ConsensusConfig:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        if own := vars(cls).get("__post_init__"):  # it does not expect ``_unnamed``
+        # A dataclass passes each ``InitVar`` to ``__post_init__``. That of a user's subclass does not expect
+        # ``_unnamed``, so it is wrapped in a function that drops this first argument.
+        if own := vars(cls).get("__post_init__"):
             cls.__post_init__ = lambda self, _=None, *values: own(self, *values)  # type: ignore[method-assign]
 
     def __post_init__(self, *_: object) -> None:
         put = object.__setattr__  # the class is frozen
-        # pydantic and similar libraries do not call ``__new__``. They pass the very default for what was not named.
+        # pydantic and similar libraries do not call ``__new__``. Then a setting counts as unnamed if its value is
+        # the default object itself (``is``), which they pass for a missing argument.
         defaults = {name for name in OF_THE_CLUSTER if getattr(self, name) is getattr(ConsensusConfig, name)}
         unnamed = frozenset(vars(self).get("_unnamed", defaults))
         for name in ("heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"):
@@ -117,6 +126,15 @@ class ConsensusConfig:
                 stacklevel=3,
             )
         put(self, "voters", _names(self.voters))
+        self._set_quorum(unnamed)
+
+    def _set_quorum(self, unnamed: frozenset[str]) -> None:
+        """Turns ``quorum`` into a ``Quorum``, and stores whether it was named. ``quorum=None`` counts as unnamed.
+
+        An unnamed quorum follows from ``voters``, also in a copy: ``replace(ConsensusConfig(), voters=["a"])`` passes
+        the original's ``BONDED``, and must get ``MEMBERS``.
+        """
+        put = object.__setattr__
         put(self, "quorum_named", self.quorum is not None and "quorum" not in unnamed)
         put(self, "_unnamed", unnamed - {"quorum"} if self.quorum_named else unnamed | {"quorum"})
         if not self.quorum_named:

@@ -1,7 +1,8 @@
-"""The report of a failed storm. A notebook, ``groupkit storm`` and pytest print the same one.
+"""The report of a failed storm (a test with random faults), as a notebook, ``groupkit storm`` and pytest print it.
 
-All its times, peers and values belong to one run: the shrunk one if there is one, which is also that of the script.
-Only the warnings come from the first run, since that alone is watched.
+A failed storm is *shrunk*: it is run again with fewer and fewer actions. All times, peers and values of a report belong
+to one run, which its script repeats: the shrunk run (``storm.shown``) if there is one. Only the warnings
+(``storm.doubt``) come from the first run, since only that run is checked for causes such as reading the real clock.
 """
 
 from __future__ import annotations
@@ -38,9 +39,9 @@ MOST_STATES: Final = 5  # different states of peers that a report shows
 def report(storm: Storm, again: str = "") -> str:
     """Returns the report of a failed storm. ``again`` is the line that repeats it. Only the script has empty lines."""
     run = storm if storm.shown is None else storm.shown
-    failure = run.harm.removesuffix(f"\n{run.doubt}")
-    _, _, explanation = run.trace.error.partition("\n")
-    error = run.trace.error if explanation not in failure else run.trace.error.partition("\n")[0]
+    failure = run.harm.removesuffix(f"\n{run.doubt}")  # ``harm`` may end with the warnings, which get their own lines
+    first_line, _, further_lines = run.trace.error.partition("\n")
+    error = first_line if further_lines in failure else run.trace.error  # do not print a long explanation twice
     warnings = [*storm.doubt.splitlines(), *filter(None, [storm.hashing.note])]
     lines = [
         str(storm.plan),
@@ -58,10 +59,12 @@ def report(storm: Storm, again: str = "") -> str:
 
 
 def _code_under_test(run: Storm) -> list[str]:
-    """Returns the user's classes and apps if they have raised nothing: then no traceback shows their mistake."""
-    if run.trace.where is not None and not run.trace.of_check:
+    """Returns the source of the user's classes and apps, unless the traceback or the script shows it already."""
+    raised_in_tested_code = run.trace.where is not None and not run.trace.of_check  # not in a check or an invariant
+    if raised_in_tested_code:
         return []
     subjects = [subject for subject in under_test(subjects_of(run.plan)) if package_of(subject) != "groupkit"]
+    # Outside a notebook the report ends with a script, which repeats the definitions from ``__main__``.
     in_script = not in_notebook() and all(module_of(subject) == "__main__" for subject in subjects)
     return [] if in_script else source_of(subjects, without=run.trace.text)
 
@@ -137,9 +140,13 @@ def last_arrivals(cluster: Cluster) -> list[tuple[float, str]]:
             peer, value, *_ = arguments
             events.append((time, f"a client asks {peer} for {short_repr(value)}"))
     for number, _, arrival, src, dst, message in recorder.sent[-MESSAGES_SEARCHED:]:
-        fate, time = recorder.fates.get(number, ("", arrival))
-        time, how = (arrival, f"arrives at {dst}") if fate in ("", "duplicate") else (time, f"misses {dst}: {fate}")
-        if time is not None and time <= now:
+        # Only a lost or duplicated message has a fate: a word such as "cut" or "down", and when that happened.
+        fate, fate_time = recorder.fates.get(number, ("", arrival))
+        if fate in ("", "duplicate"):
+            time, how = arrival, f"arrives at {dst}"
+        else:
+            time, how = fate_time, f"misses {dst}: {fate}"
+        if time is not None and time <= now:  # not a message that is still on its way
             events.append((time, f"{message!r} from {src} {how}"))
     return sorted(events, key=itemgetter(0))[-LAST_EVENTS:]
 

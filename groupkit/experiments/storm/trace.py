@@ -85,9 +85,12 @@ def trace_of_function(function: Any) -> Trace:
 def used_by(subjects: Sequence[Any]) -> list[Any]:
     """Returns the user's functions and the objects that ``subjects`` reach, also through a table of handlers."""
     user_code, functions = UserCode(subjects), list(subjects)
-    found: dict[int, Any] = {}
+    found: dict[int, Any] = {}  # by id
     while functions:
-        found |= Outside(functions, {"the subjects": functions}).shared | {id(one): one for one in functions}
+        # ``Outside(...).shared`` has the objects that the functions reach through globals, closures and defaults.
+        reached = Outside(functions, {"the subjects": functions}).shared
+        found |= reached | {id(one): one for one in functions}
+        # The next round follows the new functions in dicts and lists, such as ``HANDLERS = {"put": put}``.
         tables = [value for value in found.values() if isinstance(value, dict | list)]
         members = [one for table in tables for one in (table.values() if isinstance(table, dict) else table)]
         functions = [one for one in members if inspect.isfunction(one) and id(one) not in found]
@@ -100,14 +103,15 @@ def source_of(subjects: Sequence[Any], without: str) -> list[str]:
     Lines that the text ``without`` shows are left out. Of long code it returns only where the subjects are.
     """
     used = filter(inspect.isfunction, used_by(subjects))
-    files: dict[str, dict[int, str]] = {}
-    places = []
+    files: dict[str, dict[int, str]] = {}  # for each file: its lines by their numbers
+    places = []  # where each subject is defined
     for definition in [*subjects, *used]:
         with suppress(OSError, TypeError):  # its source is not known
             source, first = inspect.getsourcelines(definition)
             file = _file_text(inspect.getfile(definition))
             files.setdefault(file, {}).update(enumerate(source, first))
             places += [f"{file}, line {first}: {definition.__name__}"] if definition in subjects else []
+    # Numbered lines are compared without spaces and without the mark ">", since a traceback indents them differently.
     shown = {re.sub(r"^>|\s", "", line) for line in without.splitlines()}
     lines = []
     for file, source_lines in files.items():
@@ -134,7 +138,10 @@ def _frame_lines(frame: FrameType, number: int) -> Iterator[str]:
 def _source_lines(
     code: CodeType, number: int, numbers: range, variables: Mapping[str, Any], marked: bool = False
 ) -> Iterator[str]:
-    """Yields the place ``number`` in ``code``, the lines with these ``numbers``, and the values that they name."""
+    """Yields the place ``number`` in ``code``, the lines with these ``numbers``, and the values that they name.
+
+    With ``marked``, the line ``number`` begins with ">".
+    """
     yield f"{_file_text(code.co_filename)}, line {number}, in {code.co_name}"
     source = {place: line.rstrip() for place in numbers if (line := linecache.getline(code.co_filename, place)).strip()}
     margin = min((len(line) - len(line.lstrip()) for line in source.values()), default=0)
@@ -146,6 +153,7 @@ def _source_lines(
     for path, value in values.items():
         if _is_data(value):
             yield f"    {named_value(path, value)}"
+    # If the last line is like ``assert got == self.expected``, also show where the two values differ.
     if compared := re.match(rf"\s*(?:assert|return) ({PATH}) == ({PATH})\s*(?:,|#|$)", source.get(numbers[-1], "")):
         with suppress(Exception):  # the user's values may refuse a comparison
             left, right = compared.groups()
@@ -174,8 +182,9 @@ def _value_at(path: str, variables: Mapping[str, Any]) -> tuple[str, Any]:
 
 def _is_data(value: Any) -> bool:
     """Whether a value says something about a run, unlike a function, a module, a logger or a handle of the cluster."""
-    is_handle = package_of(type(value)) in ("groupkit", "asyncio", "logging") and not isinstance(value, str | int)
-    is_handle &= not is_dataclass(type(value))
+    of_library = package_of(type(value)) in ("groupkit", "asyncio", "logging")
+    # Some of their classes are data all the same: ``PeerId`` is a str, ``Index`` an int, and commands are dataclasses.
+    is_handle = of_library and not isinstance(value, str | int) and not is_dataclass(type(value))
     return not (
         value is MISSING or callable(value) or isinstance(value, ModuleType | Node | Nodes | StateMachine) or is_handle
     )

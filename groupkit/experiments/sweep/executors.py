@@ -104,6 +104,8 @@ def _open_if_same_version(data: bytes, process: str, expected: str) -> Any:
 
     import cloudpickle
 
+    # The sending process and its forks have loaded the same code, even if the files have changed since: skip the check.
+    # ``PROCESS`` is read from the worker's module, since this function arrives with a copy of the sender's globals.
     installed = expected
     if getattr(sys.modules.get("groupkit.experiments.sweep.executors"), "PROCESS", None) != process:
         installed = _installed_version()
@@ -167,9 +169,8 @@ INTERRUPT_WAIT = 1.0  # seconds of wall time that an interrupt waits for running
 # Why a run has no outcome, as the column "error" says it:
 WORKER_FAILED = "its worker failed: "
 WORKER_INTERRUPTED = "its worker was interrupted in this run"
-DASK_WORKER_KILLED = (
-    WORKER_FAILED + "KilledWorker"
-)  # Dask says this of every task on a worker that died, whichever of them was the cause
+# Dask reports this for every task on a worker that died, whichever of them was the cause.
+DASK_WORKER_KILLED = WORKER_FAILED + "KilledWorker"
 WORKER_DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
 
 Running = dict[Future[bytes], Sequence[int]]  # chunks, with the numbers of their runs
@@ -210,16 +211,24 @@ class ExecutorRuns:
         return True
 
     def _run_chunks(self) -> None:
-        """Submits all runs in chunks, and then each run without an outcome as a task of its own."""
+        """Submits all runs in chunks, and then each run without an outcome as a task of its own.
+
+        If the executor breaks, the remaining runs stay in ``_missing``, for ``_recover``.
+        """
         size = max(1, min(LARGEST_CHUNK, self._plan.runs // TARGET_CHUNK_COUNT))
         runs = range(self._plan.runs)
         failed = self._run_on(self._executor, [runs[first : first + size] for first in range(0, len(runs), size)])
-        again = [number for number in self._missing if not failed.get(number, "").startswith(DASK_WORKER_KILLED)]
         if self._broken:
             return
-        failed |= self._run_on(self._executor, [[number] for number in again])
-        for number in [number for number in self._missing if failed.get(number, "").startswith(DASK_WORKER_KILLED)]:
-            failed |= self._run_on(self._executor, [[number]])  # alone: Dask blames all tasks on the worker that died
+
+        def lost_dask_worker(number: int) -> bool:
+            return failed.get(number, "").startswith(DASK_WORKER_KILLED)
+
+        # One run can fail its whole chunk, so each run is tried again in a chunk of its own.
+        failed |= self._run_on(self._executor, [[number] for number in self._missing if not lost_dask_worker(number)])
+        # These runs are tried one after the other: side by side, the one that kills its worker would fail others again.
+        for number in list(filter(lost_dask_worker, self._missing)):
+            failed |= self._run_on(self._executor, [[number]])
         if not self._broken:
             for number in list(self._missing):
                 self._give_up(number, failed[number])
@@ -299,7 +308,7 @@ class ExecutorRuns:
             return f"its result cannot be opened here ({error_text(reason)}): return numbers and text"
         for outcome in outcomes:
             self._finish(outcome)
-        return WORKER_INTERRUPTED
+        return WORKER_INTERRUPTED  # usually for no run: ``run_chunk`` leaves outcomes out only after an interrupt
 
     def _stop(self, futures: Iterable[Future[bytes]]) -> None:
         """Cancels the chunks that have not started, and reports those that end within ``INTERRUPT_WAIT``."""
@@ -331,9 +340,8 @@ class ExecutorRuns:
             suspects = self._run_in_new_pool(list(self._missing), workers)
             for number in suspects or list(self._missing)[:1]:  # one at least, so that the loop ends
                 self._run_in_new_pool([number], 1)
-                self._give_up(
-                    number, f"{WORKER_DIED}, and again when it ran alone"
-                )  # no effect if it has an outcome now
+                # This has no effect if the run has just got an outcome.
+                self._give_up(number, f"{WORKER_DIED}, and again when it ran alone")
 
     def _new_pool(self, workers: int) -> ProcessPoolExecutor:
         # How the user's pool was made stands in private attributes. Where a later Python renames them, defaults do.
