@@ -238,7 +238,7 @@ class Exercise:
             if unusable:
                 return self.failed(unusable).parts, []
             solution = (adapted(solution[0], self._called_methods), *solution[1:])
-            shared: dict[str, Any] = {}
+            shared: dict[str, Any] = {}  # a cache for all trials of this check, such as for a measured timeout
             try:
                 parts = tuple([await self._check_part(part, solution, seed, shared) for part in self._parts])
             except NotRepeated as error:
@@ -259,6 +259,7 @@ class Exercise:
         """Returns what a class lacks of what the task asks for, as a sentence, or "" if it lacks nothing."""
         start = getattr(self, "Start", None)
         name = solution.__name__
+        # A built-in exercise takes any subclass of ``textbook.Raft``. A lecturer's exercise requires its own ``Start``.
         if start is not None and not issubclass(solution, Raft if _is_ours(start) else start):
             base, protocol = f"{self._name_in_code}.Start", "Raft" if issubclass(start, Raft) else "the protocol"
             return f"{name} lacks the other parts of {protocol}. Inherit from {base}: class {name}({base})."
@@ -268,7 +269,8 @@ class Exercise:
                 return f"{name} has no method {method}."
             if is_empty(function) or function is getattr(start, method, 0):
                 return f"{name}.{method} is not written yet."
-        if any(map(_is_ours, solution.__mro__)):  # the ``Start`` of one exercise has the answers to the others
+        # A class that is built on the ``Start`` of another built-in exercise inherits the answer to this one from Raft.
+        if any(map(_is_ours, solution.__mro__)):
             for method in self.own:
                 if owner(solution, method) is Raft:
                     return f"{name}.{method} is not written yet: it is inherited from groupkit.textbook.Raft."
@@ -292,7 +294,12 @@ class Exercise:
         return ""
 
     async def _check_part(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
-        """Checks one part: its runs, and then its small cases."""
+        """Checks one part: its runs, and then its small cases.
+
+        ``result`` is in one of three states. It has ``passed``. Or it is undecided: it has not passed, and ``missed``
+        says what could not be checked. Or it shows a mistake: it has not passed, and ``missed`` is empty.
+        A mistake replaces the two other states, and only a mistake gets the advice what to read.
+        """
         result = await self._check_runs(part, solution, seed, shared)
         trial = self._trial(solution, 0)
         trial.shared = shared
@@ -324,7 +331,10 @@ class Exercise:
         if not runs:
             return Part(part.name, True, "")
         missed: list[str] = []  # the situations that their runs have not reached with any seed
-        variant, suspected = (seed - 1) % 10**6, suspicion(solution)
+        variant = (seed - 1) % 10**6  # decides only what clients send; 0 for the default seed
+        # If the solution seems to use real randomness or time, each run is made a second time (its *twin*) and both are
+        # compared. The twins have a cache of their own, so that both trials find the same values in their caches.
+        suspected = suspicion(solution)
         twins_shared = shared.setdefault("(twins)", {}) if suspected else {}
 
         def new_trial(run_seed: int, shared: dict[str, Any]) -> Trial:
@@ -346,10 +356,11 @@ class Exercise:
                     reached += 1
                 except NotReached as error:
                     situation = str(error)
-                if reached == len(SEEDS) or not trial.used_seed:
+                if reached == len(SEEDS) or not trial.used_seed:  # a run that ignores its seed would only repeat
                     break
             if not reached:
                 missed.append(f"{situation} (run {getattr(steps, '__name__', part.name)})")
+        # With ``may_miss``, a right solution may rule a situation out, as pre-vote does. One run must still be reached.
         if missed and (not self._trial.may_miss or len(missed) == len(runs)):
             text = f"Not checked, because this was never reached: {'; '.join(missed)}."
             return Part(part.name, False, text, trial.cluster, tuple(missed))
@@ -456,11 +467,12 @@ async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
             raise Mistake(f"the run returned {short_repr(result)}")
     except Exception as error:
         errors.append(error)
-    trial.limit.watch(None)
+    trial.limit.watch(None)  # ends the periodic check for a deadlock
     try:
-        trial.check()
+        trial.check()  # raises a violation or a node's exception, even one that the run has caught
     except Exception as error:
         errors.append(error)
+    # An assert also counts in a callback, or in a task that the run has never awaited.
     errors += [error for error in unread.take() if isinstance(error, AssertionError | Mistake)]
     if text := first_mistake(errors):
         return text if text.endswith((".", "?")) else f"{text}."

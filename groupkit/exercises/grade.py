@@ -125,17 +125,20 @@ class Grade:
     @property
     def doubt(self) -> str:
         """The reason why ``score`` cannot be used as a mark, or "" if it can."""
+        # Inherited answers or shared variables may have earned points unfairly. A score of 0 has no such points.
         if self.inherited and self.score:
             return f"{self.classes[0]} inherits {', '.join(self.inherited)} from groupkit.textbook.Raft"
         if self.shared and self.score:
             return self._sharing_text
         failed = [part for part in self.parts if not part.passed]
         for part in failed:
+            # A failed part with ``missed`` has shown no mistake: something could not be checked.
             if part.missed and part.text.startswith(NOT_GRADED):
                 return part.text.removeprefix(NOT_GRADED).splitlines()[0]
         # Each failed part has a situation that no run reached, so the solution may still be right.
         if failed and all(part.missed for part in failed):
             return failed[0].text
+        # The solution may be right, and import a package that the grading computer lacks.
         return next((part.text.splitlines()[0] for part in failed if "ModuleNotFoundError" in part.text), "")
 
     def points(self, most: float = 1.0) -> float:

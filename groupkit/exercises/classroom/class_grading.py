@@ -40,7 +40,7 @@ class Mark(NamedTuple):
     """The result of one student, and what became of each file."""
 
     result: FileResult
-    files: dict[str, str]
+    files: dict[str, str]  # the name of a file -> its *fate*: "graded", or the reason why it does not count
 
 
 def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Mark]:
@@ -52,7 +52,8 @@ def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Ma
             text = done.result().result.printed.splitlines()[0]
             print(f"[{count}/{len(students)}] {students[done]}: {text}", file=sys.stderr, flush=True)
     finally:
-        ended.set()  # after an interrupt, or a signal handler's sys.exit, it would wait for a student's endless loop
+        # Stop the gradings that still run after Ctrl-C or sys.exit, or ``shutdown`` waits for a student's endless loop.
+        ended.set()
         pool.shutdown(cancel_futures=True)
     return [done.result() for done in students]
 
@@ -69,13 +70,15 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
             path = str(files[name])
             results[name] = grade_file(options.entry, path, options.names, options.seed, LIMIT_IN_CLASS, name, ended)
     fates = {name: result.grade.get("error") or f"not counted: {_summary(result)}" for name, result in results.items()}
+    # A solution may be spread over files. If main.py imports base.py, then base.py is not a second solution.
     for importer, name in permutations(to_run, 2):
         if importer in results and name in results and _builds_on(results[importer], results[name], files[name]):
             del results[name]
             fates[name] = f"imported by {importer}"
-    if not results:
+    if not results:  # ``aside`` has the fates of the files that were excluded before, such as "an earlier attempt"
         reasons = ", ".join(sorted(set(submission.aside.values()))) or "the folder is empty"
         return Mark(ungraded(exercise, f"there is no file to grade ({reasons})"), submission.aside)
+    # Among equally good results the first one counts, so prefer vote.py to vote.txt.
     code_first = sorted(results.values(), key=lambda result: not _is_code(result))
     counted = _result_that_counts(exercise, code_first)
     if counted.grade["score"] is not None:
@@ -91,7 +94,8 @@ def _without_running(options: GradingOptions, name: str, path: Path) -> FileResu
     try:
         text = "\n".join([block.text for block in read(path, name)])
     except Unreadable as error:
-        return ungraded(exercise, str(error), name, "unreadable" if path.stat().st_size > 4 else "nothing")
+        is_empty = path.stat().st_size <= 4  # bytes, as for a byte order mark or a line break
+        return ungraded(exercise, str(error), name, "nothing" if is_empty else "unreadable")
     if exercise_file and _is_copy(path, text, exercise_file):
         return ungraded(exercise, f"{name} is a copy of the exercise", name, "nothing")
     if not re.search(r"class\s+\w+\s*\(", text):
@@ -122,7 +126,11 @@ def _builds_on(importer: FileResult, module: FileResult, path: Path) -> bool:
 
 
 def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileResult:
-    """Returns the result that counts. There are points only if no other file could give a different mark."""
+    """Returns the result that counts. There are points only if no other file could give a different mark.
+
+    The ``content`` of a result is "solution" (a graded attempt), "unclear" (perhaps a solution, but it cannot be
+    graded), "unreadable", "template" (the class is not written yet) or "nothing" (no class for the exercise).
+    """
     solutions = [result for result in results if result.content == "solution"]
     if len({result.grade["score"] for result in solutions}) > 1:
         listing = "; ".join([f"{result.grade['file']}: {_summary(result)}" for result in solutions])
@@ -131,7 +139,7 @@ def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileRe
         return min(results, key=lambda result: ("unclear", "unreadable", "template", "nothing").index(result.content))
     first = solutions[0]
     doubts = [result for result in results if result.content in ("unclear", "unreadable") and _is_code(result)]
-    if doubts and not first.grade["passed"]:
+    if doubts and not first.grade["passed"]:  # without full marks, the ungraded file may have a better solution
         why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}. Name one file with --file"
         return ungraded(exercise, why)
     return first

@@ -151,11 +151,12 @@ def _platform_owners(files: Mapping[Name, Path], layout: str, stated: bool, assi
     chosen = _one_assignment(assignments, assignment) if len(assignments) > 1 else None
     owner_of = {}
     for name, (depth, match) in matches.items():
+        # The student's own path: what follows the platform's prefix in the matched part, and all parts below it.
         file = tuple(filter(None, [match.groupdict().get("file"), *name[depth + 1 :]]))
         aside = "" if chosen in (None, folders[name]) else "another assignment"
         student = match["student"].replace("_", " ") if layout == "ilias" else match["student"]
         owner_of[name] = Owner(student or match["anonymous"], match["id"] or "", file, aside)
-    if layout != "moodle" and not stated:
+    if layout != "moodle" and not stated:  # Moodle's "_assignsubmission_" does not occur by chance
         _check_plausible(owner_of, layout)
     return owner_of
 
@@ -164,7 +165,10 @@ def _check_plausible(owner_of: dict[Name, Owner], layout: str) -> None:
     """Raises ``UnclearLayout`` if the names seem to fit the layout only by chance."""
     students = {(owner.student, owner.id) for owner in owner_of.values() if owner.id}
     ids = {id for _, id in students}
+    # Read as Canvas's names, ann_1_2_vote.py and bob_1_2_vote.py would be two students with the id 1.
     shared_id = len(ids) < len(students)
+    # With lab_1_2_ann.py and lab_1_2_bob.py, all files would belong to a student "lab". A single student is plausible
+    # only with a single id of at least three digits.
     one_name = len({student for student, _ in students}) == 1 and len(owner_of) > 1
     if shared_id or (one_name and (len(ids) > 1 or len(min(ids)) < 3)):
         listing = _first_few(map(" ".join, students))
@@ -228,10 +232,14 @@ def _wrapper_depth(files: Iterable[Name], keep: int = 1) -> int:
 def _has_assignments(files: Mapping[Name, Path]) -> bool:
     """Whether the names have nbgrader's form, ``STUDENT/ASSIGNMENT/FILE``."""
     top = _wrapper_depth(files)
-    for name in files:  # nbgrader's own file and folder
+    # nbgrader writes submitted/STUDENT/ASSIGNMENT/timestamp.txt. The folder "submitted" counts only if three parts
+    # follow it, and if it is one of the wrapping folders or directly inside them.
+    for name in files:
         above_students = name[: min(top + 1, max(0, len(name) - 3))]
         if name[-1] == "timestamp.txt" or "submitted" in above_students:
             return True
+    # Otherwise the students' subfolders are assignments in two cases: they have several names such as "hw1" and "hw2",
+    # or some student has several subfolders and no student has a file outside a subfolder.
     in_folders = [name[top:] for name in _without_class_lists(files) if name[-1] and len(name) > top + 1]
     subfolders = {name[:2] for name in in_folders if len(name) > 2}  # (student, assignment)
     if len({assignment for _, assignment in subfolders if ASSIGNMENT_NAME.fullmatch(assignment)}) > 1:
@@ -267,9 +275,10 @@ def _plain_owners(files: Mapping[Name, Path], layout: str, exercise: str) -> tup
     by_folder = {name: name[top] for name in files if len(name) > top + 1}
     if layout == "files":
         by_folder = {}
-    elif layout:
+    elif layout:  # "folders"
         by_file = {}
     elif by_file and len(by_folder) > 1 and len(set(by_folder.values())) == 1:
+        # Loose files beside a single folder with several files, such as sample.py, class/ann.py and class/bob.py.
         folder = _first_few(by_folder.values())
         raise _unclear(f"the folder {folder} may belong to one student or to all. If to all, name that folder")
     else:

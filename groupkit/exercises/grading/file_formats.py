@@ -91,8 +91,9 @@ def decoded(data: bytes) -> str:
         except (SyntaxError, UnicodeDecodeError):
             encoding = "cp1252"
     text = data.decode(encoding, errors="replace")
-    text = text.replace("\r\n", "\n").replace("\r", "\n").rstrip("\x1a")
-    return re.sub("[\u200b\ufeff]", "", text.replace("\u00a0", " "))  # copied from a web page
+    text = text.replace("\r\n", "\n").replace("\r", "\n").rstrip("\x1a")  # Ctrl-Z is the end-of-file mark of DOS
+    # Code that was copied from a web page may have zero-width and no-break spaces, which are syntax errors in Python.
+    return re.sub("[\u200b\ufeff]", "", text.replace("\u00a0", " "))
 
 
 def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
@@ -101,6 +102,7 @@ def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
         return None
     try:
         notebook: Any = json.loads(text)
+        # Version 3 of the notebook format has its cells in "worksheets", and their code in "input".
         cells = notebook["cells"] if "cells" in notebook else notebook["worksheets"][0]["cells"]
         return [
             Block(f"{path.name}, cell {number}", _joined(cell.get("source", cell.get("input", ""))))

@@ -32,9 +32,11 @@ def checked_limits(
     if settled is not None:
         Goal(settled)  # raises an error if it is no function of the nodes
     checks = [check for check, _ in checked_invariants(invariants)]
-    of_nodes = subject.node is not None or isinstance(subject.peers, Mapping)
+    is_users_protocol = subject.node is not None or isinstance(subject.peers, Mapping)  # else groupkit's own Raft
+    # The default ``invariants=()`` checks the protocol's default invariants. An explicit ``[]`` turns them off.
+    turned_off = is_users_protocol and not checks and invariants != ()
     return Limits(
-        invariants=NoInvariants() if of_nodes and not checks and invariants != () else checks,
+        invariants=NoInvariants() if turned_off else checks,
         requests=_checked_requests(requests),
         voters=_checked_voters(voters, subject),
         settled=settled,

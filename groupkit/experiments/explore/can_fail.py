@@ -31,8 +31,10 @@ def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
     *subjects
         The classes or functions under test, whose methods it may call.
     returned_none
-        Whether it was called and has returned None, so that a computed result is no verdict.
+        Whether the check was called and has returned None. Then ``return helper()`` alone is no sign that it can
+        fail. A literal ``return False`` is one, in the check or in a function that it calls.
     """
+    # What is not analysed counts as able to fail, to avoid a false warning: here a callable object, below a library.
     if type(check) is not FunctionType or raises(check.__code__):
         return True
     if not returned_none and may_return_false(check.__code__):
@@ -46,6 +48,7 @@ def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
             return True
         names, used = set(attributes_read(code)), list(_values_used(function))
         methods = [method for method in user_functions if method.__name__ in names]
+        # The user's methods are judged by their code, in a later iteration. All other names are judged as names.
         other_names = names - {method.__name__ for method in methods}
         other_names |= {getattr(value, "__name__", "") for value in used}
         if any(ASSERTING.fullmatch(str(name)) for name in other_names):

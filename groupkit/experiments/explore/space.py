@@ -329,7 +329,7 @@ class Space:
         action, key = option.action, self._key(state, option)
         if action.kind == "lose":
             return state + option.change
-        if action.draws:
+        if action.draws:  # the table has the reactions to all draws, and does not say which one is this draw's
             return state + option.change + self._react(key, action, 0)[0]
         return state + option.change + (option.reactions.get(key) or self._react(key, action, 0))[0]
 
@@ -345,7 +345,10 @@ class Space:
         return (self._step_violations.values[number], state - (number << shift)) if number else ("", state)
 
     def _key(self, state: State, option: Option) -> int:
-        """Returns the bits of ``state`` on which a reaction depends: the peer's components, and a history if kept."""
+        """Returns the bits of ``state`` on which a reaction depends.
+
+        From the lowest bit, with ``WIDTH`` bits each: the peer's outbox, its local state, and with a history ``Past``.
+        """
         key = state >> option.shift & PEER_MASK
         return key | state >> self._past_shift << 2 * WIDTH if self.with_history else key
 
@@ -382,6 +385,7 @@ class Space:
                     if bit & asleep:
                         continue
                     removed, peer_shift, reactions, action, elsewhere = option
+                    # Both branches give the same key. The second only saves the operation ``| 0``.
                     key = state >> peer_shift & PEER_MASK | past_key if past_key else state >> peer_shift & PEER_MASK
                     for reaction in reactions.get(key) or react(key, action, place):
                         if (after := state + removed + reaction) not in seen:
@@ -396,7 +400,10 @@ class Space:
                     asleep |= bit
             if not (requests or timer or restarts or self._free_timers):
                 continue
-            # Requests, timers and restarts never sleep. A factor of 0 leaves only the timers that cost nothing.
+            # Requests, timers and restarts never sleep. Each uses up its limit by adding ``cost * factor``:
+            # - For a request or a restart, ``cost`` is the whole change of ``Left``, and the factor is 1.
+            # - For a timer, ``cost`` is 1 if it counts towards the limit, else 0, and the factor is the change of
+            #   ``Left``. When the limit is used up, the factor is 0, and only the timers that do not count are tried.
             due = [(timer or 0, side.timers[state >> side.shift + WIDTH & MASK]) for side in self._sides]
             for factor, group in (1, requests), *due, (1, restarts):
                 for cost, peer_shift, reactions, action, elsewhere in group:
@@ -460,7 +467,7 @@ class Space:
                 if self.with_history and outcome.calls:
                     past = self._past.values[key >> 2 * WIDTH]
                     change += self._encode_past(self._with_calls(past, outcome)) - self._encode_past(past)
-                if self.checks_steps and action.kind != "restart":
+                if self.checks_steps and action.kind != "restart":  # a crash may lose what is not on the disk
                     change += self._encode_step(local, outcome.state)
                 changes.append(change)
         if not action.draws:

@@ -77,7 +77,11 @@ class Walks:
     def _choose(
         self, state: State, options: list[Option], ranks: dict[tuple[str, str], float], rate: float
     ) -> list[Option]:
-        """Returns the candidates for the next step: mostly the messages of the fastest link, else other events."""
+        """Returns the candidates for the next step: mostly the messages of the fastest link, else other events.
+
+        ``rate`` is the chance of those other events (requests, timers, restarts), which have no ``sender``. ``ranks``
+        maps (sender, receiver) to the rank of that link, and the highest is the fastest. Missing ranks are added here.
+        """
         random = self._random
         messages = [option for option in options if option.action.sender]
         if not messages or random.random() < rate:
@@ -102,7 +106,11 @@ class Walks:
         return getattr(node, "role", "leader") == "leader"
 
     def _take(self, state: State, option: Option, way: Sequence[Action]) -> State | None:
-        """Returns the next state. If that is a violation, keeps it and returns None. ``way`` has led to ``state``."""
+        """Returns the next state, or None if the step causes a violation. ``way`` has led to ``state``.
+
+        A violation overwrites ``self.why``, ``self.failed`` and ``self.way``. This is also how shortening stores its
+        result, so it may call this method only if ``way`` plus one step is shorter than ``self.way``.
+        """
         failed = False
         try:
             why, state = self._check(self._space.take(state, option))
@@ -120,7 +128,7 @@ class Walks:
         while True:
             before = len(self.way)
             for index in reversed(range(len(self.way))):
-                if index < len(self.way):
+                if index < len(self.way):  # ``_try`` may have replaced ``self.way`` with a much shorter one
                     self._try([*self.way[:index], *self.way[index + 1 :]])
             if len(self.way) == before:
                 break
@@ -134,10 +142,14 @@ class Walks:
         while waiting and len(ways) < SHORTENING_STATES:
             state = waiting.popleft()
             way = ways[state]
-            for event in self._space.options(state) if len(way) + 1 < len(self.way) else ():
-                for option in self._space.draws(state, event) if event.action in events else ():
+            if len(way) + 1 >= len(self.way):
+                continue
+            for event in self._space.options(state):
+                if event.action not in events:
+                    continue
+                for option in self._space.draws(state, event):  # one for each result of the handler's random calls
                     after = self._take(state, option, way)
-                    if after is None:
+                    if after is None:  # ``_take`` has stored the shorter way
                         return
                     if after not in ways:
                         ways[after] = [*way, option.action]

@@ -62,14 +62,14 @@ class SeedResult(NamedTuple):
     """The part of a ``Storm`` that a worker process sends back, with its time and its counts of requests."""
 
     seed: int
-    harm: str
+    harm: str  # what went wrong; "" if the storm held
     seconds: float  # of wall time
     answered: int  # requests
     asked: int
-    note: str
-    doubt: str
+    note: str  # what the storm has left out, or ""
+    doubt: str  # why a pass proves little, with one reason in each line; or ""
     invariants: tuple[str, ...]  # their names, also those of the default ones
-    check: str
+    check: str  # the name of the final check that ``setup`` returned, or ""
 
 
 class Failure(NamedTuple):
@@ -189,8 +189,8 @@ def _shrink_one(task: StormTask, seed: int) -> Failure:
         result = _storm(task, seed, shrink=True)
     if result:
         return Failure(report=f"storm {seed} held when it ran again: it depends on something other than its seed")
-    again = with_variable(_command(task, seed), own_hash_seed() or result.hashing.seed)
-    harm = (result if result.shown is None else result.shown).harm
+    again = with_variable(_command(task, seed), own_hash_seed() or result.hashing.seed)  # PYTHONHASHSEED=1 groupkit ...
+    harm = (result if result.shown is None else result.shown).harm  # ``shown`` is the run of the shrunk plan
     return Failure(harm, result.script, report(result, again))
 
 
@@ -215,11 +215,11 @@ def _arguments(task: StormTask) -> dict[str, Any]:
     with_nodes = issubclass(subject, Node)
     given: dict[str, Any] = {"node" if with_nodes else "machine": subject, **task.options}
     for name in ("requests", "settled") if with_nodes else ("commands",):
-        given[name] = defined.get(name)
+        given[name] = defined.get(name)  # also if it is None: ``_misnamed`` then looks for a similar name
     for name in ("setup",) if with_nodes else ("queries", "setup"):
         if _defines(module, name):
             given[name] = getattr(module, name)
-    for name, wanted in task.names.items():
+    for name, wanted in task.names.items():  # the command line overrides the names in the file
         values = [_value_in_file(module, part) for part in wanted.split(",")]
         given[name] = values if name == "invariants" else values[0]
     checks = given.pop("invariants", None) or defined.get("invariants")
@@ -245,13 +245,15 @@ def _defines(module: ModuleType, name: str) -> bool:
 def _class_to_run(task: StormTask) -> type:
     """Returns the class that the command line names, or else the last protocol or state machine that the file defines.
 
-    Apps also run on the one class that the file imports, or else on ``KeyValue``.
+    A file with ``setup``, which starts *apps* (the user's coroutines on the peers), need not define a class. Then the
+    result is the one class that the file imports, or else ``KeyValue``.
     """
     module, file = load_file(task.path), os.path.basename(task.path)
     classes = [cls for cls in vars(module).values() if isinstance(cls, type) and issubclass(cls, Node | StateMachine)]
     defined = [cls.__name__ for cls in classes if cls.__module__ == module.__name__]
     name = task.subject or (defined[-1] if defined else "")
     named = [cls for cls in classes if cls.__name__ == name]
+    # ``main`` stores the result's name in ``task.subject``. So later calls may ask for a KeyValue that the file lacks.
     if not named and task.subject in ("", "KeyValue") and ("setup" in task.names or _defines(module, "setup")):
         imported = [cls for cls in classes if cls not in (Node, StateMachine)]
         if {*READY_MADE} <= {*imported}:  # from groupkit import *
@@ -287,16 +289,19 @@ def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
     warnings = sorted({result.note for result in results if result.note})
     warnings += cannot_fail(checks, _class_to_run(task))  # a guess, so no error
     if not invariants and not with_apps:
+        # Only a warning if something else is checked (a machine's replicas, or ``settled``), or with invariants = [].
         on_purpose = not with_nodes or given["settled"] or "invariants" in defined
         text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
         (warnings if on_purpose else errors).append(text)
-    needs_answers = needs_history(checks)
+    needs_answers = needs_history(checks)  # an invariant over the clients' history checks nothing without answers
     takes_requests = with_nodes and not with_apps and hasattr(given["node"], "on_client_request")
     if with_nodes and not answered and (needs_answers or takes_requests):
         way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
         (errors if needs_answers else warnings).append(f"no request was answered: {way_out}")
     else:
         for doubt in sorted({line for result in results for line in result.doubt.splitlines()}):
+            # A ``setup`` that starts no app has tested nothing. For a protocol without apps, doubts such as "this storm
+            # had no faults" are errors too, except that its clients never read. All other doubts are warnings.
             is_error = doubt == NO_APP or (with_nodes and not with_apps and doubt != ONLY_WRITES)
             (errors if is_error else warnings).append(doubt)
     app_checks = sorted({result.check for result in results if result.check})
@@ -324,7 +329,8 @@ def _table(
         return f"{len(results)} storms over {subject} ran, but checked too little to pass.\n{counts}"
     if not failed:
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
-    failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)  # with the time and the peer of its report
+    # The shrunk run may fail at another time or peer. Show its text, so that the first row agrees with the report.
+    failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)
     lines = [
         " seed  what broke",
         *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:MAX_FAILURES_SHOWN]],

@@ -26,6 +26,8 @@ class _MemberChanges(ActionSequence):
     """Draws changes of the members, one after another.
 
     ``_voters`` and ``_non_voters`` are the members as they would be if all changes so far succeeded.
+    The inherited methods add actions at the time ``now``: ``call`` adds any action, ``elect(peer)`` lets the peer start
+    elections, and ``append(peer)`` lets its client write a value.
     """
 
     def __init__(self, random: Random, span: Span, voters: list[str], new: list[str]) -> None:
@@ -147,7 +149,12 @@ class _MemberChanges(ActionSequence):
             self._disturb([target])
 
     def _two_leaders(self) -> None:
-        """Two leaders change an even number of voters, each without the other (a bug in diss. 4.1, found in 2015)."""
+        """Two leaders remove each other. This aims at the bug in section 4.1 of Raft's dissertation, found in 2015.
+
+        Take the voters a, b, c and d. The isolated leader a removes b, and the next leader b removes a. Now {b, c} is a
+        majority of b's voters, and {a, d} one of a's. Both sides could commit, unless a leader must commit an entry of
+        its own term before a change. Such disjoint majorities need an even number of voters.
+        """
         if len(self._voters) < 4:
             return
         if len(self._voters) % 2:
@@ -163,7 +170,7 @@ class _MemberChanges(ActionSequence):
         self.ask(second, remove=[first])
         self.append(second)
         self.wait(4, 12)
-        self.call("kill", first)
+        self.call("kill", first)  # it restarts as a follower, and can be elected on its side of the partition
         self.call("restart", first)
         self.wait(6, 20)
         self.elect(first)
@@ -180,7 +187,7 @@ class _MemberChanges(ActionSequence):
             self.wait(3, 8)
             for client, peer in zip(rest, reversed(rest)):
                 self.ask(client, remove=[peer])
-            self.wait(1.0, 1.3)
+            self.wait(1.0, 1.3)  # the requests have just reached the leader
             self._cut_off(first, rest)
 
     def _leader_alone(self) -> None:

@@ -7,6 +7,9 @@ and in any library. The profile function is set only around users' code, and on 
 
 Python reports no call that comes from C, so a ``functools.partial`` of a clock goes unnoticed, and so does a clock that
 pydantic calls. One such call is seen: that of a thread which gets a clock as its work, ``to_thread(datetime.now)``.
+
+While users' code runs, the module ``time_and_random`` replaces ``time.time``, ``random.random`` and others with
+``StandIn`` objects. They give simulated values. On other threads they call the original function, their ``real``.
 """
 
 from __future__ import annotations
@@ -39,8 +42,9 @@ SLEEP: Final = "time.sleep"
 RANDOM: Final = ("random", "getrandbits", "seed", "getstate", "setstate", "urandom")
 # The names of all built-in functions that matter.
 NAMES: Final = frozenset([*CLOCKS, *[f"{name}_ns" for name in CLOCKS], *NOW_BY_DEFAULT, *TODAY, *RANDOM, "sleep"])
-# What these packages read does not reach the code that calls them: first their own calls, then all calls inside them.
+# These packages read the clock for themselves. Their direct calls are ignored, but not those of code that they run.
 QUIET_CALLERS: Final = ("groupkit", "groupkit_widgets", "asyncio", "threading", "concurrent", "queue")
+# For these packages, the calls of code that they run are ignored too, such as those of a user's log handler.
 IGNORED_PACKAGES: Final = ("logging", "importlib", "ipykernel", "IPython", "warnings")
 _THREAD_START: Final = threading.Thread.start.__code__
 
@@ -122,16 +126,19 @@ class RealCalls:
             sys.setprofile(None)
             return
         on_thread, name = self._thread.is_worker, _clock_name(function, _arguments_given(frame))
-        if name == SLEEP and on_thread:  # it stands for work that blocks
+        if name == SLEEP and on_thread:  # ``to_thread(time.sleep, 1)`` imitates blocking work, and is no mistake
             return
-        if name == "datetime.today" and isinstance(time.time, StandIn) and not on_thread:  # it calls time.time
+        # ``datetime.today`` calls ``time.time``, so it gets the simulated time while the stand-in is in effect.
+        if name == "datetime.today" and isinstance(time.time, StandIn) and not on_thread:
             return
+        # A stand-in passes a sleep, and any call on a worker thread, on to the real function. Go up to the stand-in's
+        # caller, or ``_is_for_user`` would ignore the call as groupkit's own.
         while frame.f_back is not None and frame.f_globals is vars(time_and_random) and (name == SLEEP or on_thread):
-            frame = frame.f_back  # these call for their caller
+            frame = frame.f_back
         calls, name = (self.clocks, name) if name else (self.draws, _random_name(function))
         if name and _is_for_user(frame):
             _, _, caller = frame.f_code.co_qualname.rpartition(">.")  # without "outer.<locals>."
-            if caller == "__init__":  # a dataclass or attrs has written it
+            if caller == "__init__":  # not "Job.__init__", so it was generated, as for field(default_factory=time.time)
                 caller = f"a default of {type(frame.f_locals.get('self')).__name__}"
             calls[RealCall(name, frame.f_globals.get("__name__", ""), caller, on_thread)] = None
 
@@ -191,8 +198,9 @@ def _arguments_given(caller: FrameType) -> int | None:
 
 def _random_name(function: Any) -> str:
     """Returns the name of ``function``, such as "os.urandom", if it draws real random numbers; else ""."""
-    of_module: Any = random.getstate.real if isinstance(random.getstate, StandIn) else random.getstate
-    if function.__self__ is of_module.__self__:
+    # The functions of the module random are methods of one hidden generator. A user's own ``Random`` does not count.
+    real_getstate: Any = random.getstate.real if isinstance(random.getstate, StandIn) else random.getstate
+    if function.__self__ is real_getstate.__self__:
         return f"random.{function.__name__}"
     return "os.urandom" if function.__name__ == "urandom" else ""
 

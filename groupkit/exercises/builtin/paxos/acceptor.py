@@ -33,7 +33,7 @@ class Event(NamedTuple):
 class AcceptorInputs(NamedTuple):
     """The ballots, values and proposers of which sequences are made."""
 
-    hint: str = ""  # follows a wrong case, which is only shown if the inputs before have none
+    hint: str = ""  # is appended to the text of a mistake that the earlier ``INPUTS`` have not shown
     ballots: tuple[int, ...] = (1, 2, 3)
     values: tuple[Any, ...] = ("x", "y")
     proposers: str = "bcd"  # of each ballot
@@ -100,6 +100,8 @@ def _mistake(past: Past, events: tuple[Event, ...], answers: dict[str, Any]) -> 
     elif event.kind == "accept":
         if answer is not None and event.ballot < past.promised:
             return f"you accepted, though you had promised ballot {past.promised}"
+        # Silence is safe, so an answer is required only if the ballot is promised and no higher one has arrived.
+        # A second copy of the message needs no second answer.
         is_new = (event.ballot, event.value) not in past.offers
         if answer is None and is_new and event.ballot == past.promised == past.heard:
             return "you did not accept the ballot that you had promised, so its proposer cannot finish"
@@ -111,9 +113,12 @@ def _wrong_report(past: Past, before: list[Event], promise: dict[str, Any]) -> s
     if "accepted" not in promise:
         return "your promise lacks the field accepted"
     reported = promise["accepted"]
-    # An offer that the acceptor has kept without an answer is safe too, unless it hides one with a higher ballot.
-    allowed = sorted([offer for offer in past.offers if offer[0] >= past.accepted])
-    if (isinstance(reported, tuple | list) and tuple(reported) in allowed) or not (reported or past.accepted):
+    # An acceptor may store an offer without answering "accepted". So after it has answered ballot 2, it may report the
+    # offer of ballot 2 or of ballot 3, but not that of ballot 1.
+    allowed = sorted([(ballot, value) for ballot, value in past.offers if ballot >= past.accepted])
+    if isinstance(reported, tuple | list) and tuple(reported) in allowed:
+        return ""
+    if not reported and not past.accepted:  # it has accepted nothing, and reports nothing
         return ""
     if not past.accepted:
         return f"your promise has accepted={reported!r}, but you have accepted nothing"
@@ -185,7 +190,7 @@ def sequences(solution: type[Node]) -> Iterator[Case]:
     """Tries each short sequence of messages, with crashes and without them, with each of the inputs."""
     for inputs in INPUTS:
         with_crashes = _shortest_mistake(solution, inputs, crashes=True)
-        if not with_crashes:
+        if not with_crashes:  # that search includes the sequences without a crash
             continue
         without_crashes = _shortest_mistake(solution, inputs, crashes=False)
         if with_crashes == without_crashes:

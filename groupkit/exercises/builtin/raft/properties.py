@@ -109,7 +109,9 @@ class StateMachineSafety:
             if log[: node.committed] != history.committed[: node.committed]:
                 self._raise_difference(node.id, log)
         if history.changed and history.committed:
-            last = len(history.committed)  # the newly committed entries are checked, or else the last one
+            # Each newly committed entry must be on a majority. If there is none, check the last committed entry again:
+            # a server that truncates its log too far loses that entry first.
+            last = len(history.committed)
             for index in range(min(history.committed_before + 1, last), last + 1):
                 self._check_majority(index, len(nodes[0].peers))
 
@@ -155,6 +157,7 @@ class LeaderCompleteness:
     def _check(self, node: Any) -> None:
         log = self.history.logs[node.id]
         for position, (entry, (committer, term)) in enumerate(zip(self.history.committed, self.history.committed_by)):
+            # An old leader that is cut off may lack what was committed in later terms.
             if term < node.term and log[position : position + 1] != [entry]:
                 raise AssertionError(
                     f"{node.id} leads in term {node.term}, but its log lacks {_entry_text(entry)}, "

@@ -1,7 +1,16 @@
 """The written runs on Raft. Each shows a usual mistake in a few steps. ``generated_runs.py`` has further runs.
 
 Most runs consist of faults and requests only. They fail because a property in ``properties.py`` is violated, or because
-a step such as ``write`` makes no progress.
+a step such as ``write`` makes no progress. The student then reads the docstring of the run.
+
+The argument ``run`` has the steps (see ``steps.py`` and ``../directed.py``). These steps arrange the order of events:
+
+- ``only_clock("a")`` stops the timers of all other servers; ``only_clock()`` stops all. Messages are still handled.
+- ``campaign("a")`` makes a a candidate, and ``elect("a")`` the leader. Both leave the other clocks stopped.
+- ``write`` waits until a new command is committed. ``ask`` only sends commands.
+- ``hops(2)`` waits for two message delays. ``run.timeout`` is about the longest election timeout of the solution.
+- ``hold(sender, until=late)`` delays the sender's messages that are on their way; ``lose`` drops those not held.
+  ``skip_to(late)`` stops all clocks, and waits until the held messages are about to arrive.
 """
 
 from __future__ import annotations
@@ -284,9 +293,12 @@ async def _delayed_vote_request(
     """Lets a win against c in the same term. Then the request of c reaches ``voter``, which may crash first.
 
     Before that, a has ``alone`` seconds to notice that it reaches nobody.
+
+    With ``behind``, b begins with a shorter log. That is for solutions whose new leader appends an entry at once. If b
+    stored that entry, it would refuse c because of c's older log, which would hide that b has forgotten its vote.
     """
     cluster = run.start()
-    if behind:  # b cannot store a first entry of a, after which the log of c would be too old for its vote
+    if behind:  # b misses a command, so the first entry that a sends as leader does not fit b's log
         cluster.kill("b")
         await run.write()
         run.only_clock()
@@ -424,7 +436,7 @@ async def far_behind(run: Servers) -> None:
     run.ask(leader, 70)
     await run.until(lambda nodes: nodes[leader].committed > 70, within=6 * run.timeout)
     cluster.restart(away)
-    await run.stored(away, run.last_command - 68)
+    await run.stored(away, run.last_command - 68)  # the second of the 70 commands
     await run.heartbeat()
 
 
@@ -592,6 +604,7 @@ async def same_commands(run: Servers) -> None:
 async def longer_log(run: Servers) -> None:
     """A former leader has five entries that the new leader does not have. It answers a message of the new leader, which
     gets a command meanwhile and can reach no server. An answer confirms only the entries that were compared."""
+    # ``answers``: how often the former leader answers before the cut. ``again``: the new leader is elected twice.
     for answers, again in ((1, False), (2, False), (3, False), (3, True)):
         cluster = run.start()
         await run.write()
@@ -634,7 +647,7 @@ async def _old_message(run: Servers, leader: str) -> None:
     follower, down = run.others(leader)
     cluster.kill(down)
     late = run.later()
-    for commands in (0, 1):
+    for commands in (0, 1):  # copy a heartbeat, and then the next message after a command
         run.ask(leader, commands)
         await run.sends(leader, follower)
         for message in run.on_the_way(leader, follower):

@@ -87,8 +87,10 @@ class Transaction(Trial):
         """
         answer = await self.answer()
         await self.wait(5.0)
+        # Students name their messages freely. So any message counts as a yes, unless its sender had to vote no.
         voted_yes = {sender for _, _, sender in self._sent()} - set(self.no)
         for peer in (COORDINATOR, *WORKERS):
+            # A commit must reach all workers. An abort must reach only those that have voted yes, since they wait.
             waits = peer != failed and (peer == COORDINATOR or answer == "commit" or peer in voted_yes)
             if waits and not await self._decides(peer, answer):
                 if peer != COORDINATOR and answer == "abort":
@@ -111,7 +113,8 @@ class Transaction(Trial):
             raise Mistake("all workers voted yes and nothing had failed yet, but the answer was 'abort'")
         await self.end()
         times = sorted({time + AT_ONCE for sent, arrival, _ in self._sent() for time in (sent, arrival)})
-        return [*times[: MOST_MOMENTS - 1], 5.0]
+        after_the_end = 5.0  # virtual seconds
+        return [*times[: MOST_MOMENTS - 1], after_the_end]
 
     async def cases(self, *votes: Sequence[str]) -> list[tuple[Sequence[str], float]]:
         """Returns each of these lists of workers that vote no, with each moment at which a fault can be tried."""
@@ -136,7 +139,7 @@ class Transaction(Trial):
                 if message.number not in seen:
                     self.cluster.duplicate_message(message, after)
             seen |= {message.number for message in self.cluster.in_flight()}  # with the copies
-            await self.wait(min(until - now + AT_ONCE, 0.009))  # no message is faster
+            await self.wait(min(until - now + AT_ONCE, 0.009))  # less than the latency, so that no message is missed
 
     async def wait_for_long_timers(self) -> None:
         """Waits for very long, since no timeout is long enough to be safe. Ends early if the peers keep busy."""

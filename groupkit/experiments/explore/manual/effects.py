@@ -77,12 +77,15 @@ def _noted_effects(model: ProtocolModel, peer: str, outcome: StepOutcome) -> Ite
 
 
 def _source_lines(frames: Sequence[tuple[str, int, str]]) -> Iterator[str]:
-    """Yields the lines of a traceback that are the user's code. If the protocol is a library, that of its handler."""
+    """Yields the lines of a traceback that are the user's code. ``frames`` has (file, line number, function).
+
+    If all frames are in libraries, as for an installed protocol, it yields the outermost frame: that of the handler.
+    """
     user_frames = [(file, number, function) for file, number, function in frames if not _is_library(file)]
-    for (file, number, function), _ in list(groupby(user_frames or frames[:1]))[
-        -MAX_TRACEBACK_FRAMES:
-    ]:  # a recursion counts once
-        where = f" of {Path(file).name}" if Path(file).stem.isidentifier() else ""  # a cell's file has a number
+    without_repeats = [frame for frame, _ in groupby(user_frames or frames[:1])]  # a recursion repeats its frame
+    for file, number, function in without_repeats[-MAX_TRACEBACK_FRAMES:]:
+        # Leave out the file of a notebook cell, which has a name such as 1234567.py.
+        where = f" of {Path(file).name}" if Path(file).stem.isidentifier() else ""
         yield f"line {number}{where}, in {function}: {linecache.getline(file, number).strip()}".removesuffix(": ")
 
 
@@ -104,6 +107,7 @@ def _timer_effects(model: ProtocolModel, action: Action, before: int, outcome: S
     if outcome.error:
         return
     peer = action.peer
+    # A timer is represented by the ``Action`` in which it runs out. The one that has just run out was not cancelled.
     running = [] if action.kind == "start" else [timer for timer, _ in model.timers(before) if timer != action.event]
 
     def name(timer: Action) -> str:

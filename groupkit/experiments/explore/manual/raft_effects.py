@@ -1,4 +1,12 @@
-"""What a peer of groupkit's Raft decided in a step by hand, and what became of its clients' requests."""
+"""Sentences for what a peer of groupkit's Raft did in one step, and for what became of its clients' requests.
+
+They are shown when a user steps through a search by hand, and the replies also in sequence diagrams. The model has no
+clients, so the replies are derived from the peer's states before and after the step. A *way* is the list of all
+positions (states of the whole system) from the beginning to the present one.
+
+A log entry is ``(term, command, identity)``. The identity names its request as ``(asked peer, number)``, or is None.
+``sentence`` takes a row of a timeline, ``(time, kind, peer, *details)``, and ignores the time.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +35,7 @@ def raft_effects(model: ProtocolModel, way: Sequence[Position], outcome: StepOut
     action = way[-1].actions[-1]
     old, new = (_raft(position, action.peer) for position in way[-2:])
     for kind, *details in outcome.notes:
-        if kind not in ("timer", "vote"):  # the reply to the candidate has the vote and its reason
+        if kind not in ("timer", "vote"):  # the caller shows the timer, and the message that carries the vote
             yield Effect("state", sentence((0.0, kind, *details)))
     if action.kind != "restart":
         yield from (Effect("state", text) for text in _state_changes(old, new))
@@ -48,9 +56,9 @@ def _state_changes(old: Raft, new: Raft) -> Iterator[str]:
     peer = new.id
     if new.leader is not None and (old.term, old.leader) != (new.term, new.leader):
         yield sentence((0.0, "state", peer, new.role, new.term, new.leader))
-    elif new.role != "candidate" and (old.role, old.term) != (new.role, new.term):
+    elif new.role != "candidate" and (old.role, old.term) != (new.role, new.term):  # a candidacy is in the notes
         yield f"{peer} becomes {'an' if new.observer else 'a'} {new.role} in term {new.term}"
-    elif old.fresh and not new.fresh and new.role == old.role:
+    elif old.fresh and not new.fresh and new.role == old.role:  # ``fresh``: it has heard from its leader recently
         yield f"{peer} may vote for another leader now"
     pairs = list(zip(old.log.entries, new.log.entries))
     same = next((place for place, (before, after) in enumerate(pairs) if before != after), len(pairs))
@@ -80,12 +88,17 @@ def _lost_requests(model: ProtocolModel, actions: Sequence[Action], old: Raft, o
     if action.kind == "request" and old.leader is None:
         why = f"{old.id} knows no leader"
         yield Reply("lost", len(actions), why, f"{why}, so the request for {model.describe(action)} is lost")
-    elif action.sender:
+    elif action.sender:  # a message arrives
         message = model.under_way((action.sender, action.peer), action.number)
-        if (message.kind == "forward" and not outcome.sent) or (message.kind == "change_voters" and old.role != LEADER):
+        # A follower passes its client's request on to the leader. A leader that takes a "forward" always replies.
+        ignores_command = message.kind == "forward" and not outcome.sent
+        ignores_change = message.kind == "change_voters" and old.role != LEADER
+        if ignores_command or ignores_change:
             why = f"{old.id} no longer leads that term"
             yield Reply("lost", 0, why, f"{why}, so the request is lost")
         elif message.kind == "forward_reply" and not all(index for *_, index in message.fields["places"]):
+            # ``places`` has (number, term, index) of each forwarded command. Index 0 means that the leader will never
+            # append it, because its log already has a later command of that peer.
             why = reason_text(("overtaken",))
             yield Reply("lost", 0, why, f"the request is lost: {why}")
 
@@ -94,6 +107,7 @@ def _replies(model: ProtocolModel, actions: Sequence[Action], rafts: Sequence[Ra
     """Yields the answers and refusals that the peer gives to its clients in the last step.
 
     A client gets its answer when the peer that it has asked commits the entry, unless that peer has crashed since.
+    So this goes back through the peer's requests until its last restart. ``rafts[n]`` is the peer after step n.
     """
     old, new = rafts[-2:]
     peer = new.id
@@ -102,13 +116,14 @@ def _replies(model: ProtocolModel, actions: Sequence[Action], rafts: Sequence[Ra
             return
         if (action.kind, action.peer) != ("request", peer):
             continue
-        then, changes_voters = rafts[step - 1], isinstance(model.asked(action), Wanted)
+        when_asked, changes_voters = rafts[step - 1], isinstance(model.asked(action), Wanted)
         request = f"the request for {model.describe(action)}"
-        identity = (peer, action.number + 1 if changes_voters else action.number)  # as ``RaftModel`` gives it
+        # This must match ``RaftModel``, which adds 1 in ``_request_voters``, but not for a command.
+        identity = (peer, action.number + 1 if changes_voters else action.number)
         # A command that a leader got from its own client has no identity, so its index and term stand for it.
-        own_index = then.log.last + 1 if then.role == LEADER and not changes_voters else None
+        own_index = when_asked.log.last + 1 if when_asked.role == LEADER and not changes_voters else None
         for index, (term, _, entry_identity) in enumerate(new.log.entries[old.commit : new.commit], old.commit + 1):
-            if entry_identity == identity or (index, term) == (own_index, then.term):
+            if entry_identity == identity or (index, term) == (own_index, when_asked.term):
                 text = f"committed at index {index}"
                 yield Reply("answer", step, text, f"{peer} answers {request}: {text}")
             elif index == own_index:

@@ -90,21 +90,25 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
     The order in a dict counts (unless ``ordered`` is False), that in a set does not. A list that stands in two places
     is not the same as two equal lists. So ``seen`` collects each object that can change, as ``id -> (number, object)``.
     It also gets the keys ``LARGEST_SET`` and ``HAS_ORDERED_DICT``. Of an object in ``shared`` only its identity counts.
+
+    Most keys are ``(type, *keys of the parts)``. An object that was seen before becomes ``("again", its number)``,
+    which also ends cycles. With ``x = [7]``, the key of ``[x, x]`` is ``(list, (list, 7), ("again", 1))``.
     """
     kind = type(value)
     if kind in PLAIN:
         return value
     if kind is bool or kind is float:
-        return kind, repr(value)  # True == 1 == 1.0
+        return kind, repr(value)  # True, 1 and 1.0 are equal in Python, but must get different keys
     if kind is tuple:
         return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
     if kind not in _CONTAINERS:
+        # ``waiting.append`` has an immutable type, but its key must include the list ``waiting``.
         if (kind in IMMUTABLE_TYPES and not _is_bound(value)) or isinstance(value, type):
             return value
-        if kind is Dice:  # the search decides what it draws
+        if kind is Dice:  # a node's ``self.random``. Its state does not count, since the search chooses its results
             return kind
         if kind is FunctionType and not _has_own_values(value) and id(value) not in shared:
-            return value.__code__
+            return value.__code__  # a ``lambda`` makes a new function each time, always with the same code
     if id(value) in shared:
         return "shared", id(value)
     seen = {} if seen is None else seen
@@ -242,6 +246,7 @@ class Copier:
             return cell
         if isinstance(value, MethodType):
             function, owner = value.__func__, value.__self__
+            # A function of the class is common to all its objects. One that was bound by hand is part of the state.
             of_class = any(function in vars(base).values() for base in type(owner).__mro__)
             return MethodType(function if of_class else self.copy(function, memo), self.copy(owner, memo))
         deepcopy = getattr(value, "__deepcopy__", None)
@@ -266,7 +271,8 @@ class Copier:
 
     def _make(self, value: Any, made: tuple[Any, ...], memo: dict[int, Any]) -> Any:
         """Builds a copy of ``value`` from ``made``, which its ``__reduce_ex__`` has returned."""
-        memo.setdefault(0, []).append(made)  # kept, or another object could get the same id
+        # Keep the temporary parts of ``made`` alive, or new objects could reuse their ids in ``memo``. No id is 0.
+        memo.setdefault(0, []).append(made)
         function, arguments, *more = made
         state, items, pairs, set_state = [*more, None, None, None, None][:4]
         new = function(*[self.copy(part, memo) for part in arguments])

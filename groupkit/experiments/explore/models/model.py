@@ -33,15 +33,18 @@ if TYPE_CHECKING:
     from groupkit.sim import links
 
 Link = tuple[str, str]
-# The numbers of calls, in groups: requests, then replies, then later requests, and so on. The order within a group does
-# not matter to a check, so a group is sorted. The first group also has what nodes did with the requests, since the time
-# of that does not matter at all: a number for each copy that a node holds, and one for each request that was refused.
+# The history of the clients. Each request and each reply is a *call*, and has a number. Groups of requests and groups
+# of replies alternate: in ((0, 1), (2,), (3,)), the requests 0 and 1 came first, then the reply 2, then the request 3.
+# The order within a group does not matter to a check, so a group is sorted, and more states are equal.
+#
+# Checks leave out an unanswered request that was refused, unless a node still holds a copy of it. So the history also
+# has a number for each held copy, and one for each refused request. Their time does not matter: all are in group 0.
 NumberedHistory = tuple[tuple[int, ...], ...]
 REQUEST: Final = 0  # the *turn* of a call: requests are in the even groups of a history, and replies in the odd ones
 REPLY: Final = 1
 HELD: Final = 2  # in place of a turn: a node has received a copy of a request
 RELEASED: Final = 3  # it has refused or forwarded that copy; the number is the same as for ``HELD``
-REFUSED: Final = 4
+REFUSED: Final = 4  # the request was refused; this is noted only once
 
 
 def with_call(history: NumberedHistory, turn: int, call: int) -> NumberedHistory:
@@ -53,7 +56,7 @@ def with_call(history: NumberedHistory, turn: int, call: int) -> NumberedHistory
         elif turn == HELD or (turn == REFUSED and call not in first):
             first.append(call)
         return (tuple(sorted(first)), *history[1:])
-    if len(history) % 2 == turn:
+    if len(history) % 2 == turn:  # the last group is of the other turn, or there is none: begin a new group
         return (*history, (call,))
     return (*history[:-1], tuple(sorted((*history[-1], call))))
 
@@ -170,7 +173,10 @@ class ProtocolModel(Protocol):
         return [chosen.get(peer) or next(iter(possible)) for peer, possible in self.begin().items()]
 
     def outcomes_along(self, way: Sequence[Action]) -> Iterator[tuple[int, Action, StepOutcome]]:
-        """Yields number, action and outcome of each step of ``way`` that a peer handles. All starts come first."""
+        """Yields number, action and outcome of each step of the path ``way`` that a peer handles, until one raises.
+
+        Steps count from 1. The starts of all peers come first; a start that is no step of ``way`` has the number 0.
+        """
         states: dict[str, int] = {}
         steps = [(way.index(start) + 1 if start in way else 0, start) for start in self.starts(way)]
         steps += [(step, action) for step, action in enumerate(way, 1) if action.kind not in ("start", "lose", "stop")]

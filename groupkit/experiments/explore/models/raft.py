@@ -116,9 +116,9 @@ class RaftModel(ProtocolModel):
             elif peer.leader is not None:
                 entry = 0, command, (peer.id, action.number)  # term, command, identity; the leader sets the term
                 peer.out.append((peer.leader, Forward(peer.term, [entry])))
-        elif peer.role == LEADER:
+        elif peer.role == LEADER:  # a leader's timer means that no majority has answered it
             peer.quorum_timeout()
-        else:
+        else:  # both timers end the *lease*: the time in which a follower supports no other candidate
             peer.leader_timeout()
             if action.number == ELECTION_TIMEOUT:
                 peer.election_timeout()
@@ -141,12 +141,12 @@ class RaftModel(ProtocolModel):
         while peer.out or peer.news & FLUSH:
             sent += [(receiver, self._intern_message(message)) for receiver, message in peer.out]
             peer.out = []
-            if peer.news & FLUSH:  # a leader sends its new entries only then
+            if peer.news & FLUSH:  # a leader has batched new entries; ``flush`` puts their messages into ``out``
                 peer.news = 0
                 peer.flush()
         notes = tuple(peer.notes or ())
         if restarted_timer:
-            notes += (("timer",),)  # the stepper shows it, see ``manual/raft_effects.py``
+            notes += (("timer",),)  # ``manual/effects.py`` shows it as "a restarts its election timer"
         _reset_effects(peer)
         state = _RaftState(peer, _view_of(peer), self._timers_of(peer))
         return StepOutcome(self.states.number_of(_key_of(peer), state), sent, notes=notes)
@@ -224,16 +224,19 @@ class RaftModel(ProtocolModel):
         elif action.kind == "stop":
             faults.kill(world, action.peer)
         elif action.kind == "restart":
+            # A crash ends the peer's connections (*bonds*). In the model it is connected at once, so put them back.
             bonds = dict(host.bonds)
             faults.kill(world, action.peer)
             faults.restart(world, action.peer)
-            for name, bond in bonds.items():  # the other peers have not noticed the crash
+            for name, bond in bonds.items():
                 host.bonds[name] = bond
                 host.node.connected(name)
-                host.record("bond", name, True, ("cluster",))
+                host.record("bond", name, True, ("cluster",))  # for the timeline: other peer, is up, reason
         else:
             if action.kind == "request" and not isinstance(command := self._commands[action.number], Wanted):
-                host.record("call", action.number + 1, "submitted", (1, (command,)))  # recorded calls count from 1
+                # No live client sends this command, so write its row of the timeline here. The row has the number of
+                # the call, counted from 1, its stage, and (count of commands, commands).
+                host.record("call", action.number + 1, "submitted", (1, (command,)))
             self._run_timer_or_request(host.node, action)
             host.settle()
         for other in raft_of(cluster).election_hosts():  # as in ``_settle``, batched messages leave in this step
@@ -251,7 +254,7 @@ def _key_of(peer: Raft) -> Any:
     """Returns a key that is equal for peers in the same state."""
     pickled: Any = peer.__getstate__()
     _, attributes = pickled  # a class with slots has them in second place
-    for name in ("config", "rules", "last_append"):  # the same for all, and a cache
+    for name in ("config", "rules", "last_append"):  # the first two never differ, and ``last_append`` is a cache
         del attributes[name]
     attributes["log"] = peer.log.entries  # without its caches
     return content(attributes)

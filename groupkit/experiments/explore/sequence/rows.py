@@ -5,6 +5,9 @@ How it works
 ``_Run`` follows the steps through the model. It notes the local state of each peer after each step, and for each
 message the step that sent it. A message is drawn in the step in which it arrives or is lost. One that has no such step
 is drawn in the step that sent it, as an arrow that ends before its receiver.
+
+A step is an ``Action``. It has a ``sender`` only if it takes a message. Its kind is then "deliver", "lose" or "repeat":
+the message arrives, and a copy stays on its way. In a "stop" the peer crashes and stays down.
 """
 
 from __future__ import annotations
@@ -80,7 +83,7 @@ class _Run:
         self._under_way: list[tuple[int, Action]] = []  # the step that sent a message, and its delivery
         self._repeated: set[tuple[int, Action]] = set()  # those of them that have arrived once
         for start in model.starts(actions):
-            if not start.draws and start not in actions:  # else it is a step
+            if not start.draws and start not in actions:  # a start with random choices is a step with its own row
                 self._states[start.peer] = [self._handle(0, None, start)]
         for step, action in enumerate(actions, 1):
             self._follow(step, action)
@@ -139,12 +142,14 @@ class _Run:
     def _arrow(self, step: int, action: Action) -> Words | Arrow:
         """Returns the arrow of a step in which a message arrives or is lost."""
         sent, remarks = self._sent_in[step], []
-        between = self._actions[sent : step - 1]
-        if between:  # an arrow is level, so it seems to be sent in the step before
+        between = self._actions[sent : step - 1]  # the steps after the sending and before this one
+        if between:  # arrows are horizontal, so without a remark the message would seem to come from the step before
             remarks.append(f"sent in step {sent}" if sent else "sent at the start")
+        # If this message has arrived before, name that step instead. An equal message of another step is no copy.
+        delivery = action.event._replace(kind="deliver")
         for earlier, other in enumerate(between, sent + 1):
-            if other.kind == "repeat" and other.handled == action.event._replace(kind="deliver"):
-                remarks = [f"a copy of step {earlier}"] if self._sent_in[earlier] == sent else remarks
+            if other.kind == "repeat" and other.handled == delivery and self._sent_in[earlier] == sent:
+                remarks = [f"a copy of step {earlier}"]
         remarks += {"lose": ["lost"], "repeat": ["will arrive again"]}.get(action.kind, [])
         text = self._message(action) + (f" – {', '.join(remarks)}" if remarks else "")
         return Arrow(action.sender, [action.peer], text, "lost" if action.kind == "lose" else "arrives")
@@ -175,6 +180,7 @@ class _Run:
     def _effects(self, step: int, action: Action) -> Iterator[Words]:
         """Yields what the peer did in a step, except for its messages to others. Some of the words have no text."""
         peer, outcome = action.peer, self._outcomes[step]
+        # The notes that are shown here: ("own", message to itself), ("print", line), ("raised", text, traceback).
         notes: dict[str, list[str]] = {"own": [], "print": [], "raised": []}
         for kind, *details in outcome.notes:
             if kind in notes:
@@ -212,7 +218,7 @@ class _Run:
                     case ("answer" | "refusal") as kind, number, value:
                         replies.append((kind, asked[number], shortened(short_repr(value, WHOLE))))
         for kind, asked_in, text in replies:
-            of_step = f" of step {asked_in}" if asked_in not in (0, step) else ""
+            of_step = f" of step {asked_in}" if asked_in not in (0, step) else ""  # 0: forwarded, its step is unknown
             if kind == "lost":
                 yield f"the request{of_step} is lost: {text}"
             else:
