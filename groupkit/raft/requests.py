@@ -206,7 +206,7 @@ class ClientRequests:
             submission.sent, submission.last_sent = 1, node.term
             submission.indexed(node.entry_term, index)
             index = submission.last + 1
-        if len(fresh) > 1:
+        if len(fresh) > 1:  # they are appended at once; ``steps`` shows the host where each of them ends
             node.steps += [submission.last for submission in fresh]
         self.waiting += fresh
 
@@ -307,10 +307,11 @@ class ClientRequests:
     def retry_reads(self) -> None:
         """After the query timeout, request read indexes again, or fail the reads if there is still no leader."""
         leaderless = bool(self.reads) and self.node.leader is None
+        # Counts from 1 to ``tries_of_reads``, and then begins at 1 again.
         self.leaderless_reads = self.leaderless_reads % self.tries_of_reads + 1 if leaderless else 0
-        late = self.leaderless_reads == self.tries_of_reads
+        gives_up = self.leaderless_reads == self.tries_of_reads
         for read in list(self.reads.values()):
-            if late and read.index < 0:
+            if gives_up and read.index < 0:
                 del self.reads[read.number]
                 read.fail(("read_unconfirmed", self.node.id))
             else:
@@ -358,9 +359,11 @@ class ClientRequests:
         self._send_held_reads()
 
     def _placed_at(self, submission: ClientSubmission, term: int, index: int) -> None:
-        if index == 0:
+        """Queue a submission that has left ``pending``: a leader has appended it, with ``term``, from ``index`` on."""
+        if index == 0:  # the leader cannot find it, and will not append it behind a later command of this client
             submission.report(submission, "unknown", ("overtaken",))
             return
+        # ``waiting`` must stay sorted by index, since ``applied`` ends only its first ones. ``astray`` needs no order.
         if term == self.node.term and (not self.waiting or self.waiting[-1].last < index):
             self.waiting.append(submission)
         else:
@@ -442,9 +445,11 @@ class ClientRequests:
                 submission.report(submission, "committed", ())
             else:
                 self.astray.append(submission)
-        elif term < 0 and last <= log.base:
+        elif term < 0 and last <= log.base:  # the index is inside the snapshot, and its term is not known
             submission.report(submission, "unknown", ("snapshot_installed",))
-        elif last <= applied or log.term_at(applied) > submission.term:  # no later leader can hold it (Raft 5.4.3)
+        elif last <= applied or log.term_at(applied) > submission.term:
+            # Another entry is committed at its last index, or an entry of a later term before that index. Terms never
+            # fall along a log, so in both cases no later leader can hold its last entry (Raft 5.4.3).
             self._overwritten(submission, applied)
         else:
             self.astray.append(submission)
@@ -452,7 +457,7 @@ class ClientRequests:
     def _overwritten(self, submission: ClientSubmission, applied: int) -> None:
         """Report or send again a submission whose entries, or the last of them, were replaced by committed ones."""
         log, index = self.node.log, submission.index
-        winner = int(log.known_term_at(min(submission.last, applied)))
+        winning_term = int(log.known_term_at(min(submission.last, applied)))
         # a long batch is sent in parts: the first ones may be committed
         while log.known_term_at(index) == submission.term:
             index += 1
@@ -460,14 +465,18 @@ class ClientRequests:
         if submission.index <= log.base and log.known_term_at(submission.index) < 0:
             submission.report(submission, "unknown", ("snapshot_installed",))
         elif submission.sent > 1 and not submission.kept:
-            submission.index, submission.results = 0, []  # they were those of the other entries
+            # Another leader may have appended it at another index, so it need not be lost. It is sent again: the
+            # present leader finds that copy by its identity, or appends it.
+            submission.index, submission.results = 0, []  # the results were those of the entries that replaced it
             self.pending.insert(0, submission)
             self.flush()
         else:
-            # under bonded quorum another history can still win, and that may hold it
+            # "lost" is certain only if no copy can be committed. A second leader may have one. And under bonded quorum
+            # (a majority of the connected peers only), the log of the other side of a partition can still win.
             outcome = "unknown" if submission.sent > 1 or self.node.config.bonded else "lost"
+            # "overwritten_before": its first index is not applied yet, but an entry of a later term before it is.
             code = "overwritten" if submission.index <= applied else "overwritten_before"
-            submission.report(submission, outcome, (code, winner))
+            submission.report(submission, outcome, (code, winning_term))
 
 
 def _give_up(submission: ClientSubmission, why: Reason) -> None:

@@ -3,6 +3,10 @@
 One ``Watchdog`` sees all peers of a group. Each host calls it after a change: ``led``, ``logged``, ``committed``,
 ``applied``, ``wrote``, ``booted``. It remembers the first answer that any peer gave (the leader of a term, the entry
 committed at an index, the state of the machine there) and reports a violation if a later one differs.
+
+A *host* runs the protocol (``node``) and the state machine (``replica``) of one peer. An entry is ``(term, command,
+identity)``. The entry of index i is ``_committed[i - 1]`` here, and ``log.entries[i - 1 - log.base]`` in a peer's log,
+whose first ``base`` entries a snapshot has replaced.
 """
 
 from __future__ import annotations
@@ -58,14 +62,13 @@ class Watchdog:
 
     def __init__(self, report: Callable[[BrokenProperty], None]) -> None:
         self.report = report
-        self.every = 1  # at its multiples machines are compared, see ``applied``
+        self.every = 1  # a host calls ``applied`` only at indexes that are multiples of this
         self._stride = 1  # grows with the size of the machine, since large ones are compared less often
         # index -> (the first peer that applied it, the fingerprint of that peer's machine)
         self._fingerprints: dict[int, tuple[str, MachineFingerprint]] = {}
         self._idents: set[Ident] = set()  # of the forwarded commands among those committed
-        self._hard: dict[
-            str, tuple[HardState, ...]
-        ] = {}  # peer -> what its disk holds; several after a write that failed
+        # peer -> the term and vote on its disk; after a failed write, all that the disk may hold
+        self._hard: dict[str, tuple[HardState, ...]] = {}
         self._leaders: dict[int, str] = {}  # term -> its leader
         self._highest = 0  # the highest term that had a leader
         self._led: list[Watched] = []  # the last eight hosts that have led
@@ -87,8 +90,9 @@ class Watchdog:
         if before != host.id:
             self._violated(host, "Election Safety", (before, host.id), 0, "two_leaders", node.term, before)
         log, base = node.log, node.log.base
-        earlier = next((upto for upto, term in reversed(self._by_term) if term < node.term), 0)
-        wanted = self._committed[base:earlier]  # what was committed in later terms it need not hold
+        # Delayed votes can elect a leader after later terms have committed entries. It need not hold those.
+        committed_before_term = next((upto for upto, term in reversed(self._by_term) if term < node.term), 0)
+        wanted = self._committed[base:committed_before_term]
         missing = _first_difference(wanted, log.entries)
         if missing < len(wanted):
             index = base + missing + 1
@@ -97,7 +101,8 @@ class Watchdog:
     def logged(self, host: Watched, first: int, entries: Sequence[Entry], cut: bool) -> None:
         """Check Leader Append-Only and Log Matching, after ``host`` has put ``entries`` at index ``first``.
 
-        ``cut``: they have replaced other entries."""
+        ``cut``: they have replaced other entries. A leader's entries are remembered in ``_terms``. A follower's entries
+        are compared with those of the leader of its term."""
         node = host.node
         if node.role == LEADER:
             if cut:
@@ -115,7 +120,7 @@ class Watchdog:
         if appended is None or not entries:
             return
         leaders_first, leaders_entries = appended
-        if first < leaders_first:
+        if first < leaders_first:  # the leader had this index before its election, so it must be of an earlier term
             first_term, _, _ = entries[0]
             if first_term == node.term:
                 peers = (host.id, self._leaders.get(node.term, "nobody"))
@@ -136,24 +141,25 @@ class Watchdog:
             self._violated(host, "State Machine Safety", (host.id,), new, "commit_went_back", old, new)
             return
         log, history = host.node.log, self._committed
+        # Only for speed, the usual case: one more entry is committed, and the history has the very same object there.
         if (
             log.base <= old == new - 1 < len(history)
             and new <= log.last
             and history[old] is log.entries[old - log.base]
         ):
-            return  # the usual case: the very same entry
+            return
         if new > log.last:
             self._violated(host, "State Machine Safety", (host.id,), new, "commit_beyond_log", new, log.last)
         start = max(old, log.base)
         if start > len(history):
             history += [UNSEEN_ENTRY] * (start - len(history))
-        mine = log.entries[start - log.base : new - log.base]
-        both = history[start : start + len(mine)]
-        if both and (offset := _first_difference(both, mine)) < len(both):
+        entries = log.entries[start - log.base : new - log.base]
+        known = history[start : start + len(entries)]  # what was committed at the same indexes before
+        if known and (offset := _first_difference(known, entries)) < len(known):
             index = start + 1 + offset
             self._violated(host, "State Machine Safety", (host.id,), index, "committed_other_entry", index)
-        if len(both) < len(mine):
-            for entry in mine[len(both) :]:
+        if len(known) < len(entries):  # this peer is the first to commit the rest, so the history grows
+            for entry in entries[len(known) :]:
                 history.append(entry)
                 _, command, ident = entry
                 if ident is not None:
@@ -163,7 +169,7 @@ class Watchdog:
                 if last_term == host.node.term:
                     self._by_term.pop()
             self._by_term.append((len(history), host.node.term))
-            if host.node.term < self._highest:
+            if host.node.term < self._highest:  # ``led`` has checked later leaders before these entries were known
                 self._check_later_leaders(host, new)
 
     def _check_applied_once(self, host: Watched, index: int, command: Any, ident: Ident) -> None:
@@ -176,9 +182,10 @@ class Watchdog:
         """Check that the machine of ``host`` is equal to the machines of the others at the same index."""
         index = host.replica.applied
         _, first_fingerprint = self._fingerprints.get(index, ("", None))
+        # For an equal machine this returns ``first_fingerprint`` itself, so ``is`` compares the two below.
         ours = fingerprint_of(host.replica, first_fingerprint)
         if first_fingerprint is None:
-            ours = with_data(ours, host.replica)  # this machine will have moved on when another one differs
+            ours = with_data(ours, host.replica)  # keeps a snapshot, to describe a difference that is found later
         while ours.size > CHARS_PER_INDEX * self._stride:
             self._stride *= 2
         self.every = self._stride if index < COMPARE_ALL_UP_TO else STRIDE * self._stride
@@ -187,7 +194,7 @@ class Watchdog:
             for old in list(self._fingerprints)[: MAX_FINGERPRINTS // 2]:
                 del self._fingerprints[old]
         if theirs is not ours:
-            self.every = NEVER  # reported once: what follows from it differs as well
+            self.every = NEVER  # stop comparing, or each later index would report the same difference
             machine = type(host.replica.machine).__name__
             values = (index, other, machine, *difference(host.replica, theirs))
             self._violated(host, "Machines Equal", (host.id, other), index, "machines_differ", *values)

@@ -124,9 +124,10 @@ class MemoryLog:
                 del entries[place:]
             entries.extend(new)
         if snapshot is not None:
-            keep = snapshot.index - self._base
-            if 0 < keep <= len(entries) and entries[keep - 1][0] == snapshot.index_term:
-                del entries[:keep]
+            # The entries behind the snapshot stay only if the log has its last entry, with the same term (Raft 7).
+            replaced = snapshot.index - self._base
+            if 0 < replaced <= len(entries) and entries[replaced - 1][0] == snapshot.index_term:
+                del entries[:replaced]
             else:
                 entries.clear()
             self._snapshot, self._base = snapshot, snapshot.index
@@ -185,6 +186,11 @@ class FailingDisk:
 
 APPLICATION: Final = 0x67726B74  # "grkt": SQLite's own mark of whose file it is, at byte 68
 MAGIC: Final = b"SQLite format 3\0"
+# hard: ``last`` is the last index of the log, and ``lives`` the number of the peer's last start.
+# entries: ``client`` and ``serial`` are the command's identity, if it has one. ``leader`` is NULL unless the term is a
+#   ``Stamp``: a term with the name of its leader, for groups in which one term can have two leaders (bonded quorum).
+# snapshot: ``stamp`` is the pickled term at ``idx``, and ``data`` the state of the machine. ``latest`` is a pickled
+#   tuple of the last arguments of ``Snapshot``: (latest, round, past), then the voters if it has any. The round is 0.
 SCHEMA: Final = """
 CREATE TABLE hard (term INTEGER, vote TEXT, owner TEXT, last INTEGER, lives INTEGER, sum INTEGER);
 CREATE TABLE entries (idx INTEGER PRIMARY KEY, term INTEGER, command BLOB, client TEXT, serial INTEGER, leader TEXT,
@@ -449,7 +455,7 @@ class SqliteLog:
                 check_pickle(blob)
             from_bytes(blob)
         except NeedsOwner:
-            pass  # its machine reads the rest
+            pass  # the pickle refers to its state machine, so it cannot be loaded without one. That is no damage
         except NotData as error:
             raise DamagedLog(
                 f"{self.path} was not opened: {subject} in it has {error}, which is not plain data and could run code. "

@@ -2,6 +2,10 @@
 
 ``check_names`` gives a warning for each name that is gone. The functions that read such a name then return a neutral
 answer. ``tests/runtime/test_asyncio_internals.py`` calls them, so it fails on a Python that has changed a name.
+
+Each ``PrivateNameGuard`` stands for one feature, and its text says what happens without it. ``guard.needs(object,
+*names)`` checks attributes, and ``with guard:`` swallows any ``Exception``. On a failure both give one warning, and set
+``guard.lost`` from "" to the reason.
 """
 
 from __future__ import annotations
@@ -67,8 +71,8 @@ def check_names() -> None:
 
 def why_unread_is_unknown(call: str) -> str:
     """Returns the error for a ``call`` that has to know which exceptions an app has read, or "" if that is known."""
-    lost = CALLBACKS if CALLBACKS.lost else GATHER
-    return lost.lost and lost.text(f"{call} cannot see which exceptions an app has read")
+    guard = CALLBACKS if CALLBACKS.lost else GATHER
+    return guard.lost and guard.text(f"{call} cannot see which exceptions an app has read")
 
 
 # -- futures, tasks and threads
@@ -259,6 +263,7 @@ def can_inspect(loop: Any) -> bool:
     """Whether ``planned_callbacks``, ``needs_shutdown`` and ``is_connected`` work: not for uvloop and Pyodide."""
     if not QUEUE.lost:
         of_asyncio = isinstance(loop, asyncio.BaseEventLoop) and type(loop).__module__.startswith("asyncio.")
+        # Try all three. If a loop of asyncio lacks a name, Python has changed, so warn. Other loops may well lack it.
         with IDLE_LOOP if of_asyncio else suppress(AttributeError):
             planned_callbacks(loop)
             needs_shutdown(loop)

@@ -118,7 +118,8 @@ class Errors:
 
         Without any, the next caller gets it. Later calls raise an error that names it.
         """
-        if isinstance(error, StopIteration) or not isinstance(error, Exception):  # these mean something else in a task
+        # These are wrapped: a future cannot raise StopIteration, and CancelledError, for example, would cancel a task.
+        if isinstance(error, StopIteration) or not isinstance(error, Exception):
             cause, error = error, RuntimeError(f"a simulated event raised {type(error).__name__}")
             error.__cause__ = cause
         text = traceback.format_exception_only(error)[0].strip()
@@ -143,7 +144,7 @@ class Errors:
         )
         self.ended_by = RuntimeError(self.failure)
         for recorder in self._world.recorders:
-            recorder.meta[TORN] = float(now)
+            recorder.meta[TORN] = float(now)  # marks the recording: its event at this time is only half done
         if isinstance(cause, Stopped):
             _log.warning("%s", self.failure)
         else:
@@ -152,7 +153,7 @@ class Errors:
 
     def refuse_after_end(self, call: str, error: BaseException) -> NoReturn:
         """Raises the error for a user's ``call`` after the simulation has ended with ``error``."""
-        if not self.failure:
+        if not self.failure:  # it was closed in the normal way, see ``note_close``
             raise type(error)(f"{call}: {error}")
         if self._failure_unseen:
             self._failure_unseen = False
@@ -163,7 +164,8 @@ class Errors:
 
 def other_thread_error(call: str, verbs: Collection[str]) -> RuntimeError:
     """Returns the error for a user's ``call`` from a wrong thread. ``verbs`` are the names that ``post`` takes."""
-    if run_seed.get() is not None and running_loop() is not None:
+    inside_groupkit_run = run_seed.get() is not None
+    if inside_groupkit_run and running_loop() is not None:
         hint = "groupkit.run and sweep have a thread and a loop of their own, so make the cluster inside, too"
     else:
         verb = call.partition("(")[0]

@@ -2,9 +2,13 @@
 
 ``World.send`` has the fast path for a healthy link, and calls ``send_with_faults`` for any other.
 
-There is no list of the messages in flight. A message is an event in the world's queue, with the arguments
-``(to, message, link, number)``, and its number is the serial number of that event. So the functions for single
-messages search the queue.
+There is no list of the messages in flight. A message is an event in the world's queue: ``(arrival, number, receive,
+(to, message, link, number))``. Its number is the serial number of that event. So the functions for single messages
+search the queue.
+
+``recorder.sent`` has ``(number, sent, arrival, source, destination, message)`` for each message, sorted by number. The
+arrival is None if it was lost at once. ``recorder.fates`` maps the number of a lost message or of a duplicate to
+``(fate, time)``, such as ``("cut", 1.5)``.
 """
 
 from __future__ import annotations
@@ -257,7 +261,9 @@ def _record_arrival(world: World, number: int, time: float) -> None:
 
 
 def check_message(world: World, message: Any) -> tuple[int]:
-    """Returns the number of ``message``, given as a whole number or an ``InFlight``. It must be on its way."""
+    """Returns the number of ``message``, given as a whole number or an ``InFlight``. It must be on its way.
+
+    As in the next two functions, the result is a tuple: the checked arguments of the fault."""
     given = getattr(message, "number", message)
     if not is_whole(given):
         raise TypeError(f"a message is named by its number, as in in_flight() and timeline.messages(), not {message!r}")

@@ -4,6 +4,10 @@ The plain reading takes each row as a peer, and each number as an entry. No list
 slides. So each function here looks for one sign in the form of the rows, and returns the readings that it suggests.
 A *reading* is a ``Table``: one ``Row`` for each peer, whose ``cells`` are the terms of its entries. Each function's
 docstring begins with an example of its sign. ``Situation`` shows the readings in a warning or an error.
+
+For the line ``S1: 1 _ 3``, a row has the ``name`` "S1", the ``text`` "1 _ 3" and the ``cells`` (1, None, 3).
+``line`` is the whole line, or "" for logs from a list or a dict. ``cells`` is () for an empty log, and None for "?"
+(any log). A table's ``heading`` is the line above the logs, and ``first`` is the index of their first entries.
 """
 
 from __future__ import annotations
@@ -68,7 +72,11 @@ def readings(plain: Table, are_lines: bool) -> tuple[list[str], list[Table]]:
 
 def counts(cells: Sequence[Any] | None) -> bool:
     """Whether these are numbers that count, such as 1 2 3 or 10 11 12."""
-    return bool(cells) and _numbers(cells) == list(cells or ()) and all(y == x + 1 for x, y in pairwise(cells or ()))
+    return bool(cells) and _only_numbers(cells) and all(y == x + 1 for x, y in pairwise(cells or ()))
+
+
+def _only_numbers(cells: Sequence[Any] | None) -> bool:
+    return _numbers(cells) == list(cells or ())
 
 
 def _numbers(cells: Sequence[Any] | None) -> list[int]:
@@ -86,7 +94,8 @@ def _shared_rows(table: Table) -> Ambiguity | None:
     """``S1, S2: 1 1`` or ``S1-S3: 1 1``: several peers with the same log."""
     named = [(row, _names_in(row.name)) for row in table.rows if row.name]
     rows = [row._replace(name=name) for row, names in named for name in names]
-    if not len(table.rows) < len(rows) == len({row.name for row in rows}) <= MOST_PEERS:
+    names_differ = len({row.name for row in rows}) == len(rows)
+    if not (names_differ and len(table.rows) < len(rows) <= MOST_PEERS):
         return None
     shared = next(row for row, names in named if len(names) > 1)
     return Ambiguity(f"{_quoted(shared)} can be the log of one peer, or of several", [table._replace(rows=rows)])
@@ -138,12 +147,9 @@ def _other_rows(table: Table) -> Ambiguity | None:
     positions = [position for position in range(len(rows)) if len(rows) > 1 and _may_be_no_peer(table, position)]
     if not positions or _shared_rows(table):  # names are compared in the reading that has a row for each peer
         return None
-    others = []
-    for left_out in [positions, *[[position] for position in positions if len(positions) > 1]]:
-        if kept := [row for position, row in enumerate(rows) if position not in left_out]:
-            indexes = next((rows[position] for position in left_out if _may_be_indexes(table, position)), None)
-            start = _numbers(indexes.cells)[0] if indexes else 0
-            others.append(Table(kept, start or table.first, indexes.line if indexes and start else table.heading))
+    # One reading leaves out all doubtful rows, and the others leave out one each. At least one row has to remain.
+    each_alone = [[position] for position in positions] if len(positions) > 1 else []
+    others = [_without_rows(table, left_out) for left_out in [positions, *each_alone] if len(left_out) < len(rows)]
     named = [_quoted(rows[position]) for position in positions[:3]]
     quoted = listed([*named, "others"] if len(positions) > 3 else named)
     what = "the indexes" if all(_may_be_indexes(table, position) for position in positions) else "something else"
@@ -152,30 +158,46 @@ def _other_rows(table: Table) -> Ambiguity | None:
     )
 
 
+def _without_rows(table: Table, left_out: list[int]) -> Table:
+    """Returns the table without the rows at these positions. A row of indexes among them becomes the heading."""
+    kept = [row for position, row in enumerate(table.rows) if position not in left_out]
+    indexes = next((table.rows[position] for position in left_out if _may_be_indexes(table, position)), None)
+    if indexes and (first := _numbers(indexes.cells)[0]) != 0:  # no log begins at index 0
+        return Table(kept, first, indexes.line)
+    return table._replace(rows=kept)
+
+
 def _may_be_no_peer(table: Table, position: int) -> bool:
+    """Whether the row may be a title, the indexes, or one value for each peer, such as ``nextIndex: 4 3 3``."""
     rows = table.rows
     name, cells, _, line = rows[position]
     if name is None:
         return bool(line) and _may_be_indexes(table, position)
     names, own = [row.name or "" for row in rows], tuple(_numbers(cells))
-    shared = max(common(own, tuple(_numbers(row.cells))) for row in rows if row is not rows[position])
+    shared_prefix = max(common(own, tuple(_numbers(row.cells))) for row in rows if row is not rows[position])
     if name.lower() == "leader":  # as in figure 7. Above or below the logs, "Leader: 2" may name the leader
         return len(own) == 1 and position in (0, len(rows) - 1) and _shape(name) != _usual_shape(names)
-    if _shape(name) != _usual_shape(names):
-        return counts(cells) or shared <= len(rows)  # else it repeats a log, and is too long for a number for each peer
-    if _in_series(name, names):
+    if _shape(name) != _usual_shape(names):  # "nextIndex" among S1 and S2
+        repeats_a_log = shared_prefix > len(rows)  # with too many numbers to be one value for each peer
+        return counts(cells) or not repeats_a_log
+    if _in_series(name, names):  # S3 among S1 and S2
         return False
-    one_for_each_peer = 2 <= len(own) < len(rows) and (not shared or list(own) != sorted(own))
+    # The name gives no hint, as "Match" among Alice and Bob. Logs usually begin alike, and their terms never fall.
+    unlike_a_log = not shared_prefix or list(own) != sorted(own)
+    one_for_each_peer = 2 <= len(own) < len(rows) and unlike_a_log
     is_title = position == 0 and cells == ()
     return one_for_each_peer or _may_be_indexes(table, position) or is_title
 
 
 def _may_be_indexes(table: Table, position: int) -> bool:
-    """Whether the row counts, and stands above or below the others. Many logs count up to 2, so that says less."""
+    """Whether the row has consecutive numbers, and stands above or below the others.
+
+    ``1 2`` is also a common log. So it takes three numbers, except above logs that have at most two entries."""
     rows = table.rows
     size = len(rows[position].cells or ())
     longest = max(len(row.cells or ()) for row in rows)
-    if re.search(r"\d", table.heading) or sum(bool(row.cells) for row in rows) < 2:  # it would add nothing
+    heading_has_indexes = re.search(r"\d", table.heading)
+    if heading_has_indexes or sum(bool(row.cells) for row in rows) < 2:  # indexes need another row with entries
         return False
     if position == len(rows) - 1:
         return counts(rows[position].cells) and size == longest >= 3
@@ -184,7 +206,7 @@ def _may_be_indexes(table: Table, position: int) -> bool:
 
 
 def _shape(name: str) -> str:
-    """Returns a name with one sign for a letter, a word or a number: "S1" and "T22" have one shape, "Slot" another."""
+    """Returns the pattern of a name: "A9" for S1 and T22, "W" for Slot, "a" for b, and "aaW" for nextIndex."""
     kinds = "".join("9" if c.isdigit() else "A" if c.isupper() else "a" if c.isalpha() else c for c in name)
     return re.sub("9+", "9", re.sub(r"([aA])\1+", r"\1\1", re.sub("Aa+", "W", kinds)))
 
@@ -199,7 +221,8 @@ def _in_series(name: str, names: Sequence[str]) -> bool:
     """Whether another name differs only in its number, or has the letter next to its last one: S1 and S3, a and b."""
     if re.search(r"\d", name):
         return sum(re.sub(r"\d+", "9", other) == re.sub(r"\d+", "9", name) for other in names) > 1
-    return not name[-2:-1].islower() and any(name[:-1] + chr(ord(name[-1]) + step) in names for step in (-1, 1))
+    ends_with_word = name[-2:-1].islower()  # Tim and Tin are no series, but "Node A" and "Node B" are
+    return not ends_with_word and any(name[:-1] + chr(ord(name[-1]) + step) in names for step in (-1, 1))
 
 
 def _numbered_rows(table: Table) -> Ambiguity | None:
@@ -208,10 +231,13 @@ def _numbered_rows(table: Table) -> Ambiguity | None:
     column = [row.cells[0] for row in rows if row.cells and row.line and row.name is None]
     if len(_numbers(column)) < max(2, len(rows)) or all(len(row.cells or ()) == 1 for row in rows):
         return None
-    if len(set(column)) == len(rows) if table.heading else counts(column) and len(rows) > 2:
+    all_differ = len(set(column)) == len(rows)
+    are_consecutive = counts(column) and len(rows) > 2
+    may_be_names = all_differ if table.heading else are_consecutive
+    if may_be_names:
         named = []
         for name, row in zip(column, rows):
-            rest = re.sub(r"^\d+ +(?=[-–—])", "", row.text)  # for ``_first_dashes``
+            rest = re.sub(r"^\d+ +(?=[-–—])", "", row.text)  # ``_first_dashes`` needs "- 1 2" of "3 - 1 2"
             named.append(row._replace(name=str(name), cells=(row.cells or ())[1:], text=rest))
         return Ambiguity("the first number of each line can be a name or a term", [table._replace(rows=named)])
     return None
@@ -267,7 +293,8 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
                 for row, groups in zip(table.rows, grouped)
             ]
             others.append(table._replace(rows=rows))
-        by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)  # [1,1] [2,2] may be four entries
+        # Brackets rule out one entry for each number, unless they group equal terms: [1,1] [2,2] may be four entries.
+        by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)
         why = f"in {_quoted(table.rows[position])}, each group can be one entry, and any of its numbers can be the term"
         return Ambiguity(why, others, certain=pattern is BRACKETS and not by_term)
     return None
@@ -285,12 +312,15 @@ def _glued_digits(table: Table) -> Ambiguity | None:
     rows = table.rows
     is_alone = [bool(re.fullmatch(r"[1-9]{2,}", row.text.strip("|,;\t "))) for row in rows]
     widths = {len(str(term)) for row, alone in zip(rows, is_alone) if not alone for term in _numbers(row.cells)}
-    glued = [
-        row
-        for row, alone in zip(rows, is_alone)
-        if row.text and "0" not in row.text and _numbers(row.cells) == list(row.cells or ())
-        if (len(str(_numbers(row.cells)[0])) not in widths if alone else _has_long_term_that_falls(row))
-    ]
+
+    def looks_glued(row: Row, alone: bool) -> bool:
+        if not row.text or "0" in row.text or not _only_numbers(row.cells):  # the digit 0 cannot be a term
+            return False
+        if alone:  # "12" beside the log "11 12" is one term: its number of digits is among the ``widths``
+            return len(str(_numbers(row.cells)[0])) not in widths
+        return _has_long_term_that_falls(row)
+
+    glued = [row for row, alone in zip(rows, is_alone) if looks_glued(row, alone)]
     if not glued:
         return None
     digits = [row._replace(cells=tuple(map(int, re.findall(r"\d", row.text)))) for row in rows]
@@ -306,7 +336,8 @@ def _has_long_term_that_falls(row: Row) -> bool:
 
 def _skipped_columns(table: Table) -> Ambiguity | None:
     """``1 1   3`` below ``1 2 3 4``: spaces in place of an entry."""
-    lines = [(row.line, len(row.cells or ())) for row in table.rows if _numbers(row.cells) == list(row.cells or ())]
+    lines = [(row.line, len(row.cells or ())) for row in table.rows if _only_numbers(row.cells)]
+    # The line with the most numbers defines the columns. ``[-size:]`` skips a number in the name, such as that of S1.
     columns = max([_spans(table.heading), *[_spans(line)[-size:] for line, size in lines if size]], key=len)
     spaced = [_in_columns(row, columns) for row in table.rows]
     row = next((row for row, other in zip(table.rows, spaced) if row != other), None)
@@ -316,6 +347,7 @@ def _skipped_columns(table: Table) -> Ambiguity | None:
 
 
 def _spans(line: str) -> list[range]:
+    """Returns the character positions of each number. A line with tabs gives none, since their width is unknown."""
     return [] if "\t" in line else [range(*number.span()) for number in re.finditer(r"\d+", line)]
 
 
@@ -325,11 +357,13 @@ def _in_columns(row: Row, columns: Sequence[range]) -> Row:
     if not terms or terms != list(row.cells or ()):
         return row
     column_at = {x: position for position, column in enumerate(columns) for x in column}
+    # The column of each term is that of its first digit, or else of its last digit; -1 if neither is in a column.
     positions = [column_at.get(span[0], column_at.get(span[-1], -1)) for span in _spans(row.line)[-len(terms) :]]
     found = dict(zip(positions, terms))
-    if -1 in found or len(found) < len(terms):
+    if -1 in found or len(found) < len(terms):  # not every term has a column of its own
         return row
     skipped = [columns[position] for position in range(max(found)) if position not in found]
+    # A skipped column is no gap if other text, such as a long name, reaches into it or touches it from the left.
     if any(row.line[max(0, column.start - 1) : column.stop].strip() for column in skipped):
         return row
     return row._replace(cells=tuple(found.get(position) for position in range(max(found) + 1)))

@@ -24,7 +24,7 @@ class Row(NamedTuple):
     """One log before it is checked. In ``cells``, None is a gap, and what is no number stays as it was given."""
 
     name: str | None
-    cells: tuple[Any, ...] | None  # None is any log
+    cells: tuple[Any, ...] | None  # None in place of the tuple: the user wrote "?", which stands for any log
     text: str = ""  # of the log, if it was given as text
     line: str = ""  # the whole line, if it stands in a text of several lines
 
@@ -33,7 +33,7 @@ class Table(NamedTuple):
     """One reading of the argument ``logs``."""
 
     rows: list[Row]
-    first: int = 1
+    first: int = 1  # the index of the first entry of each log
     heading: str = ""  # the line with the indexes
 
     def logs(self) -> dict[str, Log | None]:
@@ -82,12 +82,13 @@ def _cell(entry: Any) -> Any:
 
 def _cells(name: str, text: str) -> tuple[Any, ...]:
     """Splits the text of one log into cells: "1 1 3", "[1, 1, 3]", "[1][1][3]" and "| 1 | 1 | 3 |" are the same."""
-    text = re.sub(r"^[\[(]|[\])][,;]?$", "", re.sub(r"\] *\[", ",", text)).strip("| ")
+    text = re.sub(r"\] *\[", ",", text)  # "[1][3]" becomes "[1,3]"
+    text = re.sub(r"^[\[(]|[\])][,;]?$", "", text).strip("| ")  # removes the outer brackets and bars
     if EMPTY.fullmatch(text):
         return ()
-    if re.search(r"\d +\d|[,;|]", text):  # then tabs only align the columns
+    if re.search(r"\d +\d|[,;|]", text):  # it has other separators, so two tabs do not enclose an empty cell
         text = text.replace("\t", " ")
-    if re.search(r"\d +\d", text) and re.search(r"\d *\| *\d", text):
+    if re.search(r"\d +\d", text) and re.search(r"\d *\| *\d", text):  # "1 1 3 | 2"
         raise ValueError(
             f"the log of {name} has a column with several terms, and another one: {short_repr(text)}. Keep only the log"
         )
@@ -107,6 +108,7 @@ def _parse_cell(cell: str) -> int | str | None:
 
 
 def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
+    """Checks the cells, and returns their terms, with ``GAP`` (0) for a gap. ``indexes``: how many the heading has."""
     if cells is None:
         return None
     if len(cells) > MAX_TERM_OR_LENGTH:
@@ -121,7 +123,8 @@ def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
     terms = []
     for index, cell in enumerate(cells, 1):
         is_blank = isinstance(cell, str) and cell == BLANK
-        if is_blank and len(cells) > indexes:  # only below its index, an empty cell is certainly a gap
+        # "1,,3" may be a typing error. It counts as a gap only if the heading has an index for every cell.
+        if is_blank and len(cells) > indexes:
             raise ValueError(f"entry {index} of {name} is an empty cell: remove it, or write _ for a gap in the log")
         if not (cell is None or is_blank or (type(cell) is int and 1 <= cell <= MAX_TERM_OR_LENGTH)):
             raise ValueError(
@@ -146,6 +149,7 @@ def written(log: Log | None) -> str:
 
 def as_argument(logs: Mapping[str, Log | None]) -> str:
     """Returns the logs as Python, in a form that has only one reading."""
+    # The text "12" could be two entries, so a log with such a term becomes a list. There a gap (0) is written as None.
     values = {
         name: [term or None for term in log] if log and max(log) > 9 else log_text(log) for name, log in logs.items()
     }

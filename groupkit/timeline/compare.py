@@ -5,6 +5,10 @@ must never change: users store digests, and files of the formats 1 and 2 contain
 
 To write the text of a whole run takes longer than to play it. So ``difference`` compares values first, and writes the
 texts of two records only where their values leave a doubt.
+
+A *row* is a recorded event, ``(time, kind, peer, *details)``; ``schema.py`` lists the details. The record of a message
+is ``(number, sent, arrival, source, destination, content)``. Its content is an object, or for frequent kinds a compact
+tuple, see ``_unpacked``. A *fate* says that a message was lost, or is a duplicate.
 """
 
 from __future__ import annotations
@@ -64,9 +68,11 @@ def _canonical_lines(recorder: Recorder) -> Iterator[str]:
 
 
 def _is_changed_entry(row: Row) -> bool:
-    """Whether an invariant reports here that a peer has changed a committed entry. Runs up to 0.8.0 lack this."""
+    """Whether an invariant reports here that a peer has changed a committed entry.
+
+    Versions up to 0.8.0 did not record such a row, so the digest leaves it out to stay the same."""
     match row:
-        case (_, "violation", _, _, ("invariant", *_), (_,), _, _):
+        case (_, "violation", _, _, ("invariant", *_), (_,), _, _):  # ``(_,)``: one peer; other invariants name none
             return True
     return False
 
@@ -243,7 +249,7 @@ def _first_different_row(ours: list[Row], theirs: list[Row], ids: bool) -> Diffe
 
     def text(row: Row) -> str:
         time, kind, peer = row[:3]
-        return texts.row(row if ids or kind != "join" else (time, kind, peer))
+        return texts.row(row if ids or kind != "join" else (time, kind, peer))  # the detail of "join" is the group id
 
     for our, their in zip_longest(progress.counted(ours, "comparing events"), theirs):
         if our is None:
@@ -273,6 +279,8 @@ def _may_differ_in_replay(row: Row) -> bool:
 
 
 def _first_different_message(ours: Recorder, theirs: Recorder, after: float, until: float) -> Difference:
+    # Only runs of a user's own protocol have "protocol" in ``meta``. There a message "snapshot" is compared in full.
+    # In groupkit's Raft its data is a pickle, which may differ between processes.
     our_texts, their_texts = (CanonicalTexts(pickles="protocol" in run.meta) for run in (ours, theirs))
 
     @lru_cache(maxsize=1024)  # the same content goes to several peers, and comes back from several

@@ -24,7 +24,9 @@ What always holds
 - While a cell runs, "busy" follows each "idle" that the adapter adds, so the page never shows an idle kernel then.
 - Messages on a subshell are handled by the kernel's own code.
 
-This file has all private names of ipykernel and of matplotlib's backends that groupkit uses.
+This file has all private names of ipykernel and of matplotlib's backends that groupkit uses. A guard such as
+``with CLICKS:`` swallows any ``Exception``, warns once, and sets ``CLICKS.lost``. So the line after such a block is the
+fallback, also where the block ends with ``return``.
 """
 
 from __future__ import annotations
@@ -115,6 +117,7 @@ class _Adapter:
         """Runs the callbacks for one ``comm_msg``."""
         if not _on_main_thread():
             return self._usual_handle(*arguments, **options)
+        # Each preparation has its own guard, so the callbacks run even if it fails. The outer one covers the cleanup.
         with CLICKS, ExitStack() as around:
             with INLINE:
                 around.enter_context(_inline_figures_set_aside())
@@ -125,7 +128,7 @@ class _Adapter:
                 around.enter_context(_stoppable())
                 around.enter_context(self._around_callbacks(self.comms.get(message["content"].get("comm_id"))))
             return self._usual_handle(*arguments, **options)
-        return None
+        return None  # after a swallowed error, or the stop button
 
     def publish(self, *arguments: Any, **options: Any) -> Any:
         """Publishes the status "busy" or "idle" for a message, and notes which cell runs."""
@@ -183,7 +186,8 @@ class _Kernel7(_Adapter):
         with CLICKS:
             if options.get("concurrent") and _on_main_thread():
                 message = self.kernel.get_parent("shell")
-                if message.get("msg_type") == "comm_msg" and message is not self.confirmed:  # a later kernel may do it
+                # A later version of ipykernel may publish "idle" itself. Then the message is ``confirmed`` already.
+                if message.get("msg_type") == "comm_msg" and message is not self.confirmed:
                     self.confirm(message)
 
 
@@ -265,7 +269,7 @@ def _stoppable() -> Iterator[None]:
     The cell's own signal handler only cancels the cell, so it would end no callback."""
 
     def stop() -> None:
-        if callable(button.before):
+        if callable(button.before):  # the handler of SIGINT that the button has replaced
             button.before(signal.SIGINT, None)
         raise KeyboardInterrupt
 

@@ -27,7 +27,9 @@ class Ballot(NamedTuple):
     refused: set[str]
 
     def counts(self, reply: Any) -> bool:
-        """Whether the candidate counts this answer. A refused pre-vote carries the voter's term, which is one less."""
+        """Whether the candidate counts this answer.
+
+        In a pre-vote, peers in term 4 are asked about term 5. A grant then carries term 5, and a refusal term 4."""
         asked = self.term if reply.granted or not self.pre else self.term - 1
         return bool(reply.pre == self.pre and reply.term == asked and not reply.abstains)
 
@@ -66,7 +68,7 @@ class _BallotCount:
             return
         match row:
             case (time, "election", peer, term, pre_vote, _) if self._has_messages_from(time):
-                if not self._open:
+                if not self._open:  # skip the messages that were sent while no ballot was open
                     messages = self._recorder.sent
                     self._position = bisect_left(messages, time, lo=self._position, key=itemgetter(SENT_AT))
                 ballot = self._open[peer] = Ballot(int(term), pre_vote, {str(peer)}, set())
@@ -104,7 +106,7 @@ class _BallotCount:
         while self._position < len(messages) and messages[self._position][SENT_AT] <= time:
             number, _, arrival, voter, candidate, message = messages[self._position]
             self._position += 1
-            if type(message) is tuple:  # only appends, their replies and commits are compact
+            if type(message) is tuple:  # the recorder's compact form, which a vote reply never has
                 continue
             if message.kind != "vote_reply" or arrival is None or candidate not in self._open:
                 continue

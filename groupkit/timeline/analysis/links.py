@@ -1,4 +1,8 @@
-"""The links of a recorded run at one time: which are cut, and which have other settings."""
+"""The links of a recorded run at one time: which are cut, and which have other settings.
+
+``Links.take`` gets the recorded events (*rows*) in order. A fault or repair is ``(time, "fault", peer, verb, args)``,
+with the peer None if it concerns the whole network. A ``Pair`` is one direction of a link: (source, destination).
+"""
 
 from __future__ import annotations
 
@@ -53,7 +57,7 @@ class Links:
         if verb == "link":
             destination, setting, value = args
             self._tune((peer, destination), setting, value)
-        elif verb == "set_latency":
+        elif verb == "set_latency":  # ``args`` is (lowest, highest), or () for the latencies as they were built
             self._latency = args or None
             for pair in permutations(self._peers, 2):
                 self._tune(pair, "latency", args or self.built.between(*pair))
@@ -67,7 +71,7 @@ class Links:
         elif verb == "heal":
             for pair in both_ways(peer, args):
                 self.cut.pop(pair, None)
-        else:
+        else:  # such as "cut" and "isolate"
             for pair in pairs_cut(verb, peer, args, self._peers):
                 self.cut.setdefault(pair, "cut")
         return True
@@ -89,14 +93,18 @@ class Links:
                 del self.cut[a, b]
 
     def verbs_after(self, rows: Iterable[Row]) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
-        """Yields the faults and repairs (peer, verb, arguments) that must follow ``rows`` to lead to these links."""
+        """Yields the faults and repairs (peer, verb, arguments) that must follow ``rows`` to lead to these links.
+
+        ``RunState.rows`` sums up the past of a run in a few rows, and passes the faults that still last. These may cut
+        too much: after "isolate a" and "heal a b", the isolation lasts, and this yields the "heal"."""
         before = Links(self._peers, self.built)
         for row in rows:
             before.take(row)
-        for a, b in sorted({(min(pair), max(pair)) for pair in before.cut.keys() - self.cut.keys()}):
-            yield a, "heal", (b,)
+        healed = before.cut.keys() - self.cut.keys()
+        for a, b in sorted({(min(pair), max(pair)) for pair in healed}):
+            yield a, "heal", (b,)  # this heals both directions, so one that is still cut has to be cut again
             yield from ((src, "cut", (dst, "one way")) for src, dst in ((a, b), (b, a)) if (src, dst) in self.cut)
-        if self._latency is not None:
+        if self._latency is not None:  # it overwrites the latency of every link, so single links come after it
             before.take((0.0, "fault", None, "set_latency", self._latency))
             yield None, "set_latency", self._latency
         for src, dst in sorted({*before.tuned, *self.tuned}):

@@ -6,6 +6,10 @@ nothing more is recorded, and old files have it too.
 
 ``quorum`` is the only rule for recordings. ``cluster/waits/obstacles.py`` has it for a running cluster, and a test
 compares them.
+
+A *row* is a recorded event, ``RunState`` has the peers and links after some rows, and ``meta`` has the run's settings.
+A *bond* is a connection between two peers. A peer's role is "" while it is not in the group. In a user's own protocol,
+a node without a role has the role "peer", and its term may be None.
 """
 
 from __future__ import annotations
@@ -57,7 +61,7 @@ def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bo
         and links.carries((name, other))
         and links.carries((other, name))
     }
-    if name not in reached:
+    if name not in reached:  # a peer that is itself down or frozen, for example, reaches no other
         reached.clear()
     sets = voter_sets(state, name, meta)
     if as_leader and meta.get("quorum") == "bonded":
@@ -71,8 +75,10 @@ def _has_given_up(voter: PeerState, leader: PeerState) -> bool:
     """Whether a voter is in a later term than a leader, or has stood for election. A pre-vote keeps its term."""
     if (voter.term or 0) > (leader.term or 0):
         return True
-    # In a protocol without ``term`` or ``leader``, no row shows that the loser of an election follows the winner.
-    return voter.has_stood and bool(leader.term) and leader.leader is not None
+    # ``has_stood`` lasts until the voter has a leader or another term. If a user's protocol lacks one of these two
+    # attributes, the loser of an election could seem to reject the winner for ever. So it is ignored there.
+    protocol_has_term_and_leader = bool(leader.term) and leader.leader is not None
+    return voter.has_stood and protocol_has_term_and_leader
 
 
 def serves(state: RunState, name: str, meta: Mapping[str, Any]) -> bool:
@@ -88,7 +94,9 @@ def serves(state: RunState, name: str, meta: Mapping[str, Any]) -> bool:
 def voter_sets(state: RunState, name: str, meta: Mapping[str, Any]) -> list[Sequence[str]]:
     """Returns the sets of which a peer needs a majority. Without named voters or bonds, all peers have a vote."""
     own = state.peers[name]
-    if named := [voters for voters in own.voters or [meta.get("voters")] if voters]:
+    # ``own.voters`` is (voters, old voters of a joint change or ()); None while those of the configuration count.
+    sets = own.voters or [meta.get("voters")]
+    if named := [voters for voters in sets if voters]:
         return list(named)
     counted = {name, *own.bonds} if meta.get("quorum") == "bonded" else state.peers
     return [[other for other, peer in state.peers.items() if other in counted and peer.role not in ("", "observer")]]
@@ -118,7 +126,7 @@ def majority_changes(run: Recording) -> Iterator[MajorityChange]:
     """Yields each loss and each return of the majority, from the first majority on. It needs named voters."""
     if not run.meta.get("voters"):
         return
-    had_majority: bool | None = None
+    had_majority: bool | None = None  # None until the first majority, which is not reported as a return
     for position, state in _after_each_cause(run.recorder.rows, RunState(run.peers)):
         best = best_quorum(state, run.meta)
         if had_majority is not None and best.is_majority != had_majority:
@@ -128,7 +136,9 @@ def majority_changes(run: Recording) -> Iterator[MajorityChange]:
 
 
 def _after_each_cause(rows: Sequence[Row], state: RunState) -> Iterator[tuple[int, RunState]]:
-    """Yields the position of each cause, with the state before the next one: the row "down" follows a kill."""
+    """Yields position 0 and that of each row of the ``CAUSES``, with ``state`` as it is just before the next such row.
+
+    The state right after a cause would lack its effect: a killed peer gets the role "down" only in a later row."""
     cause = 0
     for position, row in enumerate(rows):
         if row[KIND] in CAUSES:

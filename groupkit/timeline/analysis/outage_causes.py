@@ -3,6 +3,10 @@
 A *fatal fault* is one that can take a majority away at once: a peer is killed, frozen or cut off, or it leaves. A fatal
 fault at the moment at which an outage begins is its cause for certain. Other faults stand after "while", which claims
 only that they lasted then. Each function ``of_...`` returns the ``Cause`` for one kind of beginning.
+
+An *outage* is a time in which no leader has a majority; ``unavailability.py`` finds them. ``lasting`` always means the
+faults that are in effect. A ``Fault`` has a ``verb`` such as "kill", a ``peer`` and ``args``. A *row* is a recorded
+event, ``(time, kind, peer, *details)``; ``timeline/schema.py`` lists the details.
 """
 
 from __future__ import annotations
@@ -110,15 +114,15 @@ def of_fatal_faults(
     if own and has_majority:  # that is enough for an outage, and no other fault prevents an election
         return Cause(_faults_text(own, HAPPENED, leader.name), own[0].verb, fatal_faults=own)
     earlier = [fault for fault in lasting if fault.start < fatal_faults[0].start and _is_fatal(fault)]
-    return Cause(
-        _faults_text(fatal_faults, HAPPENED, leader.name), (own or fatal_faults)[0].verb, earlier, fatal_faults
-    )
+    reason = (own or fatal_faults)[0].verb  # a fault of the leader itself comes first
+    return Cause(_faults_text(fatal_faults, HAPPENED, leader.name), reason, earlier, fatal_faults)
 
 
 def of_protocol(leader: Leader, moment: Sequence[Row], election: Election | None, lasting: Sequence[Fault]) -> Cause:
     """Returns the cause if no fatal fault has ended the service of ``leader``, by the rows of that ``moment``.
 
-    ``election`` has begun the highest term.
+    The first row that names a cause decides. Without one, the peers' new terms and roles do. ``election`` is the first
+    election of the highest term so far.
     """
     name, later_term, has_given_up = leader.name, None, False
     for row in moment:
@@ -135,7 +139,7 @@ def of_protocol(leader: Leader, moment: Sequence[Row], election: Election | None
                 return Cause("two leaders of one term met", "rivals")
             case (_, "state", _, _, term, _) if (term or 0) > leader.term:
                 later_term = term
-            case (_, "state", _, "candidate", _, _):
+            case (_, "state", _, "candidate", _, _):  # without a later term, as in a pre-vote: its timer has run out
                 has_given_up = True
     if later_term is None and has_given_up:
         return of_silence(leader, lasting)
@@ -209,6 +213,7 @@ def of_own_peer(
     if leaders and not any(links.carries((name, leader)) and links.carries((leader, name)) for leader in leaders):
         pairs = {pair for leader in leaders for pair in ((name, leader), (leader, name))}
         cuts = [fault for fault in lasting if fault.pairs & pairs]
+        # A cut in ``DISABLING`` is the isolation of one peer. If that is this peer, the sentence names only that fault.
         if own := [cut for cut in cuts if cut.verb in DISABLING and cut.peer == name]:
             return Cause(_faults_text(own, HAPPENED), "peer_cut_off", fatal_faults=own)
         return Cause(f"{name} could not reach the leader", "peer_cut_off", cuts)
@@ -233,7 +238,9 @@ def _faults_text(faults: Sequence[Fault], words: Words, leader: str | None = Non
     """Returns faults in words. Those of one kind share a part of the sentence."""
     by_verb: dict[str, list[Fault]] = {}
     for fault in faults:
+        # The args of "link" are (destination, setting, value). Its words depend on the setting, such as "loss".
         verb = fault.args[1] if fault.verb == "link" else fault.verb
+        # A "kill" has args, the reason, only if the peer stopped by itself. ``LASTED`` says "was down" in both cases.
         if verb == "kill" and fault.args and words is HAPPENED:
             verb = "crash"
         by_verb.setdefault(verb, []).append(fault)
@@ -244,9 +251,10 @@ def _faults_text(faults: Sequence[Fault], words: Words, leader: str | None = Non
 
 
 def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) -> str:
-    if verb == "partition":
+    """Returns the part of a sentence for the ``faults`` of one verb, such as "a and b were killed"."""
+    if verb == "partition":  # the last one has replaced the others; its args are the sides
         return f"the network was split into {' | '.join(map(_side, faults[-1].args))}"
-    if verb in CUTTING and verb not in DISABLING:
+    if verb in CUTTING and verb not in DISABLING:  # single links; an isolation is named by its peer, below
         links = list(dict.fromkeys(link for fault in faults for link in link_names(fault.all_pairs)))
         if len(links) == 1:
             return f"the link {links[0]} was cut"

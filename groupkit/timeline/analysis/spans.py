@@ -2,6 +2,9 @@
 
 The functions take the recorder's rows and ``end``, the time at which these end (virtual seconds). A period that had
 not ended by then has ``open`` set, and ``end`` as its end.
+
+A *row* is a recorded event, ``(time, kind, peer, *details)``; ``timeline/schema.py`` lists the details. A *bond* is the
+connection between two peers. A *submission*, or *write*, is one call with commands, at a peer that is its *origin*.
 """
 
 from __future__ import annotations
@@ -155,7 +158,10 @@ class CommandProgress:
     client: int | None = None  # the number of its client, if that is one of ``cluster.client()``
 
     def take(self, time: float, event: str, info: Any) -> None:
-        """Applies the next row of this submission."""
+        """Applies the next row of this submission.
+
+        For "indexed" (a leader has appended it) and "committed", ``info`` is (term, first index, number of commands).
+        For a failure, and for the ``REPLIES`` of a user's node ("answered", "refused"), it is a reason or None."""
         if event in ("indexed", "committed"):
             self.term, self.index, self.count = info
         if event == "indexed":
@@ -177,14 +183,16 @@ class CommandProgress:
 def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) -> list[CommandProgress]:
     """Returns the ``submissions``, of which the lost ones are "reverted". ``losses`` is the result of ``losses_of``.
 
-    In the end of a run, the earlier writes that are lost during it come first.
+    ``rows`` may be only the last part of a run. Each loss comes with the row that caused it, or with None if that row
+    is left out; such a loss is ignored. Writes that were submitted before this part and are lost in it come first.
     """
-    found = {}  # by number: the write, and how many of its commands are lost
+    found = {}  # by the number of a write: (the write, how many of its commands are lost); the latest count wins
     for cause, loss in losses:
         found.update({one.write.number: one for one in loss.writes if cause is not None})
     progress = submissions(rows)
     if not found:
         return progress
+    # A write that began before ``rows`` is missing or incomplete in ``progress``, so it is rebuilt from its own rows.
     begun = {one.ident for one in progress if one.submitted is not None}
     earlier = submissions([row for number in sorted(found.keys() - begun) for row in found[number].write.rows])
     numbers = {one.ident for one in earlier}
@@ -192,9 +200,9 @@ def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) 
     for one in progress:
         if one.ident in found:
             write, lost = found[one.ident]
-            if not lost:
+            if not lost:  # all have come back, as when a peer with a copy restarts and wins an election
                 one.outcome, one.why = write.outcome, ""
-            elif one.outcome != "reverted":
+            elif one.outcome != "reverted":  # otherwise its origin has recorded the loss, and that reason stays
                 indexes = [entry.index for entries in write.entries.values() for entry in entries]
                 one.outcome, one.why = "reverted", ("acknowledged_then_lost", max(indexes, default=one.index))
     return progress
@@ -203,7 +211,7 @@ def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) 
 def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
     """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
     by_number: dict[int, CommandProgress] = {}
-    callers: dict[int, int] = {}  # by the number of a call that has not begun yet
+    callers: dict[int, int] = {}  # number of a call -> its client; a "caller" row comes just before the call begins
     found = []
 
     def begin(number: int, peer: str, submitted: float | None, commands: Sequence[Any]) -> CommandProgress:
@@ -222,14 +230,14 @@ def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
         if event == "submitted":
             _, commands = info
             begin(number, peer, time, commands)
-        elif event == "pending":
+        elif event == "pending":  # stands for the left-out rows of a call that was under way when ``rows`` begin
             submitted, commands, indexed, place = info
             progress = begin(number, peer, submitted, commands)
             if place is not None:
                 progress.take(indexed, "indexed", place)
         else:
             (by_number.get(number) or begin(number, peer, None, ())).take(time, event, info)
-    for number, count in committed_parts(rows).items():
+    for number, count in committed_parts(rows).items():  # of each lost call: how many commands are committed even so
         if count:  # "lost" would promise that none of its commands is applied
             by_number[number].outcome, by_number[number].why = "unknown", ("partly_committed", count)
     return found
