@@ -315,10 +315,12 @@ class _FileReader:
     def parse(self, text: str) -> Any:
         """Returns the JSON value of a line."""
         try:
+            # The fast path is for an array that fills its line. Other lines need ``decode``, which allows spaces.
             data, end = _decoder.raw_decode(text) if text[0] == "[" else (None, 0)
-            if text[end:] != "\n":  # ``decode`` allows spaces around the value, and looks for them slowly
+            if text[end:] != "\n":
                 data = _decoder.decode(text)
-            if "\\" in text and "\\ud" in text.lower():  # half a character, which no text file can hold
+            # JSON allows a lone surrogate such as "\ud800", but UTF-8 does not: ``encode`` raises a ValueError for it.
+            if "\\" in text and "\\ud" in text.lower():
                 json.dumps(data, ensure_ascii=False).encode()
             return data
         except RecursionError:
@@ -372,7 +374,7 @@ class _FileReader:
         )
 
     def read_upcoming(self, *call: Any) -> None:
-        self.read_input(*call)
+        self.read_input(*call)  # for its checks; the call is then moved from ``inputs`` to ``upcoming``
         events, time, verb, *arguments = self.recorder.inputs.pop()
         self.upcoming.append((events, time, verb, tuple(arguments)))
         self.recorder.upcoming = self.upcoming
@@ -391,7 +393,7 @@ class _FileReader:
             raise value_checks.wrong(value, f"a range of the {len(self.log_entries)} log entries before it")
         entries = self.shared.get(numbers)
         if entries is None:
-            self.room -= 8 * len(numbers)
+            self.room -= 8 * len(numbers)  # a short range can stand for a huge tuple, with 8 bytes for each entry
             if self.room < 0:
                 raise _TooLarge
             entries = self.shared[numbers] = tuple(self.log_entries[numbers.start : numbers.stop])
@@ -420,7 +422,7 @@ class _FileReader:
         self.previous_number = number
         if arrival is not None and value_checks.seconds(arrival) < sent:
             raise ValueError(f"message {number} arrives at {arrival} s, before it was sent")
-        if src not in self.peers or dst not in self.peers:  # a peer of another group may knock
+        if src not in self.peers or dst not in self.peers:  # a peer of another group: any valid name is allowed
             value_checks.name(src), value_checks.name(dst)
         self.recorder.sent.append(
             (number, self.checked_time(sent), arrival, src, dst, self.contents[value_checks.whole(content)])
@@ -453,6 +455,7 @@ class _FileReader:
     def finish(self, totals: list[Any]) -> None:
         """Compares the values of the "end" line with what was read, and translates a run of an old version."""
         recorder = self.recorder
+        # ``totals`` is [rows, messages, fates], and then [digest] in version 1, [digest, waits] in 2, or else [waits].
         written, written_waits = totals[:3], totals[3:]
         written_digest = written_waits.pop(0) if self.version < 3 else None
         counts, waits = [len(recorder.rows), len(recorder.sent), len(recorder.fates)], _count_waits(recorder)

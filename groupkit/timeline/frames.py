@@ -52,6 +52,7 @@ def events(run: Recording) -> pd.DataFrame:
     for row, text in zip(run.recorder.rows, event_texts(run)):
         if row[KIND] not in schema.UNCOUNTED:
             sentences.append(discard_text(*discards[id(row)]) if id(row) in discards else text)
+        # Lost writes are added to the sentence of the row that caused them. If that row has none, to the one before.
         if (loss := losses.get(id(row))) and sentences:
             sentences[-1] += f"; {loss_text(loss.more, loss.total, loss.why)}"
     return pd.DataFrame(
@@ -289,7 +290,7 @@ def entries(run: Recording) -> pd.DataFrame:
             "outcome": category(outcome, ENTRY_OUTCOMES),
         }
     )
-    return frame if run.meta.get("quorum") or len(frame) else _not_recorded(frame, NO_ENTRIES)
+    return frame if _is_built_in_raft(run) or len(frame) else _not_recorded(frame, NO_ENTRIES)
 
 
 def messages(run: Recording, details: bool) -> pd.DataFrame:
@@ -323,6 +324,7 @@ def _fates(run: Recording, numbers: npt.NDArray[np.int64], arrivals: npt.NDArray
     names = list(FATES) + sorted(set(recorded_fates).difference(FATES))
     fate_codes = np.where(arrivals <= run.end, FATES.index("delivered"), FATES.index("on its way")).astype(np.int32)
     if len(numbers):
+        # Find each message with a fate in the sorted ``numbers``. A fate whose message is not there is skipped.
         with_fate = ints(list(run.recorder.fates))
         positions = np.minimum(np.searchsorted(numbers, with_fate), len(numbers) - 1)
         in_frame = numbers[positions] == with_fate
@@ -349,12 +351,17 @@ def states(run: Recording) -> pd.DataFrame:
         column = pd.Series([snapshot.get(attribute) for snapshot in snapshots], dtype=object)
         is_numeric = set(map(type, column)) <= {int, float, bool}
         frame[_free_name(attribute, frame)] = column.infer_objects() if is_numeric else column
-    return _not_recorded(frame, NO_STATES) if run.meta.get("quorum") else ValuesFrame(frame)
+    return _not_recorded(frame, NO_STATES) if _is_built_in_raft(run) else ValuesFrame(frame)
+
+
+def _is_built_in_raft(run: Recording) -> bool:
+    """Whether the run is of groupkit's Raft. A user's protocol records no quorum rule."""
+    return bool(run.meta.get("quorum"))
 
 
 def _of_elections(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:
     """Returns a frame about elections. For a protocol that does not record them, it prints where to look."""
-    return frame if run.meta.get("quorum") or len(frame) else _not_recorded(frame, NO_ELECTIONS)
+    return frame if _is_built_in_raft(run) or len(frame) else _not_recorded(frame, NO_ELECTIONS)
 
 
 def _not_recorded(empty: pd.DataFrame, hint: str) -> pd.DataFrame:

@@ -220,7 +220,11 @@ FAULT_ARGUMENTS: Final[dict[str, Check]] = {  # a word in a ``Description`` (sim
 
 
 def _arguments_check(words: str) -> Check:
-    """Returns the check for arguments that a ``Description`` gives as words, such as "name one_way?"."""
+    """Returns the check for arguments that a ``Description`` gives as words, such as "name one_way?".
+
+    Each word is a key of ``FAULT_ARGUMENTS``, and with "?" its argument may be missing. A word that stands alone may
+    end in "*" (any number of arguments), "+" (at least one), or "!" (its check takes the whole list of arguments).
+    """
     checks = [FAULT_ARGUMENTS[word.rstrip("?*+!")] for word in words.split()]
     if words.endswith(("*", "+", "!")):
         (check,) = checks

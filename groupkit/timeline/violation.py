@@ -77,6 +77,8 @@ class Violation(BrokenProperty):
         earlier_codes = {reason_code(reason) for _, _, _, _, reason, *_ in earlier}
         if "committed_other_entry" in earlier_codes:
             return AFTER_OTHER_COMMANDS
+        # "After the same commands" blames the user's machine, so all other causes must be excluded: no rows are
+        # missing, no disk has lost writes, and nothing but a user's own invariant was violated before.
         is_complete = not self.recorder.dropped_rows and AFTER_LOST_WRITES not in self.reason
         return AFTER_SAME_COMMANDS if is_complete and earlier_codes <= {"invariant"} else ""
 
@@ -99,7 +101,8 @@ class Violation(BrokenProperty):
         rows = self._run().recorder.rows
         position = self._position(rows)
         earlier = event_rows(rows[:position])
-        for row in rows[position + 1 : position + 2]:  # a log is checked first, and recorded after its violation
+        # A change of a log is checked before it is recorded. So the row just after the violation may be its cause.
+        for row in rows[position + 1 : position + 2]:
             match row:
                 case (self.time, "log", peer, _, _, _, _) if peer in self.peers:
                     earlier.append(row)

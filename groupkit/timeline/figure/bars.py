@@ -105,20 +105,22 @@ def leader_of(bar: Bar) -> str:
 
 
 def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
-    """Returns the bars of leaders, which are pale from where their outage begins.
+    """Returns the bars of leaders. A ``LEADS`` bar that ends in an outage becomes ``MINORITY`` where that begins.
 
-    That a leader is silent shows only when a timer runs out, and its outage is dated back (``analysis/silence.py``).
+    A leader whose messages do not arrive is detected only when a timer runs out, and the outage is then dated back
+    (``analysis/silence.py``). Example: ``LEADS`` 0–5 s, ``MINORITY`` 5–6 s and an outage 4–7 s give ``LEADS`` 0–4 s and
+    ``MINORITY`` 4–6 s. Both lists must be in order of time.
     """
     bars: list[Bar] = []
-    pale: dict[tuple[str, float], int] = {}  # by subject and end: the index in ``bars`` of a part that was split off
+    split_off: dict[tuple[str, float], int] = {}  # (subject, end) of each new MINORITY bar -> its index in ``bars``
     for bar in leaders:
-        index = bisect_left(outages, bar.end, key=attrgetter("end"))
+        index = bisect_left(outages, bar.end, key=attrgetter("end"))  # the first outage that does not end earlier
         if bar.style == LEADS and index < len(outages) and bar.start <= outages[index].start < bar.end:
-            start, labels = outages[index].start, _leader_sign(leader_of(bar), bar.term, False).labels
+            start, labels = outages[index].start, _leader_sign(leader_of(bar), bar.term, majority=False).labels
             bars += [bar._replace(end=start, lasts=False), bar._replace(start=start, style=MINORITY, labels=labels)]
-            pale[bar.subject, bar.end] = len(bars) - 1
-        elif bar.style == MINORITY and (bar.subject, bar.start) in pale:
-            index = pale[bar.subject, bar.start]
+            split_off[bar.subject, bar.end] = len(bars) - 1
+        elif bar.style == MINORITY and (bar.subject, bar.start) in split_off:  # it continues a new bar: join the two
+            index = split_off[bar.subject, bar.start]
             bars[index] = bar._replace(start=bars[index].start)
         else:
             bars.append(bar)

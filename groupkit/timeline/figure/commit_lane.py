@@ -70,10 +70,12 @@ def index_range(commits: Commits, start: float, end: float) -> tuple[float, floa
     """Returns the lowest and highest index of the lane. A peer that would make the group's line flat stays outside."""
     lines = [commits.group] if commits.original is None else [commits.group, commits.original]
     falls = [fall for fall in commits.falls if start <= fall.time <= end]
-    times = [start, end, *(max(start, fall.time - 1e-5) for fall in falls)]  # between two falls a line only rises
+    # Between two falls a line only rises. So its extremes are at the ends of the lane, and on both sides of each fall.
+    times = [start, end, *(max(start, fall.time - 1e-5) for fall in falls)]
     shown = [line.at(max(time, line.times[0])) for line in lines for time in times]
     shown += [index for fall in falls for index in (fall.before, fall.after)]
     low, high = min(shown), max(shown)
+    # Peers that are behind extend the range downwards, to at most three times its size, or 12 indexes if that is more.
     floor = high - max(12, 3 * (high - low))
     low = min([low, *(index for line in commits.peers.values() if (index := line.at(start)) >= floor)])
     high = max(high, low + 3)
@@ -139,7 +141,9 @@ class CommitLane:
         for step in range(1, len(ys)):
             x = self.xs[first + step]
             if ys[step] != ys[step - 1]:
-                if step == 1 or ys[step - 1] == ys[step - 2] or abs(ys[step] - ys[step - 1]) > SHARED_LABEL_DISTANCE:
+                was_level = step == 1 or ys[step - 1] == ys[step - 2]
+                is_jump = abs(ys[step] - ys[step - 1]) > SHARED_LABEL_DISTANCE
+                if was_level or is_jump:  # this corner makes the change a vertical step, and not a slope
                     points.append((x, ys[step - 1]))
                 points.append((x, ys[step]))
         return [*points, (self.xs[first + len(ys) - 1], ys[-1])]
@@ -165,10 +169,11 @@ class CommitLane:
         """Yields the periods in which a peer is visibly behind the group."""
         indexes = line.at_each(self.times)
         for first, last in _true_ranges(index == 0 for index in indexes):
-            if first and last - first < LEAST_LAG:  # it has restarted, and learns the index at once
+            # A restart resets the index to 0. If the peer soon learns it again, keep the old index, and draw no spike.
+            if first > 0 and last - first < LEAST_LAG:
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
         for name, start, end in self.commits.absences:
-            if name == peer:
+            if name == peer:  # a peer that has not joined yet, or has left, does not count as behind
                 first, last = bisect_left(self.times, start), bisect_left(self.times, end)
                 indexes[first:last] = self.group[first:last]
         for first, last in _true_ranges(
@@ -206,28 +211,36 @@ class CommitLane:
             yield Area([*self._stairs(0, self.group), *reversed(self._stairs(0, lowest))], "ink", 0.06)
 
     def _lag_labels(self, lags: Sequence[Lag]) -> Iterator[Label]:
-        """Yields one label for all peers whose lines run together, at the longest level piece of one of them."""
+        """Yields labels such as "b, c behind". Peers whose lines run together share one.
+
+        A label stands at the longest level (horizontal) piece of a line. The lags with the longest pieces choose first.
+        """
         unnamed = [(self._longest_level(lag), lag) for lag in lags if self._is_lag(lag, NAMED_LAG)]
         unnamed.sort(key=lambda level_and_lag: _length(level_and_lag[0]), reverse=True)
         while unnamed:
             (first, last), lag = unnamed[0]
             index = lag.indexes[first - lag.first]
-            (first, last), together = self._longest_company(lags, first, last, index)
-            unnamed = [(level, other) for level, other in unnamed if other not in together]
-            x, right, y = self.xs[(first + last) // 2], self.xs[last - 1], self.index.clipped(index)
-            below, above = y + HALF_LABEL_HEIGHT + 3, y - HALF_LABEL_HEIGHT - 3
-            places = [(x, below, "center"), (right, below, "right"), (self.xs[first], below, "left")]
-            places += [(right - 6, above, "right"), (x, above, "center")]
-            names = _names({other.peer for other in together})
-            outside = index < self.index.low  # its line lies on the edge of the lane
-            endings = (f" far behind, at {index}", f" at {index}") if outside else (" behind", "")
-            if not outside:
-                first = max(other.first for other in together)
-                last = min(other.first + len(other.indexes) for other in together)
-            texts = [subject + ending for ending in endings for subject in names]
-            yield from self._place(texts, places, "quiet", (self.xs[first], self.xs[last - 1]))
+            (first, last), together = self._longest_shared_piece(lags, first, last, index)
+            unnamed = [(level, other) for level, other in unnamed if other not in together]  # always removes ``lag``
+            yield from self._lag_label(together, first, last, index)
 
-    def _longest_company(
+    def _lag_label(self, lags: Sequence[Lag], first: int, last: int, index: int) -> Iterator[Label]:
+        """Yields the one label of ``lags``, if it has room. They pass ``index`` in the columns ``first:last``."""
+        x, right, y = self.xs[(first + last) // 2], self.xs[last - 1], self.index.clipped(index)
+        below, above = y + HALF_LABEL_HEIGHT + 3, y - HALF_LABEL_HEIGHT - 3
+        places = [(x, below, "center"), (right, below, "right"), (self.xs[first], below, "left")]
+        places += [(right - 6, above, "right"), (x, above, "center")]
+        names = _names({lag.peer for lag in lags})
+        if index < self.index.low:  # below the axis: the label names the index, which is true only in these columns
+            endings = f" far behind, at {index}", f" at {index}"
+        else:  # the label may use all columns in which each of the peers is behind
+            endings = " behind", ""
+            first = max(lag.first for lag in lags)
+            last = min(lag.first + len(lag.indexes) for lag in lags)
+        texts = [subject + ending for ending in endings for subject in names]
+        yield from self._place(texts, places, "quiet", within=(self.xs[first], self.xs[last - 1]))
+
+    def _longest_shared_piece(
         self, lags: Sequence[Lag], first: int, last: int, index: int
     ) -> tuple[tuple[int, int], list[Lag]]:
         """Returns the longest piece of these columns in which the same lags pass ``index``, and those lags."""
@@ -271,6 +284,7 @@ class CommitLane:
         return marks if len(marks) <= MOST_RESTARTS else []
 
     def _restart_point(self, restart: Restart) -> Point:
+        """Returns the point on the peer's line just before the restart, which resets its index."""
         before = self.commits.peers[restart.peer].at(max(self.start, restart.time - self.time.unit / 100))
         return self.time.pixel(restart.time), self.index.clipped(before)
 
@@ -289,7 +303,8 @@ class CommitLane:
         ]
         places.append((x + 4, y + HALF_LABEL_HEIGHT + 5, "left"))
         below_group = y - self.index.clipped(self.group[bisect_left(self.xs, x - 1)])
-        if not 1 <= below_group <= 3 * HALF_LABEL_HEIGHT:  # the line of the group is not between
+        group_is_just_above = 1 <= below_group <= 3 * HALF_LABEL_HEIGHT
+        if not group_is_just_above:  # otherwise its line would run between the mark and a label above
             places += [
                 (x, y - HALF_LABEL_HEIGHT - 5, "center"),
                 (x + 4, y - HALF_LABEL_HEIGHT - 5, "right"),

@@ -32,13 +32,17 @@ OF_LINKS: Final = frozenset(map(word_of, CUTTING - DISABLING))  # the subjects o
 
 
 class Trouble(NamedTuple):
-    """What is wrong with a peer, a link or the network. ``subject`` is its kind, and ``text`` has its value, too."""
+    """What is wrong with a peer, a link or the network. ``subject`` is its kind, and ``text`` has its value, too.
+
+    Examples: ``("loss", "loss 20 %")``, ``("down", "down")``, ``("isolated", "partly isolated")``.
+    """
 
     subject: str
     text: str
 
 
-Troubles = dict[Trouble, set[str]]  # with the peers or links that have it; "" stands for the whole network
+# The *members* of each trouble: a peer "a", a link "a–b", one direction "a→b", or "" for the whole network.
+Troubles = dict[Trouble, set[str]]
 
 
 @dataclass(slots=True)
@@ -46,7 +50,7 @@ class _Shared:
     """A bar, and the peers or links that share it."""
 
     members: set[str]
-    number: int | None = None
+    number: int | None = None  # on the board; None until the bar is put there
 
 
 class FaultBars:
@@ -57,13 +61,17 @@ class FaultBars:
 
     def __init__(self, start: float, board: Board) -> None:
         self._start, self._board = start, board
-        self._recorded: Troubles = {}  # those that only a row "fault" changes
+        self._recorded: Troubles = {}  # all troubles but "down", as of the last ``change`` with ``by_fault``
         self._lasting: dict[tuple[Trouble, float], _Shared] = {}  # by trouble and start
         self._ended: dict[tuple[Trouble, float], _Shared] = {}  # the same, of the bars that ended at ``_time``
         self._time = start
 
     def change(self, state: RunState, removed: Sequence[str], time: float, by_fault: bool) -> None:
-        """Notes the state after a row. ``by_fault``: it may change more than who is down. ``removed`` get no bar."""
+        """Ends and begins bars, so that the lasting ones match ``state``, the state after a row.
+
+        ``removed`` are former voters, whose faults get no bar. ``by_fault`` is true if the row is a fault, a repair or
+        a change of the voters. Other rows can only change who is down.
+        """
         if time > self._time:
             self._time, self._ended = time, {}
         if by_fault:
@@ -72,18 +80,25 @@ class FaultBars:
                 if member not in removed:
                     self._recorded.setdefault(trouble, set()).add(member)
         down = {name for name, peer in state.peers.items() if peer.role == "down" and name not in removed}
-        new = {Trouble(DOWN, DOWN): down, **self._recorded}
+        # Each lasting bar takes its members out of ``without_bar``. Those that are left begin a bar now.
+        without_bar = {Trouble(DOWN, DOWN): down, **self._recorded}
         for (trouble, start), bar in list(self._lasting.items()):
-            if ended := bar.members - new.get(trouble, set()):
-                self._end(trouble, start, ended, len(state.peers))
-            new[trouble] = new.get(trouble, set()) - bar.members
-        for trouble, members in new.items():
+            if recovered := bar.members - without_bar.get(trouble, set()):
+                self._end(trouble, start, recovered, len(state.peers))
+            # Not ``-=``, which would change a set of ``_recorded``.
+            without_bar[trouble] = without_bar.get(trouble, set()) - bar.members
+        for trouble, members in without_bar.items():
             if members:
                 bar = self._lasting.setdefault((trouble, time), _Shared(set()))
                 bar.members |= members
                 self._show(bar, trouble, time, None, len(state.peers))
 
     def _end(self, trouble: Trouble, start: float, members: set[str], peers: int) -> None:
+        """Moves ``members`` from their lasting bar to a bar that ends now. ``peers`` is the number of all peers.
+
+        Example: a and b share a bar "down", and restart at the same moment, in two rows. The first row gives a its own
+        bar. The second row withdraws that bar again, and ends the original one with both peers.
+        """
         bar, ended = self._lasting[trouble, start], self._ended.setdefault((trouble, start), _Shared(set()))
         bar.members -= members
         ended.members |= members
@@ -99,7 +114,9 @@ class FaultBars:
     def _show(self, bar: _Shared, trouble: Trouble, start: float, end: float | None, peers: int) -> None:
         members = [""] if _is_everywhere(trouble, bar.members, peers) else sorted(bar.members)
         labels = _labels(trouble, members)
-        if start == self._start != 0:  # it may have begun before this part of the run
+        # If the recording lacks the beginning of the run, a fault of its first moment may be older. Its duration is
+        # unknown then. Its bar begins just before the picture, which draws such a bar with a pointed end.
+        if self._start != 0 and start == self._start:
             labels = [label for label in labels if DURATION not in label]
             if end != start:
                 start -= POINTED_END_MARGIN
@@ -124,7 +141,7 @@ def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Troub
             continue
         if fault.verb == "partition":
             yield Trouble(word, split_text(fault.args) if _is_whole(fault, state) else f"partly {word}"), ""
-        elif fault.verb in CUTTING & DISABLING:
+        elif fault.verb in CUTTING & DISABLING:  # it cuts the links of one peer, as "isolate" does
             yield Trouble(word, word if _is_whole(fault, state) else f"partly {word}"), str(fault.peer)
         elif fault.verb in CUTTING:
             cut.setdefault(word, set()).update(fault.pairs)
@@ -167,7 +184,8 @@ def _setting_text(setting: str, value: Any) -> str:
 
 def _is_everywhere(trouble: Trouble, members: set[str], peers: int) -> bool:
     """Whether all links have one setting in both directions. Then it is one of the whole network."""
-    all_links = len(members) == peers * (peers - 1) // 2 > 1 and all("–" in link for link in members)
+    link_count = peers * (peers - 1) // 2
+    all_links = link_count > 1 and len(members) == link_count and all("–" in link for link in members)
     return all_links and trouble.subject in LINK_SETTINGS
 
 
@@ -176,8 +194,8 @@ def _labels(trouble: Trouble, members: Sequence[str]) -> list[str]:
     subject, text = trouble
     if subject == "split":  # its sides say more than its duration
         return [f"{text} for {DURATION}", text, text.removeprefix("split "), subject]
-    has_value = text.removeprefix("partly ") != subject
-    if members == [""]:
+    has_value = text.removeprefix("partly ") != subject  # as in "a–b: loss 20 % for 3 s", unlike "a down 3 s"
+    if members == [""]:  # the whole network
         phrases = [text, subject] if subject != "drops" else [text, "drops messages"]
     else:
         of_links = subject in (*OF_LINKS, *LINK_SETTINGS)

@@ -47,6 +47,7 @@ def rank_of(style: str, start: float, end: float, now: float) -> tuple[int, bool
     First come lost writes and the violation, then what lasts ``now``, and then what is over. Of the last two,
     outages come before stuck clients, and long ones before short ones.
     """
+    # The key is (severity, whether it is the milder style of that severity, order within the style).
     if style in (VIOLATION, REVERTED):
         return 0, style != REVERTED, end
     severity = 1 if end >= now else 2
@@ -74,6 +75,7 @@ def stuck_outages(run: Recording, most: int | None = None) -> list[Outage]:
     outages = outages_of(run, most, clients=True)
     if not outages:
         return []
+    # The periods in which the group does not work: its outages, and the first election, which usually is no outage.
     unserved = [(outage.start, outage.end) for outage in _outages_since(run, outages[0].start)]
     first_served = periods_of(run.recorder).first_served
     if "leader" in attributes_of(run.recorder) and first_served != run.start:
@@ -81,10 +83,13 @@ def stuck_outages(run: Recording, most: int | None = None) -> list[Outage]:
     ends, shortest = [end for _, end in unserved], election_time(run.meta)
     parts = []
     for outage in outages:
-        if outage.idle_since is not None and not outage.client:  # unlike a client, a cell may never call again
+        # Calls without a ``client`` come from the user's own code, which may never call again. If none of them waits,
+        # their outage ends at the last failure (``idle_since``). Otherwise it could stay open for the rest of the run.
+        if outage.idle_since is not None and not outage.client:
             outage = outage._replace(end=outage.idle_since, open=False)
         for start, end in _outside(outage, unserved, bisect_left(ends, outage.start)):
-            if (start, end) == (outage.start, outage.end) or end - start >= shortest:
+            is_whole = (start, end) == (outage.start, outage.end)
+            if is_whole or end - start >= shortest:  # a short rest is the client's search for the new leader
                 parts.append(outage._replace(start=start, end=end, open=outage.open and end == outage.end))
     return parts
 
@@ -113,6 +118,11 @@ def _outside(outage: Outage, others: Sequence[StartAndEnd], first: int) -> Itera
 
 
 def _bar(style: str, outage: Outage) -> Bar:
+    """Returns the bar of an outage of the group (style ``OUTAGE``) or of a client (``STUCK``).
+
+    Two codes in ``outage.reason`` matter here. "earlier": the group's outage began before the first row that is left
+    of the run, so its duration is a lower bound. "start": no leader had been elected yet.
+    """
     noun = "outage" if style == OUTAGE else f"client {client_word(outage)}"
     start, duration, short = outage.start, DURATION, DURATION
     if outage.reason == "earlier" and style == OUTAGE:
@@ -133,26 +143,31 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
     """Returns the bars of these faults, each with the ``stops`` in which it is red. ``leaders``: those of that time."""
     outages = _outages_since(run, min((bar.start for bar in faults), default=run.end))
     majority_losses = periods_of(run.recorder).no_majority
-    # Who lost its leadership at each time, and the times at which a fault hit that leader itself.
-    last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}
-    at_leader = {bar.start for bar in faults if bar.subject in OF_PEERS and last_led.get(bar.start) in bar.members}
+    last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}  # time -> who led until then
+    leader_hit_at = {bar.start for bar in faults if bar.subject in OF_PEERS and last_led.get(bar.start) in bar.members}
     found = []
     for bar in faults:
         stops: list[StartAndEnd] = []
+        # If a leader and a follower fail at the same moment, only the leader's fault has begun the outage.
+        other_fault_hit_leader = bar.start in leader_hit_at and last_led[bar.start] not in bar.members
         for number in range(bisect_left(outages, bar.start, key=attrgetter("end")), len(outages)):
             outage = outages[number]
             if outage.start > bar.end:
                 break
-            if bar.subject in (*OF_PEERS, *OF_LINKS) or (bar.subject, outage.reason) == ("loss", "link"):
-                # A follower that fails together with the leader does no harm while a majority is left.
-                began_it = abs(bar.start - outage.start) <= SAME and (
-                    bar.start not in at_leader or last_led[bar.start] in bar.members
-                )
-                stops += _intersections(
-                    bar, outage, [(outage.start, outage.end)] if began_it else _losses_during(outage, majority_losses)
-                )
+            if _can_cause(bar, outage):
+                began_outage = abs(bar.start - outage.start) <= SAME and not other_fault_hit_leader
+                red = [(outage.start, outage.end)] if began_outage else _losses_during(outage, majority_losses)
+                stops += _intersections(bar, outage, red)
         found.append(bar._replace(stops=tuple(stops)))
     return found
+
+
+def _can_cause(fault: Bar, outage: Outage) -> bool:
+    """Whether a fault of this kind can be red during ``outage``.
+
+    Faults that take peers away or cut links always can. Message loss can if a link's setting has caused the outage.
+    """
+    return fault.subject in (*OF_PEERS, *OF_LINKS) or (fault.subject == "loss" and outage.reason == "link")
 
 
 def _losses_during(outage: Outage, majority_losses: Sequence[Finding]) -> list[StartAndEnd]:
@@ -167,5 +182,6 @@ def _intersections(bar: Bar, outage: Outage, periods: Sequence[StartAndEnd]) -> 
     first, last = max(bar.start, outage.start), min(bar.end, outage.end)
     for start, end in periods:
         start, end = max(start, first), min(end, last)
-        if start < end or (start == end == outage.end and outage.open):
+        has_just_begun = outage.open and start == end == outage.end  # at the last moment of the run: no length yet
+        if start < end or has_just_begun:
             yield start, end

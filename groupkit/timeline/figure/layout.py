@@ -129,7 +129,7 @@ class Layout:
         for number, bar in enumerate(bars):
             texts = bar.texts()
             fits = [measure(text, SMALL) <= _width(taken[number]) - PADDING for text in texts]
-            too_long = texts[: [*fits, True].index(True)]
+            too_long = texts[: fits.index(True)] if any(fits) else texts  # those before the first that fits in the bar
             places = beside(too_long, taken[number], SMALL, measure) if bottom - top >= SMALL else []
             place = first_free(places, taken[:number] + taken[number + 1 :], self.time)
             yield from bar_shapes(bar._replace(labels=()) if place else bar, self.time, top, bottom, measure)
@@ -191,7 +191,8 @@ def _rows(groups: Iterable[list[Bar]], needed: Callable[[Bar], range]) -> list[l
 def _fault_rows(faults: Sequence[Bar], time: Scale, height: float) -> list[list[Bar]]:
     """Returns the rows of the faults. A high figure spends a few rows if each label has room then.
 
-    Otherwise each burst gets one bar.
+    Otherwise each burst (many short faults in a row) gets one bar. If that still needs more than ``MOST_ROWS``, the
+    last row takes the rest, and its bars that overlap become one, such as "3 more faults".
     """
     faults = [bar for bar in faults if _is_shown(bar, time)]
     if rows := _roomy_rows(faults, time, height):
@@ -213,11 +214,9 @@ def _roomy_rows(faults: Sequence[Bar], time: Scale, height: float) -> list[list[
     if len(faults) > MAX_SINGLE_BARS:
         return []
     roomy, tight = (_rows(_singly(faults), partial(needed, time=time)) for needed in (_with_label, _inside))
-    return (
-        roomy
-        if len(roomy) <= min(MOST_ROWS, max(len(tight), ROOMY_ROWS if height >= TALL_FIGURE_HEIGHT else 0))
-        else []
-    )
+    # Labels may always use the rows that the bars need anyway. Only a tall figure adds rows for them.
+    allowed = max(len(tight), ROOMY_ROWS) if height >= TALL_FIGURE_HEIGHT else len(tight)
+    return roomy if len(roomy) <= min(MOST_ROWS, allowed) else []
 
 
 def _singly(bars: Iterable[Bar]) -> list[list[Bar]]:
@@ -266,7 +265,7 @@ def _ends(bar: Bar, time: Scale) -> tuple[float, float]:
 def bar_shapes(
     bar: Bar, time: Scale, top: float, bottom: float, measure: Measure, style: Style | None = None
 ) -> Iterator[Shape]:
-    """Yields a bar, and the first of its labels that fits."""
+    """Yields a bar, and the first of its labels that fits. A given ``style`` replaces all colours, also red parts."""
     fill, opacity, ink = style or STYLES[bar.style]
     left, right = _ends(bar, time)
     cut = time.cuts(bar.start, bar.end)
@@ -275,7 +274,7 @@ def bar_shapes(
         yield Area(bar_outline(left, top, right, bottom, cut), colour, opacity)
     if style is None:
         yield from _stops(bar, time, top, bottom)
-    if fill is None and not bar.term:
+    if fill is None and not bar.term:  # a leader without a term is grey, so its label has the usual text colour
         ink = "ink"
     for text in bar.texts():
         lines = text.split("\n")

@@ -57,23 +57,34 @@ class Reverts:
         return [bar for bar in self._all if bar.count]
 
     def take(self, loss: Loss) -> None:
-        """Applies the next loss."""
-        changed: dict[Reverted, None] = {}
+        """Updates the bars with a ``Loss``, which is what one recorded event has changed.
+
+        ``loss.writes`` has each affected write (one call of a client), and how many of its commands are lost now: 0 if
+        all have come back. ``loss.more`` is the change in the total. ``loss.first`` is 0 if no entry was reverted.
+        """
+        changed: dict[Reverted, None] = {}  # an ordered set
         for write, lost in loss.writes:
-            if earlier := self._counted_in.pop(write.number, None):
-                earlier.count -= earlier.writes.pop(write.number)
-                changed[earlier] = None
+            if old_bar := self._counted_in.pop(write.number, None):  # ``lost`` replaces the write's old count
+                old_bar.count -= old_bar.writes.pop(write.number)
+                changed[old_bar] = None
             if lost:
-                bar = earlier if earlier and loss.more <= 0 else self._bar_for(loss)
-                before = self._all[-2].time if len(self._all) > 1 and bar is self._all[-1] else 0.0
-                bar.start = min(bar.start, max(write.submitted, before))
+                # A write that has partly come back is no new loss, so its rest stays in the old bar.
+                bar = old_bar if old_bar and loss.more <= 0 else self._bar_for(loss)
+                self._extend_back(bar, write.submitted)
                 bar.count += lost
                 bar.writes[write.number], self._counted_in[write.number] = lost, bar
                 changed[bar] = None
-        if loss.first and not loss.writes and self._all and loss.time - self._all[-1].newest.time <= self._seconds:
-            self._all[-1].reach(loss)  # such as the empty entry of a leader, whose last copy goes a moment later
+        # Entries without a write, such as a leader's empty entry, get no bar. They extend the indexes of a recent one.
+        only_entries = loss.first and not loss.writes
+        if only_entries and self._all and loss.time - self._all[-1].newest.time <= self._seconds:
+            self._all[-1].reach(loss)
         for bar in changed:
             self._show(bar)
+
+    def _extend_back(self, bar: Reverted, submitted: float) -> None:
+        """Moves the start of ``bar`` back to ``submitted``. The newest bar stops at the time of the loss before it."""
+        earliest = self._all[-2].time if len(self._all) > 1 and bar is self._all[-1] else 0.0
+        bar.start = min(bar.start, max(submitted, earliest))
 
     def _bar_for(self, loss: Loss) -> Reverted:
         """Returns the bar that counts a new loss."""

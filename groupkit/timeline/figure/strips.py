@@ -74,7 +74,7 @@ class Place(NamedTuple):
     left: float
     right: float
     size: float
-    align: str = "center"
+    align: str = "center"  # "center": the text is inside its bar. "left": after the bar. "right": before the bar
 
     def label(self, y: float, colour: str) -> Label:
         """Returns the label. Text may be a little wider than was measured, and then grows away from its bar."""
@@ -160,9 +160,12 @@ def painted(bars: Iterable[Bar], time: Scale) -> list[tuple[Bar, Span]]:
     for bar in sorted(bars, key=lambda bar: bar.start):
         if bar.start <= time.high and bar.end >= time.low:
             left, right = _span(bar, time)
-            if found and bar.style in (OUTAGE, STUCK) and left < found[-1][1][1]:
-                earlier, (left, reached) = found.pop()
-                bar, right = earlier._replace(end=max(earlier.end, bar.end)), max(reached, right)
+            if found and bar.style in (OUTAGE, STUCK):
+                previous, (previous_left, previous_right) = found[-1]
+                if left < previous_right:
+                    found.pop()
+                    bar = previous._replace(end=max(previous.end, bar.end))
+                    left, right = previous_left, max(previous_right, right)
             found.append((bar, (left, right)))
     return found
 
@@ -229,6 +232,7 @@ def _groups(bars: Sequence[Bar], time: Scale, distance: float) -> list[_Group]:
 
 
 def _rank(bar: Bar) -> tuple[bool, bool, float]:
+    """Returns the sort key for importance: violations, then restarts with a wiped disk, then the longest bars."""
     return bar.style != VIOLATION, bar.subject != WIPE, bar.start - bar.end
 
 
@@ -246,7 +250,11 @@ def _shared_texts(bars: Sequence[Bar], main_bar: Bar) -> list[str]:
 
 
 def _place_labels(groups: Sequence[_Group], time: Scale, size: float, measure: Measure) -> dict[int, Place]:
-    """Returns the labels that have room, by the number of their group. All get a short text before any gets more."""
+    """Returns the labels that have room, by the position of their group in ``groups``.
+
+    The first pass places the shortest text of each group, so that a long label cannot crowd out its neighbours. The
+    second pass replaces each placed text by the first of its group's texts that has room.
+    """
     places: dict[int, Place] = {}
     for shortest in (True, False):
         for number, group in enumerate(groups):
@@ -257,7 +265,8 @@ def _place_labels(groups: Sequence[_Group], time: Scale, size: float, measure: M
             texts = [min(group.texts, key=len)] if shortest else group.texts
             choices = (place for text in texts for place in _placements_of(group, text, size, measure))
             for place in choices:
-                if place.align == "center" or first_free([place], avoided, time):
+                is_inside_bar = place.align == "center"
+                if is_inside_bar or first_free([place], avoided, time):
                     places[number] = place
                     break
     return places
@@ -272,10 +281,12 @@ def _placements_of(group: _Group, text: str, size: float, measure: Measure) -> l
         fits = width + margin <= right - left
         return [Place(text, (left + right - width) / 2, (left + right + width) / 2, size)] if fits else []
 
-    if inside(size, 3) or LANES.get(style) == "leaders":
+    only_inside = LANES.get(style) == "leaders"  # in the row with the leaders of a fork's original
+    if inside(size, 3) or only_inside:
         return inside(size, 3)
     outside = beside([text], group.span, size, measure, arrows=style not in (MARK, VIOLATION))
-    return outside + (inside(min(size, TINY), 0) if text == group.texts[-1] else [])
+    is_last_choice = text == group.texts[-1]  # for an outage, the bare duration
+    return outside + (inside(min(size, TINY), 0) if is_last_choice else [])
 
 
 def beside(texts: Iterable[str], span: Span, size: float, measure: Measure, arrows: bool = True) -> list[Place]:

@@ -51,6 +51,7 @@ class Band(NamedTuple):
 
     def as_json(self) -> dict[str, Any]:
         """Returns it for a page. It stays the same while the band lasts: then ``end`` is None."""
+        # In "split into a b | c d", a line may break only after a "|", so that each side stays together.
         why = SIDES.sub(lambda sides: re.sub(r"(?<!\|) ", "\N{NO-BREAK SPACE}", sides[0]), self.why)
         end = None if self.open else round(self.end, 6)
         fields = {**self._asdict(), "start": round(self.start, 6), "end": end, "why": why}
@@ -105,7 +106,7 @@ def bands_of(run: Recording, most: int | None = None) -> list[Band]:
     """Returns the bands of a run by their start. With ``most``, so many of the newest of each kind."""
     outages = outages_of(run, most)
     stuck = _amber_bands(stuck_outages(run, most), election_time(run.meta))
-    if most and len(outages) == most:  # earlier ones may lie in outages that are left out
+    if most and len(outages) == most:  # older outages may be left out, so leave out the amber bands of their time too
         stuck = [band for band in stuck if band.start >= outages[0].start]
     red = [_red_band(outage) for outage in outages if not outage.is_harmless]
     return sorted([*red, *stuck], key=lambda band: band.start)
@@ -142,7 +143,7 @@ def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
         subject = "Outage" if band.style == OUTAGE else band.note.capitalize()
         clauses.append(Clause(f"{subject} for {DURATION}, since {moment_text(band.start)}", band))
     is_out = any(band.style == OUTAGE for band in lasting)
-    if totals.longest is not None:
+    if totals.longest is not None:  # ``totals`` counts only the outages that have ended
         lead = f"{'Earlier outage' if is_out else 'Outage'} of {DURATION}"
         if totals.number > 1:
             outages = counted(totals.number, "earlier outage" if is_out else "outage", ",")

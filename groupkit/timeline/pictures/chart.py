@@ -116,8 +116,10 @@ class Chart:
         rows: list[list[Bar]] = [[] for _ in range(MOST_LEADER_ROWS)]
         for bar in [*leading, *pale]:
             free = [row for row in rows if not any(self._overlap(bar, other) for other in row)]
-            if free or bar.style == LEADS:
-                (free or rows[-1:])[0].append(bar)
+            if free:
+                free[0].append(bar)
+            elif bar.style == LEADS:  # a leader with a majority is always drawn, even over another bar
+                rows[-1].append(bar)
         first, *others = rows
         original = []
         for bar in self._visible(self.content.original):
@@ -127,7 +129,10 @@ class Chart:
         return [first, *filter(None, [*others, original])]
 
     def _needs_bar(self, pale: Bar, leading: Sequence[Bar]) -> bool:
-        """Whether a leader without a majority is drawn. A short one beside no other would look like a short term."""
+        """Whether the ``pale`` bar of a leader without a majority is wide enough to be drawn.
+
+        If no other peer leads meanwhile, it needs room for the label "a: no majority", or it would look like a term.
+        """
         width = self.time.apart(pale.start, pale.end)
         return width > (NARROW_BAR if any(self._overlap(pale, bar) for bar in leading) else EXPLAINED_BAR)
 
@@ -204,10 +209,29 @@ class Chart:
     # -- faults
 
     def _place_faults(self, rows: int) -> list[Placed]:
-        """Puts faults and marks into at most ``rows`` rows. Those that find no room share the last row and a label.
+        """Puts faults and marks (moments, such as a join) into at most ``rows`` rows.
 
-        Other marks are no faults, and are not counted. Those of discarded entries come last. Without room they have no
-        label, and move no fault."""
+        If a fault finds no room, the last row is kept for the rest, with one label such as "3 more faults". A mark
+        without room is drawn in the last row too, but has no label and is not counted.
+        """
+        bars = self._by_importance()
+        placed, left_over = self._pack(bars, rows)
+        # In a single row, the shared label would replace that of a fault that still lasts, which matters more.
+        keeps_only_row = rows == 1 and any(fault.bar.lasts for fault in placed)
+        if any(map(_is_fault, left_over)) and not keeps_only_row:
+            placed, left_over = self._pack(bars, rows - 1)
+            labelled = self._with_shared_label([bar for bar in left_over if _is_fault(bar)], placed)
+            placed.append(labelled)
+            left_over.remove(labelled.bar)
+        last_row = max((fault.row for fault in placed), default=0)
+        return placed + [Placed(bar, last_row, "", 0.0) for bar in left_over]
+
+    def _by_importance(self) -> list[Bar]:
+        """Returns the visible faults and marks in the order in which they get room.
+
+        That is: violations, wiped disks, faults that last, faults that stopped the group, and the rest by length. Marks
+        of discarded entries come last. Many short faults in a row (a *burst*) become one bar.
+        """
         content = self.content
         lasting = [bar for bar in self._visible(content.faults) if bar.lasts]  # no burst may hide these
         over = [bar for bar in self._visible(content.faults) if not bar.lasts]
@@ -219,21 +243,16 @@ class Chart:
             return bar.style != VIOLATION, bar.subject != WIPE, not bar.lasts, not bar.stops, -length, start
 
         ranked = sorted([*faults, *marks], key=rank)
-        bars = [*ranked, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
-        placed, left_over = self._pack(bars, rows)
-        names_lasting = rows == 1 and any(fault.bar.lasts for fault in placed)  # that says more than a count
-        if any(map(_is_fault, left_over)) and not names_lasting:
-            placed, left_over = self._pack(bars, rows - 1)
-            row = max((fault.row + 1 for fault in placed), default=0)
-            more = [bar for bar in left_over if _is_fault(bar)]
-            ends = self._ends(min(bar.start for bar in more), max(bar.end for bar in more))
-            noun = "more fault" if any(_is_fault(fault.bar) for fault in placed) else "fault"
-            labels = shared_labels(sorted(more, key=lambda bar: round(bar.start, 4)), noun)
-            text = fitting(labels, self.time.last - self.time.first, self.measure, SIZE)
-            placed.append(Placed(more[0], row, text, sum(self._centred(text, ends)) / 2))
-            left_over.remove(more[0])
-        row = max((fault.row for fault in placed), default=0)
-        return placed + [Placed(bar, row, "", 0.0) for bar in left_over]
+        return [*ranked, *reversed(discards_among(content.marks, self.time.low, self.time.high))]
+
+    def _with_shared_label(self, faults: Sequence[Bar], placed: Sequence[Placed]) -> Placed:
+        """Returns the first of ``faults`` with the label for all of them, in the row below the ``placed`` ones."""
+        row = max((fault.row + 1 for fault in placed), default=0)
+        ends = self._ends(min(bar.start for bar in faults), max(bar.end for bar in faults))
+        noun = "more fault" if any(_is_fault(fault.bar) for fault in placed) else "fault"
+        labels = shared_labels(sorted(faults, key=lambda bar: round(bar.start, 4)), noun)
+        text = fitting(labels, self.time.last - self.time.first, self.measure, SIZE)
+        return Placed(faults[0], row, text, sum(self._centred(text, ends)) / 2)
 
     def _has_arrow(self, mark: Bar) -> bool:
         """Whether ``mark`` is a violation at the arrow of a loss. Then the arrow is its mark; the sentence names it."""
@@ -268,7 +287,7 @@ class Chart:
         for bar, row, text, x in self.faults:
             y = self.bottom + FAULT_ROW * (row + 1) - 3.5
             left, right = self._ends(bar.start, bar.end)
-            colour, ink = "amber" if bar.lasts else "none", "quiet"
+            colour, ink = "amber" if bar.lasts else "none", "quiet"  # "none" is a grey of the theme
             if bar.style == VIOLATION:
                 colour = "red"
             if bar.style == VIOLATION and not self.losses:  # beside an arrow, it would look like another loss
@@ -301,7 +320,7 @@ class Chart:
         yield Line(points, "ink", 1.5)
         for fall in self.losses:
             yield from arrow_down(time.pixel(fall.time), index.pixel(fall.before), index.pixel(fall.after))
-        _, y = points[max(0, count - 48)]
+        _, y = points[max(0, count - 48)]  # 48 pixels before the end of the line, about where the label begins
         has_room_below = self.bottom - y >= 16
         yield Label("commits", time.last - 4, y + 8 if has_room_below else y - 9, "quiet", "right", SIZE)
 
@@ -319,6 +338,7 @@ def colour_of(term: int | None) -> str:
 
 
 def _is_fault(bar: Bar) -> bool:
+    """Whether ``bar`` counts as a fault. Only faults have ``members``; a wiped disk is a mark, but counts too."""
     return bool(bar.members) or bar.subject == WIPE
 
 

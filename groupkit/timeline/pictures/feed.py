@@ -69,7 +69,9 @@ class FeedWriter:
         if not is_in_feed(row) or row is self._discarding:
             return
         if row[KIND] == "discard":
-            _, _, _, (self._discarding, _) = row
+            # This derived row comes just before the row "log" that it describes. Skip that one, to get only one line.
+            _, _, _, (log_row, _) = row
+            self._discarding = log_row
         if row[KIND] == "values":
             self._lines += map(_Line, only_changes([row], self._values))
         else:
@@ -99,6 +101,7 @@ class FeedWriter:
         return ()
 
     def _shorten(self) -> None:
+        """Merges the writes in all but the newest lines, and then drops the oldest lines until ``most`` are left."""
         newest = self._most // 2
         lines = [*_merged(self._lines[:-newest]), *self._lines[-newest:]]
         gone, self._lines = lines[: -self._most], lines[-self._most :]
@@ -108,8 +111,11 @@ class FeedWriter:
 
 
 def _merged(lines: Iterable[_Line]) -> Iterator[_Line]:
-    """Yields ``lines``. Between two other events, the first write with a summary counts the others with it."""
-    firsts: dict[tuple[str, str], _Line] = {}
+    """Yields ``lines`` with the writes merged: between two other events, one line stays for each peer and summary.
+
+    That is the first such line. It is updated after it was yielded, so read all lines before you use one.
+    """
+    firsts: dict[tuple[str, str], _Line] = {}  # by peer and summary
     for line in lines:
         kind = line.row[KIND]
         if kind in WRITE_KINDS:
@@ -157,7 +163,8 @@ def is_in_feed(row: Row) -> bool:
         return event not in ("indexed", "pending")
     if kind == "loss":
         time, _, _, loss = row
-        return bool(loss.more and loss.time == time)  # the end of a run begins with the losses before it
+        # An excerpt (``Timeline.last``) repeats the earlier losses as rows of its first moment. They get no line.
+        return bool(loss.more and loss.time == time)
     if kind == "state":
         _, _, _, role, _, _ = row
         return role not in QUIET_ROLES

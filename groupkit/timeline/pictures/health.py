@@ -54,6 +54,7 @@ class Health(NamedTuple):
     title: str = ""  # the role of the leaders if it is another word than "leader", such as "primary"
     blocked: bool = False  # no peer reaches a majority, so the faults themselves stop the group
     removed: Sequence[str] = ()  # the peers that were voters. What happens to them is no fault of the group
+    isolated: bool = False  # a peer is isolated, so the ring draws a wall in place of its cut links
 
     def at_end(self, bands: Iterable[Band]) -> Health:
         """Returns the verdict, adjusted for bands that are still open. No row shows a stuck client or late election."""
@@ -95,10 +96,15 @@ class HealthReader:
 
     @property
     def _needs_leader(self) -> bool:
+        """Whether the group is stopped without a leader. A user's protocol may have no leaders at all."""
         return self._names_leaders or self._past.had_leader
 
     def health(self) -> Health:
-        """Returns the health after the rows so far."""
+        """Returns the health after the rows so far.
+
+        The present state gives the level, the ``head`` of the line and the phrases after it (``rest``). Lost writes or
+        a violation then take the head, even if the group works again: "3 acknowledged writes lost", "now: a leads".
+        """
         leaders, past = self._leaders(), self._past
         signs, troubles = _troubles(self.state, leaders, past.removed)
         blocked, rest = False, troubles or [self._all_up()]
@@ -110,24 +116,33 @@ class HealthReader:
         elif self._needs_leader:
             blocked = self._is_blocked()
             level, head = self._without_leader(blocked)
-        elif past.title:  # such as a backup that has not taken over yet
+        elif past.title:  # a peer once had a role such as "primary", and none has it now
             level, head = HURT, f"No {past.title}"
-        elif troubles:
+        elif troubles:  # here and below, the protocol has shown no leader of any kind
             level, head, rest = HURT, troubles[0], troubles[1:]
         else:
             level, head, rest = WELL, self._all_up().capitalize(), []
+        # A head about a split brain, or "a has no majority", already names a peer that wrongly believes it leads.
         former = "" if rivals or head.endswith(NO_MAJORITY) else self._former_leaders(leaders)
-        # ``foremost`` are the phrases that are dropped last when space is short.
-        rest, foremost = [former, *rest] if former else rest, [former]
-        harms = [f"{lost_text(self._lost)} lost"] if self._lost else []
-        if past.violation:
-            _, property, _ = past.violation
-            harms.append(f"{property} was violated")
-        if harms:
-            foremost = [f"now: {head}", former]
-            level, head, rest = STOPPED, harms[0], [foremost[0], *rest, *harms[1:]]
+        if former:
+            rest = [former, *rest]
+        foremost = [former]  # the phrases that are dropped last when space is short
+        if damage := self._damage():
+            present = f"now: {head}"
+            foremost = [present, former]
+            level, head, rest = STOPPED, damage[0], [present, *rest, *damage[1:]]
         title = "" if past.title == "leader" else past.title
-        return Health(level, head, _wordings(rest, foremost), leaders, signs, title, blocked, list(past.removed))
+        isolated = any(fault.verb == "isolate" for fault in self.state.lasting_faults)
+        rests = _wordings(rest, foremost)
+        return Health(level, head, rests, leaders, signs, title, blocked, list(past.removed), isolated)
+
+    def _damage(self) -> list[str]:
+        """Returns the phrases about lost writes and about the first violation, as far as the run has them."""
+        phrases = [f"{lost_text(self._lost)} lost"] if self._lost else []
+        if self._past.violation:
+            _, property, _ = self._past.violation
+            phrases.append(f"{property} was violated")
+        return phrases
 
     def _leaders(self) -> list[str]:
         """Returns the peers that lead, the one of the highest term first."""
@@ -206,7 +221,7 @@ class HealthReader:
         elif old_voters:
             yield "the voters change"
         elif any(peer.role and name not in (*voters, *self._past.removed) for name, peer in self.state.peers.items()):
-            yield counted(len(voters), "voter")
+            yield counted(len(voters), "voter")  # some peers have no vote, so the count of peers would mislead
         connected, count = quorum(self.state, leader, self.meta, as_leader=True)
         if connected == count // 2 + 1:
             yield AT_THE_LIMIT
@@ -240,19 +255,15 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
             signs.update(dict.fromkeys(names, word))
             phrases.append(_phrase(names, f"is {word}", f"are {word}"))
     if len(sides) > 1 and not main:
-        # Name the sides as the user gave them to ``partition``, if they still match the links.
-        named = next((one.args for one in state.lasting_faults if one.verb == "partition"), sides)
-        if sorted(filter(None, (sorted(set(side).intersection(awake)) for side in named))) != sorted(sides):
-            named = sides  # other links have changed the sides of the partition
-        phrases.append(split_text(named) if len(named) <= MOST_NAMED else f"split into {len(named)} sides")
+        phrases.append(_split_phrase(state, sides, awake))
     phrases += _of_links([pair for side in sides for pair in permutations(side, 2) if pair in state.links.cut], "cut")
 
-    having: dict[tuple[str, str], list[str]] = {}
+    having: dict[tuple[str, str], list[str]] = {}  # (sign, words in the line) of a fault -> the peers that have it
     for name in awake:
         for verb, label in labels_of(state.peers[name].faults).items():
             having.setdefault(PEER_FAULTS.get(verb, (label, label)), []).append(name)
     for (sign, fault), names in having.items():
-        signs = dict.fromkeys(names, sign) | signs
+        signs = dict.fromkeys(names, sign) | signs  # a peer keeps its first sign, such as "cut off"
         phrases.append(_phrase(names, f"has {fault}", f"have {fault}"))
 
     for setting, word in LINK_FAULTS.items():
@@ -261,6 +272,18 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
     if any(fault.verb == "drop" for fault in state.lasting_faults):
         phrases.append("a rule drops messages")
     return signs, phrases
+
+
+def _split_phrase(state: RunState, sides: Sequence[list[str]], awake: Sequence[str]) -> str:
+    """Returns a phrase such as ``split a b | c d``. ``sides`` follow from the links between the ``awake`` peers.
+
+    It prefers the sides as the user gave them to ``partition``, which also have the peers that are down or frozen.
+    """
+    given = next((one.args for one in state.lasting_faults if one.verb == "partition"), sides)
+    awake_parts = [sorted(set(side).intersection(awake)) for side in given]
+    still_match = sorted(filter(None, awake_parts)) == sorted(sides)  # other cuts or repairs may have changed them
+    named = given if still_match else sides
+    return split_text(named) if len(named) <= MOST_NAMED else f"split into {len(named)} sides"
 
 
 def _sides(names: Sequence[str], links: Links) -> list[list[str]]:

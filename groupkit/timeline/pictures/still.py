@@ -69,10 +69,14 @@ _CLIENTS = ReaderCache(lambda _: Clients())
 def client_signs(timeline: Recording) -> list[ClientSign]:
     """Returns the signs of the clients at the end of a run."""
     clients = _CLIENTS.of(timeline.recorder)
-    inputs = timeline.recorder.inputs if any(clients.states) else ()
+    # The number 0 stands for calls that are not from ``cluster.client()``. Only the other numbers can be stopped.
+    has_clients = any(number != 0 for number in clients.states)
+    inputs = timeline.recorder.inputs if has_clients else ()
     signs = clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
     for band in bands_of(timeline, MAX_OUTAGES) if signs else ():
-        if band.open and band.style == STUCK:  # one wait has one number: the band leaves out an outage before it
+        # The chart's band "client stuck" does not count an outage of the group before it. Limit the sign to the band's
+        # duration, or the picture would show two durations for one wait.
+        if band.open and band.style == STUCK:
             return [sign._replace(waited=min(sign.waited, band.duration)) for sign in signs]
     return signs
 
@@ -109,17 +113,18 @@ def still(
 
 def _health_line(health: Health, timeline: Recording, width: int) -> Iterator[Shape]:
     """Yields the health line with its time, and the settings. A narrow picture needs several lines."""
-    colour, off = LEVEL_COLOURS.get(health.level, "quiet"), settings_line(timeline.meta, explained=False)
+    colour, settings = LEVEL_COLOURS.get(health.level, "quiet"), settings_line(timeline.meta, explained=False)
     is_calm = len(health.leaders) == 1 and health.level != STOPPED
     yield Label(health.head, 8, 14, "ink" if is_calm else colour, "left", 14, bold=True)
     yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")
-    x, y, size = (8, 30, SIZE) if width == RING else (18 + 1.1 * svg.text_width(health.head, 14), 14, 13)
-    room = width - x - (8 if width == RING else 88 + svg.text_width(off, SIZE))
-    rest_colour = "ink" if health.level == STOPPED else colour  # after a red head, it may be good news
+    is_narrow = width == RING  # the picture has no chart
+    x, y, size = (8, 30, SIZE) if is_narrow else (18 + 1.1 * svg.text_width(health.head, 14), 14, 13)
+    room = width - x - (8 if is_narrow else 88 + svg.text_width(settings, SIZE))  # 88 pixels are for the time
+    rest_colour = "ink" if health.level == STOPPED else colour  # text such as "now: a leads" must not be red
     yield Label(fitting(health.rests, room, svg.text_width, size), x, y, rest_colour, "left", size)
-    if off:
-        x, y = (width - 8, HEIGHT - 8) if width == RING else (width - 88, 14)
-        yield Label(off, x, y, "quiet", "right")
+    if settings:
+        x, y = (width - 8, HEIGHT - 8) if is_narrow else (width - 88, 14)
+        yield Label(settings, x, y, "quiet", "right")
 
 
 def _style() -> str:
@@ -138,7 +143,7 @@ def _chart(timeline: Recording, left: float, start: float, details: bool) -> Ite
     """Yields the chart from the time ``start`` on and its sentence, to the right of the pixel ``left``."""
     end = timeline.end if timeline.end > start else start + 1.0
     content, measure = content_of(timeline, start, end), svg.text_width
-    if titled := title_bars(timeline, timeline.end):
+    if titled := title_bars(timeline, timeline.end):  # a user's protocol with a role such as "primary"
         content = content._replace(leaders=titled)
     bands = bands_of(timeline, MAX_OUTAGES if start > timeline.start else None)
     texts = []
@@ -148,7 +153,7 @@ def _chart(timeline: Recording, left: float, start: float, details: bool) -> Ite
     lines = [Label(text, left, LINE * row + 10, "ink", "left") for row, text in enumerate(texts)]
     if content.commits is not None and content.commits.falls:  # a line that falls needs its label, and numbers
         details = True
-    margin = 0.0
+    margin = 0.0  # left of the chart: for the peers' names beside the messages, or for indexes of five digits or more
     if content.commits is None:
         margin = 10 + max((measure(short_name(peer), SIZE) for peer in timeline.peers[:MOST_LANES]), default=0.0)
     elif details:
@@ -200,6 +205,8 @@ def _messages(timeline: Recording, time: Scale, top: float, bottom: float) -> It
             fate, _ = recorder.fates.get(number, ("delivered", 0.0))
             arrives = fate in ("delivered", "duplicate")
             last = sent if arrival is None else arrival
+            # ``reach`` and ``visible`` are shares of the path from ``src`` to ``dst``. A message to a peer that is down
+            # travels all of it. One that is still under way is cut at the right edge of the chart.
             reach = 1.0 if arrives or fate == "down" else 0.5
             visible = reach if last <= time.high else min(reach, (time.high - sent) / (last - sent))
             tip = time.pixel(sent + (last - sent) * visible), lanes[src] + (lanes[dst] - lanes[src]) * visible

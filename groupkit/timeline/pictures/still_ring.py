@@ -42,7 +42,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     spots = {}
     for number, name in enumerate(peers):
         spots[name] = CENTRE + cmath.rect(RADIUS if count > 1 else 0, 2 * math.pi * number / count - math.pi / 2)
-    harm = "red" if health.blocked else "amber"
+    harm = "red" if health.blocked else "amber"  # the colour of faults: red if no peer reaches a majority
     elements: list[str] = []
     for a, b in combinations(peers if count <= MOST_LINKS else (), 2):
         if "down" not in (peers[a].role, peers[b].role):
@@ -110,31 +110,40 @@ def _name(name: str, peer: PeerState, spot: complex, radius: float, leads: bool)
     return Label(name, *_xy(spot), "quiet" if peer.role == "down" else ink, size=size, bold=leads)
 
 
+def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[tuple[str, str]]:
+    """Yields (text, colour) for each fact about a peer: its fault, its role, its term, and its attributes."""
+    peer = peers[name]
+    if name in health.signs:
+        yield health.signs[name], "red" if health.blocked else "amber_text"
+    if name in health.removed:
+        yield "no voter", "quiet"
+    elif peer.role != "down":
+        if peer.role not in (*QUIET_ROLES, "leader", ""):  # a role of a user's protocol, which no shape shows
+            yield short_name(peer.role), "ink"
+        leader_term = peers[health.leaders[0]].term if len(health.leaders) == 1 else None
+        if peer.term and peer.term != leader_term:  # the line above the ring names the leader's term
+            yield f"term {peer.term}", "quiet"
+        for attribute, value in peer.values:
+            is_old_vote = attribute == "vote" and peer.term and peer.leader  # its election is over
+            if attribute not in ("role", "term") and not is_old_vote:
+                yield short_name(value_text(value)), "quiet"
+
+
 def _words(
     name: str, peers: dict[str, PeerState], health: Health, spot: complex, radius: float, with_name: bool
 ) -> Iterator[Label]:
     """Yields the lines of text at a peer: below it, or above it in the upper half of the ring."""
-    peer, leads, crowd = peers[name], name in health.leaders, len(peers) > MOST_WITH_WORDS
-    term = peers[health.leaders[0]].term if len(health.leaders) == 1 else None  # the health line has it
+    peer, leads = peers[name], name in health.leaders
     lines = [(short_name(name), "ink")] if with_name and (radius >= 4 or leads) else []
-    if not crowd and name in health.signs:
-        lines.append((health.signs[name], "red" if health.blocked else "amber_text"))
-    if not crowd and name in health.removed:
-        lines.append(("no voter", "quiet"))
-    elif not crowd and peer.role != "down":
-        if peer.role not in (*QUIET_ROLES, "leader", ""):
-            lines.append((short_name(peer.role), "ink"))
-        if peer.term and peer.term != term:
-            lines.append((f"term {peer.term}", "quiet"))
-        for attribute, value in peer.values:
-            if attribute not in ("role", "term") and not (attribute == "vote" and peer.term and peer.leader):
-                lines.append((short_name(value_text(value)), "quiet"))
+    if len(peers) <= MOST_WITH_WORDS:
+        lines += _facts(name, peers, health)
     lines = lines[:3]
-    outwards = (spot - CENTRE) / RADIUS
+    outwards = (spot - CENTRE) / RADIUS  # the direction from the centre to the peer; y grows downwards
     if outwards.imag > -0.1:
         top = spot.imag + radius + 10
     else:
-        top = spot.imag - radius - 8 - LINE * (len(lines) - 1) - (12 if leads or peer.role == "leader" else 0)
+        crown_height = 12 if leads or peer.role == "leader" else 0
+        top = spot.imag - radius - 8 - LINE * (len(lines) - 1) - crown_height
     for row, (text, colour) in enumerate(lines):
         half = svg.text_width(text, 10.5) / 2
         x = min(max(spot.real + outwards.real * half, half), RING - half)

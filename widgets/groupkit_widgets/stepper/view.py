@@ -1,4 +1,8 @@
-"""Converts a position of a ``Stepper`` to plain data for its page. ``types.js`` describes the fields."""
+"""Converts a position of a ``Stepper`` to plain data for its page. ``types.js`` describes the fields.
+
+In a ``Stepper`` the user chooses each event of a run by hand. A ``Position`` is the state after some steps, with the
+``choices`` for the next one. The ``Board`` has the invariants, the limits on faults, and perhaps a goal to reach.
+"""
 
 from __future__ import annotations
 
@@ -25,25 +29,29 @@ def view(board: Board, positions: Sequence[Position], place: int, story: Sequenc
 
     The lines of a ``story`` are shown before the first step."""
     now, model = positions[place], board.model
-    space, stuck = now.judge.space, board.why_goal_unreachable(now, QUICK_SEARCH)
-    left = space.left(now.state)._asdict() | {"down": board.limits.down - space.stops}  # of each limit
+    stuck = board.why_goal_unreachable(now, QUICK_SEARCH)  # the reason; "" if it is reachable; None if that is unknown
+    space = now.judge.space
+    # How much is left of each limit. ``space.stops`` counts the peers that steps have made stay down.
+    left = space.left(now.state)._asdict() | {"down": board.limits.down - space.stops}
     violation = now.violation or stuck or ""
     notes: list[str] = []
     if violation:
-        notes += overtaken(model, now.actions)
+        notes += overtaken(model, now.actions)  # a note if a timer ran out before one that was due earlier
         notes += model.assumptions() if stuck else board.warnings()
     if now.error:
         notes.append("The peers are shown as they were before this step.")
     done = [Effect("state", line) for line in story] if story and not place else effects(positions[: place + 1])
     folded = _folded([signs(now, peer).log for peer in model.peers])
-    about = [position.actions[-1].peer for position in positions[max(place, 1) :]]  # of the last step, or the first
+    # The page keeps one peer in view: that of the last step, or at the beginning that of the first step to come.
+    step = max(place, 1)
+    peer_in_view = positions[step].actions[-1].peer if step < len(positions) else None
     return {
         "name": model.name,
         "off": board.subject.rules.off() if board.subject.rules else (),
         "steps": [position.sentence for position in positions[1:]],
         "place": place,
         "effects": [effect._asdict() for effect in done],
-        "about": about[0] if about else None,
+        "about": peer_in_view,
         "violation": board.titled(violation),
         "notes": notes,
         "checks": list(_checks(board, now, stuck)),
@@ -60,7 +68,7 @@ def view(board: Board, positions: Sequence[Position], place: int, story: Sequenc
 def _checks(board: Board, now: Position, stuck: str | None) -> Iterator[Data]:
     """Yields each invariant, and then the goal, with its state: "holds", "broken" or "open"."""
     for number, (check, (why_broken, _)) in enumerate(zip(board.checks, now.verdicts), 1):
-        if board.open_starts(now):
+        if board.open_starts(now):  # nothing is checked until the user has chosen each peer's random start
             state = "open"
         else:
             state = "broken" if why_broken else "holds"
@@ -82,7 +90,7 @@ def _folded(logs: Sequence[Sequence[tuple[int, str]] | None]) -> int:
     known = [log for log in logs if log is not None]
     shared = len(list(takewhile(lambda entries: len(set(entries)) == 1, zip(*known))))
     folded = min(shared - 1, max(map(len, known), default=0) - FEW_CELLS + 1)
-    return folded if folded > 1 else 0
+    return folded if folded > 1 else 0  # a single entry is not worth folding
 
 
 def _peer(peer: str, before: Position, now: Position, folded: int) -> Data:
@@ -137,7 +145,7 @@ def _events(model: ProtocolModel, now: Position) -> list[Data]:
     messages = [Action("deliver", to, number, sender) for (sender, to), number in space.messages(now.state)]
     timers = [action for state in space.locals(now.state).values() for action, _ in model.timers(state)]
     for action in [*messages, *timers]:
-        if action not in listed:
+        if action not in listed:  # it is no choice now. Only messages have a ``sender``
             why = "behind an earlier one" if action.sender else "limit of timers"
             events.append(_event(model.sentence(action), action, [], why))
         listed.discard(action)  # an equal message behind this one has to wait
