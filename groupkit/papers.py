@@ -79,7 +79,8 @@ LIMIT = 20.0  # seconds; a run without a leader ends then, and counts as so long
 STEPS = 6  # heartbeats for which a leader must have led undisturbed before it is crashed
 INSTANT = 1e-9  # seconds; shorter than every latency and timeout here
 
-# For ``divided``: a tenth of Mosaik's timings, so that runs are short.
+# For the scenario ``divided``, which compares Raft with Mosaik, a Rust library whose quorum counts only connected
+# peers. These times are a tenth of Mosaik's defaults, so that runs are short.
 QUICK = ConsensusConfig(
     heartbeat_interval=0.05,
     heartbeat_jitter=0.015,
@@ -89,7 +90,9 @@ QUICK = ConsensusConfig(
     query_timeout=0.2,
 )
 SHAPES = ("leader alone", "leader in the smaller part", "leader in the larger part", "three parts", "leader not heard")
-CALM, PAUSE, TRIES = 0.5, 0.2, 0.4  # seconds: before the partition, between writes, until a write fails
+CALM = 0.5  # seconds for which the clients of ``divided`` write before the partition
+PAUSE = 0.2  # seconds that a client sleeps after an acknowledged write
+TRIES = 0.4  # the timeout of one write, in seconds
 
 
 def ranges(widest: float = 1.0) -> list[dict[str, float]]:
@@ -250,7 +253,9 @@ async def crash(
                 cluster.drift(peer, rate)
         await settled(cluster, low, high, rates[0])
         await _last_messages(cluster, shorter)
-        await cluster.clock.advance((low / 2 / rates[0] - 3 * INSTANT) * draw.random())
+        # The leader "a" crashes at a random time before its next heartbeat. ``_last_messages`` has taken 3 instants.
+        heartbeat_interval = low / 2 / rates[0]
+        await cluster.clock.advance((heartbeat_interval - 3 * INSTANT) * draw.random())
         _disturb_links(cluster, draw, loss, asymmetry)
         survivors = [peer.group for peer in cluster if peer.id != "a"]
         begun, term = cluster.clock.now, int(cluster["a"].group.term())
@@ -272,8 +277,8 @@ async def _new_leader(group: Group) -> None:
 async def _last_messages(cluster: Cluster, shorter: int) -> None:
     """Sends the leader's last messages at one moment: a heartbeat to ``shorter`` survivors, an entry to the others.
 
-    All other messages are dropped. An entry after a heartbeat, or its commit, would reset the timers of its receivers
-    later than those of the others.
+    Each survivor gets exactly one message, and all others are dropped. A second message, such as the new commit index,
+    would reset its receiver's election timer again. The experiment needs timers that start together.
     """
     others = [peer.id for peer in cluster][1:]
     ahead = others[: len(others) - shorter]
@@ -493,7 +498,11 @@ class _Client:
             await clock.sleep(PAUSE)
 
     def unavailable(self, start: float, end: float) -> float:
-        """Returns the share of the time from ``start`` to ``end`` that is over ``PAUSE + TRIES`` after a success."""
+        """Returns the share of the time from ``start`` to ``end`` in which this client could not write.
+
+        Without a failed write, two acknowledgements are at most ``PAUSE + TRIES`` apart. So only the part of each gap
+        beyond that counts.
+        """
         times = [start, *(t for t in self.acknowledged.values() if start < t < end), end]
         gaps = (later - earlier - PAUSE - TRIES for earlier, later in pairwise(times))
         return sum(max(0.0, gap) for gap in gaps) / (end - start)

@@ -3,12 +3,15 @@
 Replays, storms and the dashboard use them. An action is a verb with its arguments, as in a recording
 (docs/contributing/file-format.md):
 
-- ``("submit", peer, "execute", commands)``, ``("query", peer, query)`` and ``("request", peer, value)``;
-- ``("administer", peer, add, remove, target)``: other voters, or ``target`` as the new leader;
+- ``("submit", peer, method, commands, [timeout])``: ``method`` is "execute", "feed", "execute_many" or "feed_many";
+- ``("query", peer, query, [consistency])``;
+- ``("request", peer, value, [key, [timeout]])``: requests with the same ``key`` are tries of one operation. For a
+  timeout without a key, ``key`` is None;
+- ``("administer", peer, add, remove, target, [timeout])``: other voters, or ``target`` as the new leader;
 - ``("add_peer", name)`` and ``("leave", peer)``;
 - ``("link", a, b, "loss", 0.3)``, and all fault verbs, such as ``("kill", peer)``.
 
-A submission, a request and a change of the voters may end with their timeout.
+Items in square brackets may be missing.
 As the first argument of a fault, ``LEADER`` stands for the leader of that moment, if there is one, and ``EVERYBODY``
 for each peer.
 """
@@ -76,6 +79,7 @@ def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
         method, commands = arguments
         return _submit_call(method, commands)
     if verb == "query":
+        # "strong" is the default. It is left out, so that the printed line is simply ``group.query(query)``.
         has_default_consistency = arguments[1:] == ("strong",)
         return PeerCall("group.query", arguments[:1] if has_default_consistency else arguments, {})
     if verb == "request":
@@ -92,7 +96,8 @@ def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
 def _submit_call(method: str, commands: Sequence[Any]) -> PeerCall:
     if any(type(command) is Packed for command in commands):  # the recorder packs commands that could change
         commands = [opened(command) for command in commands]
-    argument = commands if method.endswith("many") else commands[0]
+    takes_list = method.endswith("many")  # "execute" and "feed" take one command, which is recorded as a sequence, too
+    argument = commands if takes_list else commands[0]
     return PeerCall(f"group.{method}", (argument,), {})
 
 

@@ -1,8 +1,12 @@
 """``cluster.history()``: commands, queries and requests as operations for the linearizability checker.
 
-For groupkit's Raft, ``HistoryReader`` makes the operations from the recorded rows:
+A cluster runs either groupkit's Raft, or *nodes*: a protocol that the user has written as ``Node`` classes. Its
+recorder keeps each event as a *row*, ``(time, kind, peer, *details)`` (docs/contributing/file-format.md).
 
-- A row "submitted" or "query" begins a call. Later rows with the same number give its outcome.
+For Raft, ``HistoryReader`` makes the operations from these rows:
+
+- A call begins with ``(time, "command", peer, number, "submitted", (count, commands))`` or with
+  ``(time, "query", peer, number, consistency, query)``. Later rows with the same number give its outcome.
 - A call belongs to the client that a row "caller" names. Without one, the name of the peer stands for its client.
 - No two times are equal, so that the checker sees the order of events within one moment.
 - The rows "log" and "committed" show in which order the commands took effect. The history carries that order as a hint
@@ -68,50 +72,94 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
 def failed_calls(recorder: Recorder, *, weak: bool, requests: Requests | None = None) -> Iterator[Operation]:
     """Yields an operation for each command, query and request that certainly had no effect. It is in no history.
 
-    ``requests`` are those of users' nodes. They also know of refusals that no row shows."""
+    ``requests`` is given for a cluster of nodes, and is None for Raft. ``weak`` includes the weak queries."""
+    if requests is None:
+        return _failed_raft_calls(recorder, weak=weak)
+    return _failed_node_requests(recorder, requests)
 
-    def failed(client: str, call: float, ret: float | None, values: Iterable[Any], outcome: str) -> Iterator[Operation]:
-        for value in map(opened, values):
-            if of_nodes:
-                yield FailedOperation(client, call, ret, value, outcome)
-            elif (input := _for_model(value, UNKNOWN)[0]) is not LEFT_OUT:
+
+class _Failure(NamedTuple):
+    """A call that had no effect."""
+
+    client: str
+    call: float  # when it began
+    ret: float | None  # when it failed; None if that time is not known
+    values: Sequence[Any]  # its commands, its query or its request, as recorded; ``opened`` unpacks each
+    outcome: str  # "offline", "lost", "refused" or "unanswered"
+
+
+_Writes = dict[int, tuple[str, float, Any]]  # by the number of the call: (client, time of submission, commands)
+
+
+def _failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]:
+    """Yields the failed commands and queries of a Raft cluster, in the form that the checker's models take."""
+    failures, _ = _failures_in_rows(recorder.rows, weak=weak)
+    failures += _queries_without_rows(recorder, weak=weak)
+    for client, call, ret, values, outcome in failures:
+        for value in values:
+            input, _ = _for_model(opened(value), UNKNOWN)
+            if input is not LEFT_OUT:
                 yield FailedOperation(client, call, ret, input, outcome)
 
-    of_nodes = requests is not None
+
+def _failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Operation]:
+    """Yields the failed requests of a cluster of nodes. Two kinds of refusals have no row, and come from ``requests``.
+
+    There, ``counts`` is False for a request that was refused, and that no node has answered or still holds."""
+    failures, other_writes = _failures_in_rows(recorder.rows, default_client="client")
+    # The first kind: a node has refused a request after the client had given up.
+    for number, (client, submitted, values) in other_writes.items():
+        if not requests.operation_of_attempt[number].counts:
+            failures.append(_Failure(client, submitted, None, values, "refused"))
+    for client, call, ret, values, outcome in failures:
+        for value in values:
+            yield FailedOperation(client, call, ret, opened(value), outcome)
+    # The second kind: the client is itself a node. Only requests from outside the simulation have rows.
+    for (from_outside, _client, _key), request in requests.operations.items():
+        if not from_outside and not request.counts:
+            yield FailedOperation(request.client, request.call, None, kept_copy(request.value), "refused")
+
+
+def _failures_in_rows(
+    rows: Sequence[Row], *, weak: bool = True, default_client: str | None = None
+) -> tuple[list[_Failure], _Writes]:
+    """Returns the failures that ``rows`` show, and the writes (commands or requests) for which they show none.
+
+    A write without a row "caller" belongs to ``default_client``, or else to its peer."""
+    failures: list[_Failure] = []
     callers: dict[int, str] = {}  # by the number of a call that has not begun yet
-    writes: dict[int, tuple[str, float, Any]] = {}  # by number: the client, when it submitted, and the commands
-    queries: dict[int, tuple[str, float, Any]] = {}  # the same for those without an answer
-    committed = committed_parts(recorder.rows)
-    for row in recorder.rows:
+    writes: _Writes = {}
+    queries: dict[int, tuple[str, float, Any]] = {}  # those without an answer, by number: (client, time, query)
+    committed_counts = committed_parts(rows)  # by number: how many commands at the start of a lost batch are committed
+    for row in rows:
         match row:
             case (_, "caller", _, number, client):
                 callers[number] = client_name(client)
+            # The kind is "call" in place of "command" for a request to a node, and for a call to a peer that is down.
             case (time, "command" | "call", peer, number, "submitted", (_, commands)):
-                writes[number] = callers.pop(number, "client" if of_nodes else peer), time, commands
+                writes[number] = callers.pop(number, default_client or peer), time, commands
             case (time, "command" | "call", _, number, "offline" | "lost" | "refused" as end, _) if number in writes:
                 client, submitted, commands = writes.pop(number)
-                yield from failed(client, submitted, time, commands[committed.get(number, 0) :], end)
+                uncommitted = commands[committed_counts.get(number, 0) :]
+                failures.append(_Failure(client, submitted, time, uncommitted, end))
             case (time, "query", peer, number, consistency, query) if weak or consistency != "weak":
                 queries[number] = callers.pop(number, peer), time, query
             case (_, "answer", _, number, _):
                 queries.pop(number, None)
+            # A ``cluster.client()`` has asked a peer that is down. With any other reason, the query stays "unanswered".
             case (time, "unanswered", _, number, ("is_down", _)) if number in queries:
                 client, asked, query = queries.pop(number)
-                yield from failed(client, asked, time, [query], "offline")
-    for client, time, query in queries.values():
-        yield from failed(client, time, None, [query], "unanswered")
+                failures.append(_Failure(client, asked, time, [query], "offline"))
+    failures += [_Failure(client, asked, None, [query], "unanswered") for client, asked, query in queries.values()]
+    return failures, writes
+
+
+def _queries_without_rows(recorder: Recorder, *, weak: bool) -> Iterator[_Failure]:
+    """Yields each ``group.query`` at a peer that was down. Only ``inputs``, the calls kept for replays, has these."""
     for call in recorder.inputs:
         match call:
             case (_, time, "offline", "query", peer, query, consistency) if weak or consistency != "weak":
-                yield from failed(peer, time, time, [query], "offline")
-    if requests is None:
-        return
-    for number, (client, submitted, commands) in writes.items():
-        if not requests.operation_of_attempt[number].counts:  # it was refused after its client had given up
-            yield from failed(client, submitted, None, commands, "refused")
-    for (outside, _, _), request in requests.operations.items():
-        if not outside and not request.counts:  # the client is a node
-            yield FailedOperation(request.client, request.call, None, kept_copy(request.value), "refused")
+                yield _Failure(peer, time, time, [query], "offline")
 
 
 class HistoryReader:
@@ -282,6 +330,7 @@ class _ClientCall:
             input, output = _for_model(command := opened(value), result)
             kind = SwapOperation if isinstance(command, Register.CompareAndSet) else Operation
             if output is UNKNOWN:
+                # Without a return time, the checker accepts any result. So an answered call gets none here, either.
                 yield _Placed(kind(self.client, self.call, None, input), value, place)
             elif input is not LEFT_OUT:
                 yield _Placed(kind(self.client, self.call, self.ret, input, output), value, place)

@@ -72,7 +72,9 @@ def bond_state(host: RaftHost, other: str) -> str:
     outward, inward = host.world.link(host.id, other).cut, host.world.link(other, host.id).cut
     if outward and inward:
         return UNNOTICED_CUT
-    if outward or inward:  # no "not yet noticed": with named voters, a one-way cut never ends the bond
+    if outward or inward:
+        # This text lacks "not yet noticed", which would promise that the bond ends soon. With the default quorum rule,
+        # a bond lasts as long as messages pass in one direction.
         source, destination = (host.id, other) if outward else (other, host.id)
         return f"cut only from {source} to {destination}"
     process = host.world.processes[other]

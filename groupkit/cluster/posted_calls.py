@@ -36,7 +36,10 @@ def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]
     if inspect.iscoroutine(result):
         asyncio.ensure_future(result).add_done_callback(partial(_report_if_failed, pump, name))
     elif asyncio.isfuture(result) and not in_script():
-        # Such as the future of ``execute``. ``when_done`` does not count as awaiting it, so no time passes for it.
+        # For example, ``post(group.execute, command)`` in a notebook. In a script the future is ignored, like any
+        # future that nobody awaits. With ``_report``, one command to a peer that is down would fail the whole script.
+        # A ``Wait`` is a future of groupkit. Its ``add_done_callback`` counts as awaiting it, which can make virtual
+        # time pass. Its ``when_done`` only adds the callback.
         when_done = result.when_done if isinstance(result, Wait) else result.add_done_callback
         when_done(partial(_report_if_failed, pump, name))
 

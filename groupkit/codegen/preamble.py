@@ -10,6 +10,20 @@ must first define the user's class ``Bank``, and all that ``Bank`` uses.
   that, since a cell runs in the notebook that has defined it.
 - From inside a function, it is defined again at the top level, with the variables that it uses.
 - Otherwise a comment asks the user to define it.
+
+How it works
+------------
+``Preamble.__init__`` does a depth-first search through these dependencies, and ``lines`` only formats what it has
+collected. Each step of the search has one method:
+
+- ``_add_value`` chooses one of the ways above for each class and function in a value.
+- ``_add_global`` adds a name to ``_imports``, or its statements to ``_texts``. It goes on with the names in them.
+- ``_add_local`` adds to ``_texts`` a new definition, which is made from the current value of a name. It goes on with
+  ``_add_names_used_by`` for a class or a function, and with ``_add_value`` for data.
+- ``_add_names_used_by`` chooses ``_add_global`` or ``_add_local`` for each name that a piece of code reads.
+
+A step that fails adds the name to ``_missing``. Definitions may use each other, so a statement enters ``_texts``, and a
+name enters ``_locals``, before the search goes on from it. The search stops at those that are there already.
 """
 
 from __future__ import annotations
@@ -33,13 +47,16 @@ from groupkit.internal.bytecode import globals_read
 from groupkit.plain import class_name, short_repr
 
 STRING: Final = r"""'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*\""""  # matches a string literal in one line
+# A copied statement has its index in ``MainModule.statements`` as its position. Other definitions may have these:
+_BEFORE_STATEMENTS: Final = -1
+_AFTER_STATEMENTS: Final = float("inf")
 
 
 class Preamble:
-    """The imports and definitions that ``written(value)`` needs, for each of ``values``.
+    """The imports and definitions that the source of ``values`` needs, as ``SourceWriter`` writes it.
 
-    ``main`` is given for a script, and is None for a cell. ``lines`` returns the result. Each line that uses one of the
-    values has to pass through ``adapted``.
+    ``main`` has the statements of the user's program. It is given for a script, and is None for a cell. ``lines``
+    returns the result. Each line that uses one of the values has to pass through ``adapted``.
     """
 
     def __init__(self, values: Iterable[Any], main: MainModule | None = None) -> None:
@@ -56,13 +73,9 @@ class Preamble:
         self.names: set[str] = set()  # all global names that the values need
         for value in values:
             self._add_value(value)
-        # ``main.positions`` has two keys that are no variables. "*" lists each ``from module import *``, which may
-        # define any name. ``OTHER_MODULE`` lists the statements with a decorator from another of the user's files.
-        names_not_imported = self.names.difference(*self._imports.values())
-        if names_not_imported:
-            self._add_global("__main__", "*")
-        if main is not None and OTHER_MODULE in main.positions and (self._texts or path_lines(self._imports)):
-            self._add_global("__main__", OTHER_MODULE)
+        if main is not None:
+            self._add_implicit_dependencies(main)
+        # All names are known now, so each module in a text such as ``datetime.date(...)`` can get a name that is free.
         modules = sorted({path.partition(".")[0] for path in self._writer.dotted_names})
         self._aliases = {module: self._free_name(module) for module in modules}
         self._texts |= {key: self.adapted(self._texts[key]) for key in self._variables}
@@ -84,7 +97,7 @@ class Preamble:
     @property
     def has_user_code(self) -> bool:
         """Whether it defines or imports something of the user's."""
-        return bool(self._texts or self._missing or path_lines(self._imports))
+        return bool(self._texts or self._missing or _has_user_module(self._imports))
 
     def adapted(self, line: str) -> str:
         """Returns ``line`` with the names under which this preamble imports modules. String literals stay."""
@@ -100,6 +113,8 @@ class Preamble:
 
         If there are definitions, an empty line follows them.
         """
+        # Sort by position only, not by name. The sort is stable, so definitions with the same position keep the order
+        # in which ``_add_local`` has stored them: a base class before its subclass.
         texts = [self._texts[key] for key in sorted(self._texts, key=lambda key: key[0])]
         definitions = re.sub(r"\n{3,}", "\n\n\n", "\n".join(texts)).strip("\n")
         first = list(first_imports)
@@ -124,6 +139,19 @@ class Preamble:
             if rest := [name for name in names if name not in done]:
                 yield import_line(module, rest)
 
+    def _add_implicit_dependencies(self, main: MainModule) -> None:
+        """Copy the statements that may be needed, although no name leads to them.
+
+        ``main.positions`` lists them under two keys that are no variables: "*" and ``OTHER_MODULE``.
+        """
+        names_not_imported = self.names.difference(*self._imports.values())
+        if names_not_imported:  # any ``from module import *`` may have defined them
+            self._add_global("__main__", "*")
+        # A decorator from another of the user's files, such as ``@register``, may fill a table in that file. Any code
+        # of the user's, copied or imported, may read the table. So the decorated definitions have to run, too.
+        if OTHER_MODULE in main.positions and (self._texts or _has_user_module(self._imports)):
+            self._add_global("__main__", OTHER_MODULE)
+
     def _add_value(self, value: Any) -> None:
         """Provide each class and function that the source of ``value`` names."""
         count_before = len(self._writer.definitions)
@@ -146,24 +174,30 @@ class Preamble:
         self.names.add(name)
         if module not in ("__main__", "builtins"):
             self._imports.setdefault(_public_module(module, name), {})[name] = None
-        if module != "__main__" or (main := self._main) is None:
-            return
+        if module == "__main__" and self._main is not None:
+            self._copy_statements(self._main, name)
+
+    def _copy_statements(self, main: MainModule, name: str) -> None:
+        """Copy the statements that define or change the global ``name``, and provide the names that they read."""
         positions = main.positions.get(name, [])
         # A loop or an ``if`` is not copied. If one has set the name, the script assigns its current value.
         if any(main.statements[position].block for position in positions):
             if name in main.variables:
                 self._add_local(name, main.variables[name], positions[-1])
             return
-        if not positions and name in main.variables and "*" not in main.positions and not name.startswith("__"):
-            self._missing.append(name)
+        if not positions and name in main.variables:  # the variable exists, but no known statement has set it
+            may_come_from_star_import = "*" in main.positions
+            is_set_by_python = name.startswith("__")  # such as ``__name__``
+            if not (may_come_from_star_import or is_set_by_python):
+                self._missing.append(name)
         for position in positions:
             if (position, "") not in self._texts:
                 self._texts[position, ""] = main.statements[position].text
                 for used in globals_read(main.statements[position].code):
-                    self._add_global(module, used)
+                    self._add_global("__main__", used)
 
-    def _add_local(self, name: str, value: Any, position: float = float("inf")) -> None:
-        """Define ``name`` from its current value. ``position`` orders the definition; the default is the end."""
+    def _add_local(self, name: str, value: Any, position: float = _AFTER_STATEMENTS) -> None:
+        """Define ``name`` from its current value, at ``position`` among the copied statements."""
         self.names.add(name)
         if name in self._locals:
             if self._locals[name] is not value:  # two different values have this name
@@ -171,14 +205,18 @@ class Preamble:
             return
         self._locals[name] = value
         try:
-            self._texts[position, name] = text = self._definition(name, value)
+            text = self._definition(name, value)
+            self._texts[position, name] = text  # after its dependencies, which ``_definition`` has just stored
             if text.startswith(f"{name} = "):
                 self._variables.append((position, name))
         except (OSError, SyntaxError, TypeError):  # its source is not known, or sets variables of a function around it
             self._missing.append(name)
 
     def _definition(self, name: str, value: Any) -> str:
-        """Returns the source that binds ``name`` to ``value``: an import, a definition or an assignment."""
+        """Returns the source that binds ``name`` to ``value``: an import, a definition or an assignment.
+
+        It also provides all that this source uses.
+        """
         if isinstance(value, ModuleType):
             return _import_as(value.__name__, name)
         is_definition = isinstance(value, type | FunctionType) and value.__name__ == name
@@ -189,10 +227,12 @@ class Preamble:
             self._lazy |= any(function.__code__.co_flags & LAZY_ANNOTATIONS for function in functions)
             self._add_names_used_by(compiled(text, self._lazy), functions, value)
             return f"\n\n{text}\n\n"
+        # The writer puts "?" for each part that it cannot write, such as an open file. Then the text does not compile,
+        # and the SyntaxError makes ``_add_local`` list the name as missing.
         text = SourceWriter("?").write(value)
-        compiled(text, lazy=False)  # a "?" for a part that cannot be written raises SyntaxError
+        compiled(text, lazy=False)
         self._add_value(value)
-        return "" if text == name else f"{name} = {text}"
+        return "" if text == name else f"{name} = {text}"  # an imported class needs no ``Bank = Bank``
 
     def _add_names_used_by(self, code: CodeType, functions: list[FunctionType], owner: Any = None) -> None:
         """Provide the names that ``code`` reads, which defines ``functions`` again at the top level.
@@ -207,15 +247,13 @@ class Preamble:
         for name in globals_read(code):
             if name in enclosing:
                 self._add_local(name, enclosing[name])
-            elif (
-                module != "__main__"
-                and isinstance(module_globals.get(name), ModuleType)
-                and _is_installed(module_globals[name])
-            ):
-                self._add_local(name, module_globals[name], -1)  # position -1: before all copied statements
+            elif module != "__main__" and _is_installed_module(module_globals.get(name)):
+                # Write ``import json``, not ``from users_file import json``. In ``__main__``, the next branch copies
+                # the user's own import statement.
+                self._add_local(name, module_globals[name], _BEFORE_STATEMENTS)
             elif name in module_globals and not name.startswith("__"):
                 self._add_global(module, name)
-            elif not hasattr(builtins, name) and not hasattr(owner, name):
+            elif not hasattr(builtins, name) and not hasattr(owner, name):  # a class body may read its own attributes
                 self._missing.append(name)
 
 
@@ -241,8 +279,13 @@ def _import_as(module: str, name: str) -> str:
     return f"import {module}" if name == module else f"import {module} as {name}"
 
 
-def _is_installed(module: ModuleType) -> bool:
-    return not path_lines([module.__name__])
+def _has_user_module(modules: Iterable[str]) -> bool:
+    """Whether one of ``modules`` is a file of the user's. Only those need lines that extend ``sys.path``."""
+    return bool(path_lines(modules))
+
+
+def _is_installed_module(value: Any) -> bool:
+    return isinstance(value, ModuleType) and not _has_user_module([value.__name__])
 
 
 def _public_module(module: str, name: str) -> str:

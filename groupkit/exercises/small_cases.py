@@ -37,7 +37,7 @@ class Case(NamedTuple):
     text: str
     unsafe: bool = False  # the solution did what it may not do, and did not only leave something out
     renamed: bool = False  # the case is one of a renaming
-    missed: bool = False  # the solution did not get into the state
+    missed: bool = False  # the state could not be set up: for example, the node refused a vote that leads to it
 
 
 Search = Callable[[type[Node]], Iterator[Case]]  # yields each wrong case, the smallest first
@@ -66,7 +66,8 @@ class SmallCases:
 
     def smallest(self, trial: Trial) -> str:
         """Returns the smallest wrong case of this topic, or "" if there is none."""
-        return self._first(self._of_topic(self._wrong_cases(trial, trial.solution[0])))
+        node_class = trial.solution[0]  # ``solution`` has the student's classes; a search tests only the first
+        return self._first(self._of_topic(self._wrong_cases(trial, node_class)))
 
     def _wrong_cases(self, trial: Trial, solution: type[Node], variant: str = "") -> list[Case]:
         """Returns the wrong cases of all topics. They are cached, so all parts of one check share one search.
@@ -92,7 +93,7 @@ class Bench:
     ``peers`` has one letter for each peer, such as "abc".
     """
 
-    latency = (0.010, 0.015)
+    latency = (0.010, 0.015)  # (low, high) in seconds, for a node that reads ``self.latency``; it delays nothing here
 
     def __init__(self, solution: type[Node], name: str, peers: str) -> None:
         self.solution = solution

@@ -15,7 +15,8 @@ from typing import Any, Final
 _READ_ATTRIBUTE: Final = ("LOAD_ATTR", "LOAD_METHOD")
 _READ_GLOBAL: Final = ("LOAD_GLOBAL", "LOAD_NAME")
 _CONSTANT: Final = ("LOAD_CONST", "LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
-_ARITHMETIC: Final = ("LOAD_", "BINARY_OP")  # beginnings of names
+# The prefixes of the instructions that load an operand or apply an operator: all those of ``self.x + 1``.
+_ARITHMETIC: Final = ("LOAD_", "BINARY_OP")
 _COMPUTED: Final = object()
 
 
@@ -66,15 +67,23 @@ def attributes_read(code: CodeType) -> tuple[str, ...]:
 def names_used(code: CodeType, method: str) -> Iterator[tuple[str, bool]]:
     """Yields each attribute and global name that a function reads, with whether the value is only returned.
 
-    "Only returned" allows arithmetic, as in ``return self.x + 1``. Names in the arguments of a call of ``method`` are
-    left out, up to the first call or condition: ``x`` in ``self.after(self.x, ...)``.
+    The caller uses this to find out whether a value serves only as an argument of ``method``. With "after":
+
+    - ``if self.x: ...`` yields ``("x", False)``.
+    - ``return self.x + 1`` yields ``("x", True)``: "only returned" allows arithmetic.
+    - ``self.after(self.x)`` yields only ``("after", False)``: names in the arguments of ``method`` are left out.
+    - ``self.after(f(), self.x)`` yields "x", too: the first call or condition is taken as the end of the arguments.
     """
-    instructions, own_count, in_arguments = list(_all_instructions(code)), len(_own_instructions(code)), False
+    instructions = list(_all_instructions(code))
+    own_count = len(_own_instructions(code))  # later instructions are of inner functions, whose returns do not count
+    in_arguments = False  # True from the instruction that loads ``method`` to the next call or jump
     for position, instruction in enumerate(instructions):
         if instruction.opname in (*_READ_ATTRIBUTE, *_READ_GLOBAL) and not in_arguments:
             in_arguments = instruction.argval == method
+            # The first instruction after the arithmetic takes its result.
             consumer = next(later for later in instructions[position:] if not later.opname.startswith(_ARITHMETIC))
-            yield instruction.argval, consumer.opname == "RETURN_VALUE" and position < own_count
+            is_only_returned = consumer.opname == "RETURN_VALUE" and position < own_count
+            yield instruction.argval, is_only_returned
         elif "CALL" in instruction.opname or "JUMP" in instruction.opname:
             in_arguments = False
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
 DEFAULT_ROLE: Final = "peer"  # the role of a node that has none
-LONG_LIST: Final = 30  # entries, from which on the copies of a shown list share those that are equal
+LONG_LIST: Final = 30  # entries; when a shown list of at least this length grows, only its new entries are copied
 STANDARD_ATTRIBUTES: Final = ("role", "term", "leader", "log", "committed")  # the attributes that pictures draw
 
 
@@ -45,6 +45,8 @@ class NodeRecording:
         role, term, leader = self._state
         log = _last_term(self._log), len(self._log)
         process = self._host.process
+        # Widgets read the same keys as for a Raft peer. Three are constant for a node: "base" (the last index that a
+        # snapshot has replaced), "ballot" (the votes of a candidate) and "progress" (a leader's view of its followers).
         return {
             "role": role, "term": term, "leader": leader, "committed": self.committed, "log": log, "base": 0,
             "online": process.alive, "frozen": process.frozen, "ballot": None, "progress": {},
@@ -141,7 +143,7 @@ class NodeRecording:
             value = getattr(node, name, None)
             try:
                 differs = bool(values[name] != value)
-            except Exception:  # it is new, or has no single answer, as an array
+            except Exception:  # the name has no recorded value yet, or ``!=`` gives no bool, as for a NumPy array
                 differs = True
             if differs:
                 shown = _recordable(value, values.get(name))
@@ -173,6 +175,7 @@ def _recordable(value: Any, old: Any = None) -> Any:
     try:
         return plain_copy(value)
     except TypeError:
+        # A ``defaultdict(lambda: 0)`` cannot be copied because of its lambda. Its items can, so record them as a dict.
         if isinstance(value, defaultdict) and is_local(value.default_factory):
             return {_recordable(key): _recordable(part) for key, part in value.items()}
         return short_repr(value)

@@ -1,4 +1,8 @@
-"""Fault verbs that only Raft has: election timers, and disks that fail."""
+"""Fault verbs that only Raft has: election timers, and disks that fail.
+
+A *host* runs Raft for one peer in one group. A follower's *lease* is the time after a heartbeat in which it counts its
+leader as alive. Its election timer must not run out before the lease ends.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +17,8 @@ from groupkit.sim.faults import Verb, check_nothing, check_peer, find, name_of
 if TYPE_CHECKING:
     from groupkit.sim.world import World
 
-# The configured times of a group cannot be changed: its id is made of them, and all its peers agree on them. What can
-# be changed is when the election timers that run now run out.
+# These verbs only move the deadlines of the running election timers. They leave the configured timeouts alone, since
+# the id of a group is computed from its configuration.
 
 
 def hosts_with_timers(world: World) -> list[list[RaftHost]]:
@@ -30,9 +34,11 @@ def hosts_with_timers(world: World) -> list[list[RaftHost]]:
 def align_timers(world: World) -> None:
     """Let all running election timers run out at one instant. This splits the vote, unless a heartbeat arrives first.
 
-    The instant is the first at which one of them would have run out, or the end of the last lease, if that is later."""
+    The instant is the earliest deadline in the group, but not before all leases have ended."""
     for hosts in hosts_with_timers(world):
-        instant = max(min(host.election_due for host in hosts), max(host.lease_end for host in hosts))
+        earliest_deadline = min(host.election_due for host in hosts)
+        last_lease_end = max(host.lease_end for host in hosts)
+        instant = max(earliest_deadline, last_lease_end)
         _set_timers(world, "align_timers", [(host, instant) for host in hosts])
 
 
@@ -79,6 +85,7 @@ def fail_disk(world: World, peer: str, writes: int = 0) -> None:
     specs = [host.spec for host in find(world, peer).hosts.values()]
     if not any(isinstance(spec.disk, FailingDisk) for spec in specs):
         world.note("fault", peer, "fail_disk", (writes,))
+        # ``mend_disk`` clears this flag, and the hosts then drop their ``FailingDisk``. A peer in no group has no disk.
         find(world, peer).disk_fails = bool(specs)
         for spec in specs:
             spec.disk = FailingDisk(spec.disk, writes)

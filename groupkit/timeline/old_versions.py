@@ -27,7 +27,10 @@ def translate(recorder: Recorder) -> None:
 
 
 def note_failed_reads(recorder: Recorder) -> None:
-    """Notes in ``meta`` if a run of format 7 or older may have a failed query. It has no row about that."""
+    """Sets ``meta["lacks_failed_reads"]`` if a query has no answer. For runs from files of format 7 or older.
+
+    These formats have no row for the failure of a query. With the flag, ``analysis/attempts.py`` counts no reads.
+    """
     asked = {number for _, _, _, number, _, _ in rows_of_kind(recorder.rows, "query")}
     if asked - {number for _, _, _, number, _ in rows_of_kind(recorder.rows, "answer")}:
         recorder.meta["lacks_failed_reads"] = True
@@ -39,7 +42,8 @@ class OldRecorder(Recorder):
     __slots__ = ()
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        from groupkit.raft.messages import opened  # an exception in the order of imports: 0.1.0 had only Raft
+        # ``timeline`` must not depend on ``raft``, so this import is local. Each run of version 0.1.0 is one of Raft.
+        from groupkit.raft.messages import opened
 
         super().__setstate__({**state, "unpack": opened, "summarise": summarise})
         self.__class__ = Recorder  # type: ignore[assignment]
@@ -59,8 +63,8 @@ def _translated_input(call: Input) -> Input:
     match call:
         case (events, time, "partition", sides) if not isinstance(sides[0], str):  # all sides were one argument
             return events, time, "partition", *sides
-        case (events, time, "withdraw", *request, str() as text) if len(request) == 3:
-            return events, time, "withdraw", *request, early_reason(text)
+        case (events, time, "withdraw", peer, number, outcome, str() as text):  # a client gave up; ``text`` says why
+            return events, time, "withdraw", peer, number, outcome, early_reason(text)
     return call
 
 

@@ -10,14 +10,16 @@ from groupkit.sim.verbs import WORLD_VERBS, Description, Pair
 Call = tuple[Any, ...]  # a verb and its arguments
 PeerFaults = Mapping[str, tuple[Any, ...]]  # the lasting faults of one peer: verb -> recorded arguments
 
+# ``peer_row`` and ``world_row`` give the types of the arguments that are recorded with a fault of one peer, or of the
+# whole network. ``Description`` explains all fields.
 RAFT_VERBS: Final[dict[str, Description]] = {
-    "timeout_now": Description("", menu=("Let its election timer run out",)),
-    "align_timers": Description(world_row="due+", acts_on="network"),
+    "timeout_now": Description(peer_row="", menu=("Let its election timer run out",)),  # "": no arguments
+    "align_timers": Description(world_row="due+", acts_on="network"),  # "due+": one or more pairs (peer, deadline)
     "spread_timers": Description(world_row="due+", acts_on="network"),
     "fail_disk": Description(
-        "whole",
+        peer_row="whole",  # a whole number: how many writes still succeed
         ended_by=("mend_disk",),
-        stops=True,
+        stops=True,  # a failed write stops the peer, so the repair includes a restart
         widget=False,
         label="failing disk",
         lasted=("had a failing disk", "had failing disks"),
@@ -38,7 +40,10 @@ def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[
 
 
 def word_of(verb: str) -> str:
-    """Returns the name of a fault in pictures, such as "isolated" or "slow disk". It is the subject of its bar."""
+    """Returns the name of a fault in pictures, such as "isolated" or "slow disk".
+
+    A timeline draws a lasting fault as a bar. ``timeline/figure`` also uses this name to tell the kinds of bars apart.
+    """
     return DESCRIPTIONS[verb].word or verb.replace("_", " ")
 
 

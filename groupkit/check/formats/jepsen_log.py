@@ -10,13 +10,21 @@ from groupkit.check.formats import edn
 from groupkit.check.formats.text import lines_of
 from groupkit.history.short_text import short_repr
 
-TYPE_AND_FUNCTION: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"
-# In a printed map, the word before the type is `:type`.
+TYPE_AND_FUNCTION: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"  # such as `:invoke :write`
+# Matches `0 :invoke :write`. Its groups are the process, the type and the function.
 EVENT: Final = re.compile(
-    rf'(?<!\S)(?!:type\s)("[^"\n]*+"|[^\s"()\[\]{{}}]++)[ \t]++{TYPE_AND_FUNCTION}', re.IGNORECASE
+    r"(?<!\S)"  # at the start of a word
+    r"(?!:type\s)"  # a log may also print maps such as `{:process 0 :type :ok :f :read}`, where `:type` is no process
+    r'("[^"\n]*+"|[^\s"()\[\]{}]++)'  # the process: a quoted string, or a word without quotes and brackets
+    rf"[ \t]++{TYPE_AND_FUNCTION}",
+    re.IGNORECASE,
 )
-# A line that looks like an event, though EVENT does not match it.
-DAMAGED_EVENT: Final = re.compile(r"(?:^|jepsen\.util(?: -|:) )\d++\s++(?::|\S++\s++:)|\t:(?:invoke|ok|fail|info)")
+# A line that looks like an event, though EVENT does not match it. It raises an error, while other lines are skipped.
+DAMAGED_EVENT: Final = re.compile(
+    r"(?:^|jepsen\.util(?: -|:) )"  # at the start of the line, or after the name of the logger:
+    r"\d++\s++(?::|\S++\s++:)"  # a number, and a keyword as one of the next two words: `0 :okay`, `0 ok :read`
+    r"|\t:(?:invoke|ok|fail|info)"  # or, anywhere in the line, a type after a tab
+)
 DATE: Final = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?")
 ANSI_COLOUR: Final = re.compile(r"\x1b\[[\d;]*+m")
 

@@ -47,8 +47,9 @@ def grade_file(
 ) -> FileResult:
     """Grades one file, and takes at most ``limit`` seconds for each attempt.
 
-    ``names`` are the classes to grade, with commas between them; by default they are chosen. Texts call the file
-    ``shown``. On a thread, which gets no interrupts, it raises ``KeyboardInterrupt`` when ``ended`` is set.
+    ``names`` are the classes to grade, with commas between them. Without them, ``find_solution.py`` looks for the
+    student's solution. ``shown`` is the name of the file in messages, by default ``path``. A caller can stop a worker
+    thread, which gets no Ctrl-C, by setting ``ended``: this function then raises ``KeyboardInterrupt``.
     """
     exercise, shown = entry.exercise, shown or path
     try:
@@ -61,12 +62,14 @@ def grade_file(
             job = Job(entry.address, os.path.abspath(path), shown, names, seed, folder, [*skipped])
             why = _run([sys.executable, "-c", PROCESS_CODE, json.dumps(job)], limit, ended)
             step = _last_step(Path(folder, "steps"))
-        why = step.get("why", why)
+        why = step.get("why", why)  # a process that stops itself, for example when it is idle, writes its own reason
         if "result" in step:
             result = FileResult(*step["result"])
-            if result.content != "nothing" or not skipped:
-                return result
-            return ungraded(exercise, f"{shown} cannot be loaded. {min(skipped.values())}", shown)
+            found_no_solution = result.content == "nothing"
+            if found_no_solution and skipped:
+                # The solution may need a skipped statement. So report why one was stopped, not that a class is missing.
+                return ungraded(exercise, f"{shown} cannot be loaded. {min(skipped.values())}", shown)
+            return result
         if "classes" in step:
             return as_result(replace(exercise.failed(why), classes=tuple(step["classes"])), shown)
         if "statement" not in step or step["statement"] in skipped or len(skipped) == MOST_SKIPPED:

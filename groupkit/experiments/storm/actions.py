@@ -1,4 +1,7 @@
-"""``StormAction``: one entry in the plan of a storm, such as a fault or the request of a client."""
+"""``StormAction``: one entry in the plan of a storm, such as a fault or the request of a client.
+
+A *storm* is a run with random faults from a seed. Its *plan* lists the actions with their times before the run begins.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from groupkit.timeline.verbs import DESCRIPTIONS, undo
 CLIENT_VERBS: Final = ("submit", "query", "request")
 
 Call = tuple[Any, ...]  # (verb, *arguments); ``cluster/actions.py`` lists the verbs
-RawAction = tuple[Any, ...]  # (time, verb, *arguments) as a plain tuple, the form in which actions are drawn
+RawAction = tuple[Any, ...]  # (time, verb, *arguments) as a plain tuple; ``as_actions`` makes it a ``StormAction``
 
 
 class StormAction(tuple[Any, ...]):
@@ -91,6 +94,8 @@ def repairs_of(action: StormAction, usual_latency: tuple[float, float]) -> list[
     match action.call:
         case ("link", a, b, setting, _):
             return [("link", a, b, setting, usual_latency if setting == "latency" else 0.0)]
-        case (verb, peer, *_) if verb in DESCRIPTIONS:
+        case (verb, peer, *_) if verb in DESCRIPTIONS:  # a fault verb
+            # ``LEADER`` stands for the peer that leads when an action runs. By the time of the repair that may be
+            # another peer, so the repair goes to all peers.
             return undo(verb, EVERYBODY if peer is LEADER else peer)
     return []

@@ -43,7 +43,7 @@ def _install(loop: asyncio.AbstractEventLoop) -> None:
             setattr(loop, name, partial(_stand_in, loop, name, vars(loop).get(name)))
 
 
-@unwatched
+@unwatched  # for speed: turns off the profiling hook that looks for an app's calls of the real clock
 def _stand_in(loop: object, name: str, replaced: Any, /, *arguments: Any, **named: Any) -> Any:
     """Stands in for the method ``name``. ``replaced`` is the attribute that the loop object had before, if any."""
     app = current_app.get()
@@ -104,11 +104,14 @@ class AppTimers:
         if delay <= 0 and pyodide.IN_BROWSER:  # there every call_soon arrives here
             context = copy_context() if context is None else context
             return outside_apps(self.loop.call_soon, callback, *arguments, context=context)
-        delay = max(delay, MIN_DELAY) if delay > 0 else 0
+        delay = max(delay, MIN_DELAY) if delay > 0 else 0  # with 0, the timer fires at the present virtual time
         return self._add_timer(self.time() + delay, callback, arguments, context)
 
     def call_at(self, when: float, callback: Any, *arguments: Any, context: Context | None = None) -> Timer:
-        """Calls ``callback`` when the peer's clock shows ``when``."""
+        """Calls ``callback`` when the peer's clock shows ``when``.
+
+        Unlike ``call_later(0, ...)``, it always waits for at least ``MIN_DELAY``. A tiny delay can be rounded away in
+        ``time() + delay``, and a loop of such calls must still advance the time."""
         return self._add_timer(max(when, self.time() + MIN_DELAY), callback, arguments, context)
 
     def run_in_executor(self, executor: Any, func: Any, *arguments: Any) -> Any:
@@ -125,7 +128,9 @@ class AppTimers:
             thread = f"a thread that waits for the event loop, or takes more than {THREAD_WAIT:g} s"
             self._app.pump.waiters.wall_clock.app_uses(thread)
         future = asyncio.wrap_future(work)
-        if future.done():  # on newer Pythons. A callback would come too late, after the app has read the exception
+        # ``thread_finished`` has to note an exception before the app reads it. Newer Pythons return a future that is
+        # done already. Awaiting it does not suspend the app, so a done callback would run too late.
+        if future.done():
             self._app.thread_finished(future)
         else:
             future.add_done_callback(self._app.thread_finished)
@@ -147,8 +152,9 @@ class AppTimers:
 
     def _add_timer(self, when: float, callback: Any, arguments: tuple[Any, ...], context: Context | None) -> Timer:
         timer = Timer(self, when, partial(callback, *arguments), copy_context() if context is None else context)
-        # Also after the app has ended: a rate limiter that several peers share may set its next timer from here.
-        if when < math.inf:
+        # The timer is set even if this app has ended. An object that the apps of several peers share, such as a rate
+        # limiter, may set its next timer in a callback of this app, and the other apps wait for that timer.
+        if when < math.inf:  # ``asyncio.sleep(math.inf)`` needs no alarm
             self.pending[id(timer)] = timer
             self._set_alarm(timer)
         return timer

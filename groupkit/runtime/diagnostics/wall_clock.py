@@ -1,8 +1,15 @@
 """Warnings for code that uses wall time where it needs virtual time.
 
 ``asyncio.sleep``, ``asyncio.wait_for`` and ``asyncio.timeout`` count real seconds, and so do real connections and
-threads. This module notices three mistakes with them: a script that sleeps at pace ``inf``, an app that waits in wall
-time, and a timeout of asyncio that cancels a future of groupkit.
+threads. This module notices three mistakes with them:
+
+1. A script sleeps at pace ``inf``. The *pace* is the number of virtual seconds in a real second. At ``inf``, virtual
+   time passes as fast as possible, but only while the script awaits a future of groupkit. So during
+   ``await asyncio.sleep(5)``, nothing happens in the cluster. A periodic check finds this.
+2. An *app*, a user's coroutine on a simulated peer, waits in wall time. The code that runs apps reports this.
+3. A timeout of asyncio cancels a future of groupkit (a ``Wait``).
+
+Each network has one ``WallClockWarnings``. Its ``Pump`` is the object that runs the simulation on the event loop.
 """
 
 from __future__ import annotations
@@ -58,15 +65,24 @@ class WallClockWarnings:
         self._timer = loop.call_later(CHECK_EVERY, CheckCallback(_check_sleep, weakref.ref(self), loop))
 
     def check_sleep(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Logs a warning if virtual time stands still at pace ``inf`` while a script sleeps, or waits for an app."""
+        """Logs a warning if the script was idle at ``CHECKS_BEFORE_WARNING`` checks in a row. Then the checks end.
+
+        A script is idle if virtual time stands still, and the script either sleeps or waits for an app or a *binding*
+        (a widget or a callback that follows a value of the cluster). Neither of these makes virtual time pass.
+        """
         pump = self._pump()
         if pump is None or pump.closed or loop is not self._loop:
             return
         now = pump.world.now
-        stands_still = pump.pace.infinite and not pump.paused and not pump.waiters.awaited and now == self._last_time
+        nothing_advances_time = pump.pace.infinite and not pump.paused and not pump.waiters.awaited
+        stands_still = nothing_advances_time and now == self._last_time
         self._last_time = now
-        waits_for_apps = stands_still and bool(pump.world.watchers) and not may_have_work(loop)
-        if waits_for_apps or (stands_still and _only_sleeps(loop)):
+        may_have_apps_or_bindings = bool(pump.world.watchers)  # both register there
+        # If the loop has no callback and no timer, the script does not sleep. It probably awaits something that an app
+        # or a binding would set, such as an ``asyncio.Event``.
+        waits_for_apps = stands_still and may_have_apps_or_bindings and not may_have_work(loop)
+        only_sleeps = stands_still and not waits_for_apps and _only_sleeps(loop)
+        if waits_for_apps or only_sleeps:
             self._idle_checks += 1
         else:
             self._idle_checks = 0
@@ -77,6 +93,7 @@ class WallClockWarnings:
             "virtual time stands still at %.3f s: at pace inf it passes only while something of the cluster is "
             "awaited, and %s. Use await cluster.clock.sleep(seconds) instead",
             now,
+            # Both texts continue the sentence: the sleep "is not" something of the cluster.
             "apps and bindings do not count" if waits_for_apps else "asyncio.sleep(...) is not",
         )
 
@@ -110,7 +127,8 @@ class WallClockWarnings:
         if pump is None or self._warned or (pump.pace.rate == 1.0 and not pump.paused):
             return
         app = current_app.get()
-        if (app is not None and app.timers is not None) or not asyncio_internals.called_by_timeout():
+        timeouts_are_virtual = app is not None and app.timers is not None  # an app with ``app_time="virtual"``
+        if timeouts_are_virtual or not asyncio_internals.called_by_timeout():
             return
         self._warned = True
         _log.warning(
@@ -125,6 +143,8 @@ def _check_sleep(ref: weakref.ref[WallClockWarnings], loop: asyncio.AbstractEven
     """Calls ``check_sleep``. The reference is weak, so that the loop does not keep a forgotten network in memory."""
     checker = ref()
     if checker is not None:
+        # The check reads private attributes of asyncio, which a new Python may lack. This guard turns any exception
+        # into one ``CompatibilityWarning``.
         with asyncio_internals.WALL_CLOCK:
             checker.check_sleep(loop)
 
@@ -134,5 +154,7 @@ def _only_sleeps(loop: asyncio.AbstractEventLoop) -> bool:
     if not asyncio_internals.can_inspect(loop):
         return False
     callbacks = planned_work(loop)
-    sleeps = bool(asyncio_internals.due_count(loop)) or any(map(asyncio_internals.ends_sleep, callbacks))
+    has_ready_callback = bool(asyncio_internals.due_count(loop))  # as in ``while ...: await asyncio.sleep(0)``
+    sleeps = has_ready_callback or any(map(asyncio_internals.ends_sleep, callbacks))  # the timer of a longer sleep
+    # A ``TurnCallback`` runs the events of a network. This network stands still, so the script may wait for another.
     return sleeps and not any(isinstance(callback, TurnCallback) for callback in callbacks)

@@ -2,6 +2,17 @@
 
 It runs an event loop until the future is done. Unlike ``groupkit.run``, it uses the loop that the network is on
 already. If that loop is running, nest-asyncio lets it run a second time, inside the current callback.
+
+Interrupts
+----------
+On Ctrl-C or a notebook's stop button, Python raises ``KeyboardInterrupt`` at whatever line is running. That could end
+an unrelated task, or make the loop lose a callback. So a ``StopButton`` is the handler of SIGINT during the wait. It
+lets the current event of the simulation finish, and then one of three things happens:
+
+- The first interrupt cancels the wait, as in ``asyncio.run``. It is raised after ``run_until_complete`` has ended.
+- A second interrupt is raised at once, since the awaitable may ignore the cancellation.
+- If a background task of a notebook has called ``run_sync``, the user wants to stop the running cell, and not that
+  task. So the interrupt goes to the cell, and the wait is not cancelled.
 """
 
 from __future__ import annotations
@@ -33,43 +44,40 @@ class SyncWait(Generic[T]):
 
     def __init__(self, awaitable: Awaitable[T]) -> None:
         self._awaitable = awaitable
-        self._interrupts = 0
-        # False only while the awaitable is awaited. Before and after that, the pump runs no event: the caller has to
-        # continue at the virtual time of the result.
+        self._interrupts = 0  # without those that were passed on to a cell
+        # True before and after the awaitable is awaited. ``runtime/pump.py`` runs no simulated event then. Otherwise,
+        # virtual time could pass between the result and the return of ``run_sync``.
         self.caller_runs = True
 
     def run_on(self, loop: asyncio.AbstractEventLoop) -> T:
-        """Runs ``loop`` until the result is there, and returns it.
-
-        As in ``asyncio.run``, the first interrupt cancels the wait, and a second one is raised at once. An exception at
-        any line could end the task of an app, or make the loop lose a callback."""
+        """Runs ``loop`` until the result is there, and returns it. For interrupts, see the top of this module."""
         task: asyncio.Task[T] | None = None
         in_background = cells.in_background()
 
-        def cancel() -> None:
+        def cancel_task() -> None:
             if task is not None:
                 task.cancel()
 
-        def interrupt() -> None:
-            if in_background and button is not None:  # the interrupt is for the cell
-                if not cells.cancel_cell(button.before):
-                    button.before(signal.SIGINT, None)
+        def on_interrupt() -> None:
+            if in_background and button is not None:
+                _interrupt_cell(button.before)
                 return
             self._interrupts += 1
             if self._interrupts > 1:
                 raise KeyboardInterrupt
-            loop.call_soon_threadsafe(cancel)
+            loop.call_soon_threadsafe(cancel_task)  # unlike ``call_soon``, this wakes a loop that waits in ``select``
 
-        button = StopButton(interrupt) if _takes_interrupts(loop) else None
+        # The button installs itself as the handler of SIGINT. ``button.before`` is the handler that it replaces.
+        button = StopButton(on_interrupt) if _takes_interrupts(loop) else None
         waits = sync_waits.setdefault(loop, [])
         waits.append(self)
         try:
             task = loop.create_task(self._wait())
-            main_tasks.add(task)
+            main_tasks.add(task)  # an error of the simulation counts as reported once this task has received it
             result = loop.run_until_complete(task)
         except BaseException:
-            cancel()  # or it would keep virtual time going at pace inf
-            if not self._interrupts:
+            cancel_task()  # a task that is left waiting would keep the simulation running
+            if not self._interrupts:  # otherwise the interrupt is raised below, in place of this exception
                 raise
         finally:
             waits.remove(self)
@@ -79,7 +87,9 @@ class SyncWait(Generic[T]):
                 button.remove()
         if button is not None and self._interrupts:
             if asyncio.isfuture(self._awaitable):
-                self._awaitable.cancel()  # the task may not have begun
+                self._awaitable.cancel()  # a task that is cancelled before its first step does not cancel this future
+            # ``give_way`` usually returns the KeyboardInterrupt. In a task other than the cell's, that would end a
+            # notebook's kernel. There it cancels the cell, and returns a CancelledError.
             raise cells.give_way(button.before, KeyboardInterrupt())
         return result
 
@@ -91,8 +101,19 @@ class SyncWait(Generic[T]):
             self.caller_runs = True
 
 
+def _interrupt_cell(cell_handler: Any) -> None:
+    """Passes an interrupt on to the running cell of a notebook, whose handler of SIGINT is ``cell_handler``."""
+    cancelled = cells.cancel_cell(cell_handler)  # only a cell with ``await`` has a task to cancel
+    if not cancelled:
+        cell_handler(signal.SIGINT, None)
+
+
 def _takes_interrupts(loop: asyncio.AbstractEventLoop) -> bool:
-    """Whether ``run_sync`` handles SIGINT. A handler of the user's own stays, unless it may need the blocked loop."""
+    """Whether ``run_sync`` replaces the handler of SIGINT, which only the main thread can do.
+
+    Python's default handler is always replaced, and another function only if ``loop`` is running already. Such a
+    handler may only cancel a task, as that of ``asyncio.run`` does. That cannot stop a task that is in ``run_sync``.
+    """
     if not on_main_thread():
         return False
     handler = signal.getsignal(signal.SIGINT)
