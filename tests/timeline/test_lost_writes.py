@@ -371,3 +371,30 @@ def test_a_node_that_compacts_or_rewrites_its_log_loses_nothing(node, commands):
     calls = timeline.commands(details=True)
     assert set(calls.outcome) == {"answered"} and "lost" not in health_of(timeline).head
     assert calls.applied.isna().all(), "what is not known is missing"
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_writes_are_lost_if_a_wiped_majority_repeats_their_term_with_equal_commands(seed):
+    async def main():
+        cluster = Cluster(3, machine=Counter, strict=False)
+        before, after = 2 + seed % 3, 1 + seed % 5
+
+        async def write(count):
+            for _ in range(count):
+                await cluster["a"].group.execute(Counter.Increment(1))
+            await cluster.clock.advance(1)
+
+        await write(before)
+        cluster.kill("a", "b", "c")
+        for name in "ab":
+            cluster.restart(name, wipe=True)
+        await write(after)
+        assert (await cluster["a"].group.query(Counter.Value())).result == after
+        expected = ["reverted"] * before + ["committed"] * after
+        assert list(cluster.timeline.commands().outcome) == expected
+        cluster.isolate("c")
+        cluster.restart("c")  # its disk has the old entries
+        await cluster.clock.advance(1)
+        assert list(cluster.timeline.commands().outcome) == expected
+
+    run(main, seed=seed)

@@ -8,6 +8,7 @@ A run has either groupkit's Raft or *users' nodes*, with a protocol of their own
 *named voters*, or it is *bonded*: a majority of the connected peers, so that each side of a partition can commit.
 
 - Entries are the same if they have the same index, term and command. Under bonded quorum the term names its leader.
+  But if wiped peers begin a term for the second time, its leader's entries are new.
 - A user's node may edit a command in its log, in ``apply`` or to save memory. So if an entry's command changes to
   one that no call and no entry had before, it remains the same entry. Only what a leader appends is new then.
 - A snapshot holds the entries that it has replaced. Its row names only the last of them, so each entry knows the one
@@ -258,12 +259,14 @@ class Entries:
         """Returns the entry that a row has at an index. It is made if no log has had it."""
         term, command, identity = recorded
         others = self._at.get(index, ())
-        for entry in others:
-            # Reuse an equal entry, unless nobody holds it and the term's leader appends it. That is a new entry: all
-            # disks were wiped, and the term has begun for the second time.
-            if entry.matches(term, command) and (entry.held or from_disk or not peer.leads(term)):
-                return entry
         is_author = not from_disk and peer.leads(term)  # only the leader of a term makes its entries
+        if len(others) > 1:  # of equal entries, prefer that of the log from which this one has come
+            source = peer if from_disk else self.peers.get(peer.leader or "", peer)
+            if (known := source.log.get(index)) is not None and known.matches(term, command):
+                return known
+        for entry in others:
+            if entry.matches(term, command) and not (is_author and self._is_made_again(entry, peer)):
+                return entry
         if not self._has_snapshots:  # a user's node: this may be a known entry with an edited command
             own = peer.log.get(index)
             originals = [own] if is_author or from_disk else [own, *others]
@@ -277,6 +280,13 @@ class Entries:
         self._at[index] = (entry, *others)
         self.entries.append(entry)
         return entry
+
+    def _is_made_again(self, entry: Entry, leader: _Peer) -> bool:
+        """Whether a leader that appends an equal entry makes a new one: after wipes, a term can begin a second time."""
+        if not entry.held:
+            return True
+        # A peer that was not wiped may still hold it. A user's protocol could have fetched it from there; Raft cannot.
+        return self._has_snapshots and entry.leadership is not None and entry.leadership.end is not None
 
     def _is_edited(self, command: Any) -> bool:
         """Whether a node has edited this command: no call or entry had it before, or the node has set it to None."""
