@@ -139,7 +139,7 @@ export function drawLink(context, ring, theme, cluster, a, b, { alpha, hovered, 
   const cuts = cutDirections(cluster, a, b);
   const down = [a, b].some((name) => cluster.peers.get(name).role === "down");
   const idle = !cuts && (!cluster.bonded(a, b) || down);
-  if (!hovered && (cuts ? walled : down || (idle && ring.spots.size > 7))) return;
+  if (!hovered && (cuts ? walled && (cluster.health.isolated || cluster.cut(a, b) === "partition") : down || (idle && ring.spots.size > 7))) return;
   context.save();
   if (cuts) {
     context.globalAlpha = hovered ? 1 : clamp(alpha * 5, 0.4, 1);

@@ -184,10 +184,10 @@ export function oddDirections(cluster, meta, a, b) {
 
 export const isOdd = (...link) => oddDirections(...link).length > 0;
 
-// The sides between which no message can pass, each a list of names. Mostly there is one side. A healed link joins two sides.
+// The sides of a partition or an isolation, each a list of names. Without these there is one side. A healed link joins two sides.
 export function sidesOf(cluster) {
   let left = [...cluster.peers.keys()];
-  if (![...cluster.links.values()].some(({ cut }) => cut)) return [left];
+  if (!cluster.health.isolated && ![...cluster.links.values()].some(({ cut }) => cut === "partition")) return [left];
   const isApart = (a, b) => cluster.cut(a, b) && cluster.cut(b, a);
   const sides = [];
   while (left.length) {

@@ -88,13 +88,16 @@ def test_a_vote_is_shown_only_during_an_election():
     run(main, seed=1)
 
 
-@pytest.mark.parametrize("one_way, sides", [(False, [["a", "b"], ["c"]]), (True, [["a", "b", "c"]])])
-def test_a_wall_stands_wherever_no_message_can_pass(one_way, sides):
+def test_an_isolated_peer_has_a_wall_and_links_that_were_cut_one_by_one_stay_in_view():
     async def main():
         cluster = Cluster(3)
+        cluster.isolate("c")
+        await cluster.clock.advance(5)
+        assert Page(whole_run(cluster.timeline)).sides == [["a", "b"], ["c"]] and "cut off" not in words(cluster)["c"]
+        cluster.heal()
         cluster.cut("a", "c")
-        cluster.cut("b", "c", one_way=one_way)
+        cluster.cut("b", "c")
         await cluster.clock.advance(1)
-        assert Page(whole_run(cluster.timeline)).sides == sides
+        assert Page(whole_run(cluster.timeline)).sides == [["a", "b", "c"]] and "cut off" in words(cluster)["c"]
 
     run(main)
