@@ -314,7 +314,7 @@ def _glued_digits(table: Table) -> Ambiguity | None:
     widths = {len(str(term)) for row, alone in zip(rows, is_alone) if not alone for term in _numbers(row.cells)}
 
     def looks_glued(row: Row, alone: bool) -> bool:
-        if not row.text or "0" in row.text or not _only_numbers(row.cells):  # the digit 0 cannot be a term
+        if not (row.text and row.cells and _only_numbers(row.cells)) or "0" in row.text:  # 0 cannot be a term
             return False
         if alone:  # "12" beside the log "11 12" is one term: its number of digits is among the ``widths``
             return len(str(_numbers(row.cells)[0])) not in widths

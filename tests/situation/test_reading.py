@@ -122,3 +122,8 @@ def test_text_pickle_and_picture_keep_all():
     assert "<b>" not in given._repr_html_() + given.past()._repr_html_()
     texts = [text.get_text() for text in given.plot(ax=Figure().subplots()).texts]
     assert {r"\$x\$ leads", "c is down", "12", "term 12, committed 1", "term 3"} <= set(texts)
+
+
+def test_a_line_whose_only_number_may_be_its_name_is_ambiguous():
+    with pytest.warns(Warning, match="can be a name or a term"):
+        assert list(Situation("11 11\n12\n13 13").logs.values()) == [(11, 11), (12,), (13, 13)]

@@ -16,7 +16,7 @@ from random import Random
 
 import pytest
 
-from groupkit import Node, Rules, StateMachine, storm
+from groupkit import Node, Rules, StateMachine, storm, textbook
 from groupkit.experiments.storm import hash_seeds, shrink
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.secrets import without_secrets
@@ -338,3 +338,9 @@ def test_no_part_of_a_report_has_a_password():
         assert "hunter2" not in repr(vars(result))
     held = storm(0, node=partial(lambda password: Node(), password="hunter2"), invariants=[], seconds=1)
     assert held and "hunter2" not in f"{held} {held!r} {held.plan}"
+
+
+@pytest.mark.slow
+def test_invariants_stay_turned_off_in_another_process():
+    assert not storm(1, node=textbook.Raft, seconds=5, invariants=[], hash_seed=5).plan.invariants
+    assert storm(1, node=textbook.Raft, seconds=5, hash_seed=5).plan.invariants
