@@ -6,7 +6,7 @@
 They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1, and each entry begins
 with its term and its command. In a cluster with named groups, each group that has these attributes is checked alone.
 Other nodes, such as clients and watchers, are left out. None stands for an entry, a term or a command that a peer has
-not kept, and equals any other. The ``log`` of groupkit's own Raft begins behind its snapshot; the entries in the
+not kept, and equals any other. The ``log`` of groupkit's own Raft begins after its snapshot; the entries in the
 snapshot count as None.
 
 Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what

@@ -15,6 +15,8 @@ from urllib.parse import quote, unquote
 
 PACKAGED = "course"  # the folder of the package in which a wheel has notebooks/ and docs/
 FOR_TEACHERS = ("notebooks/README.md", "notebooks/answers.md")
+# Matches Markdown code in backticks, or a relative link: [text](path#anchor), with a leading ! for a picture.
+# Code is matched only so that links inside it stay unchanged. (?!\w+:) excludes URLs such as https://...
 CODE_OR_LINK = re.compile(
     r"(`+)[\s\S]*?\1|(?P<picture>!?)\[(?P<text>[^\]]*)\]\((?!\w+:)(?P<path>[^)\s#]+)(?P<anchor>#[^)\s]*)?\)"
 )
@@ -23,8 +25,8 @@ CODE_OR_LINK = re.compile(
 def contents(root: Path, teacher: bool, copied: Collection[str] = ()) -> dict[str, bytes]:
     """Returns the content of each file in notebooks/, and of each file in docs/ that they link to, by path.
 
-    The links are changed so that they work among the copies. ``copied`` names files that a folder has got earlier. They
-    are included too, or their links would lead to lessons that are gone.
+    The links are changed so that they work among the copies. ``copied`` has the paths that an earlier copy has put into
+    the target folder. Its pages are included again, or their old links could lead to lessons that are gone.
     """
     names = sorted(path.relative_to(root).as_posix() for path in root.glob("notebooks/**/*") if path.is_file())
     left_out = () if teacher else FOR_TEACHERS
@@ -33,17 +35,19 @@ def contents(root: Path, teacher: bool, copied: Collection[str] = ()) -> dict[st
     names += [name for name in pages if place_of_copy(name) in copied and name not in names and (root / name).is_file()]
 
     def relink(name: str, link: re.Match[str]) -> str:
-        if not link["path"]:
+        """Returns ``link`` for the copy of the file ``name``. Appends a newly linked file of docs/ to ``names``."""
+        if not link["path"]:  # code in backticks
             return link[0]
         target = posixpath.normpath(posixpath.join(posixpath.dirname(name), unquote(link["path"])))
         if target not in names:
             if not target.startswith("docs/") or not (root / target).is_file():
-                return link["text"]
+                return link["text"]  # the target is not copied, so the link becomes plain text
             names.append(target)
         path = posixpath.relpath(f"/{place_of_copy(target)}", posixpath.dirname(f"/{place_of_copy(name)}"))
         return f"{link['picture']}[{link['text']}]({quote(path)}{link['anchor'] or ''})"
 
-    return {name: _read(root / name, partial(relink, name)) for name in names}  # the list grows meanwhile
+    # ``relink`` appends to ``names`` during this loop, so linked files are read too, and their links are followed.
+    return {name: _read(root / name, partial(relink, name)) for name in names}
 
 
 def place_of_copy(name: str) -> str:

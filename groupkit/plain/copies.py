@@ -1,4 +1,11 @@
-"""Checks and copies of plain data: peers must never share a mutable object."""
+"""Checks and copies of plain data: peers must never share a mutable object.
+
+*Plain data* is numbers, text, bytes and the like, and containers and frozen dataclasses of them.
+
+- ``checked``, then ``opened``: for a value that is stored once and read by many peers, such as a command.
+- ``plain_copy``: for one copy that is needed now, such as a field of a message. It also refuses all but plain data.
+- ``copied``: for a value that need not be plain data, such as the result of a query.
+"""
 
 from __future__ import annotations
 
@@ -135,7 +142,8 @@ def plain_copy(value: Any, where: str = "the value") -> Any:
         for part in value:
             if type(part) not in FIXED:
                 parts = tuple([plain_copy(part, where) for part in value])
-                return value if all(map(operator.is_, parts, value)) else parts  # the same object is compared at once
+                # If no part needed a copy, keep the tuple itself: later comparisons are fast for identical objects.
+                return value if all(map(operator.is_, parts, value)) else parts
         return value
     if kind is dict:
         return {plain_copy(name, where): plain_copy(part, where) for name, part in value.items()}

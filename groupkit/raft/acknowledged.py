@@ -63,7 +63,7 @@ class Acked:
     def on_committed(self, old: int, index: int, log: Log) -> None:
         """Check the unchecked submissions up to ``index``, to which the committed index has moved from ``old``."""
         unchecked, self.unchecked = self.unchecked, []
-        # The index of each newly committed entry, by its identity. ``log.entries`` begins behind ``log.base``.
+        # The index of each newly committed entry, by its identity. ``log.entries`` begins after ``log.base``.
         newly = log.entries[max(old - log.base, 0) : max(index - log.base, 0)]
         index_of = {ident: at for at, (_, _, ident) in enumerate(newly, max(old, log.base) + 1)}
         for acked in unchecked:

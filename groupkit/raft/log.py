@@ -52,7 +52,7 @@ class Log:
         return tuple(self.entries[start : start + MOST_ENTRIES])
 
     def extend(self, entries: Sequence[Entry]) -> None:
-        """Put ``entries`` behind the last one."""
+        """Put ``entries`` after the last one."""
         if not entries:
             return
         self.entries.extend(entries)
@@ -60,7 +60,7 @@ class Log:
         self.last_term = entries[-1][0]
 
     def cut(self, first: int) -> None:
-        """Remove the entry at ``first`` and all behind it."""
+        """Remove the entry at ``first`` and all after it."""
         del self.entries[first - self.base - 1 :]
         self.last = first - 1
         self.last_term = self.term_at(self.last)

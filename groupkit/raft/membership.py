@@ -11,9 +11,8 @@ if TYPE_CHECKING:
     from groupkit.raft.log import Ident
     from groupkit.raft.messages import ChangeVoters
 
-MAX_CATCH_UP_ROUNDS: Final = (
-    10  # the most rounds in which a newcomer gets the entries that were added meanwhile (diss. 4.2.1)
-)
+# The most rounds in which a newcomer gets the entries that were added meanwhile (diss. 4.2.1).
+MAX_CATCH_UP_ROUNDS: Final = 10
 
 
 def refusal(
@@ -21,7 +20,7 @@ def refusal(
 ) -> Reason | None:
     """Returns the reason why this change of the voters is refused, or None.
 
-    ``passive`` says of each peer whether its machine never votes."""
+    ``passive[peer]`` is True if the peer's state machine declares it an observer, which may never vote."""
     for peer in add:
         if peer in voters:
             return "votes_already", peer
@@ -45,11 +44,13 @@ class Change:
         self.ident: Ident = message.ident
         self.add = message.add
         self.remove = message.remove
-        # A newcomer gets the log in rounds. A round ends when it holds what the leader held as the round began.
-        self.rounds = 0
-        self.goal = 0  # the last index of this round
-        self.round = 0  # of heartbeats: the newcomers have to answer this one or a later one, so they are alive
-        self.beats = 0  # heartbeats since the round began
+        # A newcomer gets the log in *catch-up rounds*. Each ends when it holds what the leader held as the round began.
+        self.rounds = 0  # how many catch-up rounds have begun
+        self.goal = 0  # the index that ends the present catch-up round
+        # Another kind of round: the leader's sequence number of heartbeats (``Raft.round``) as the catch-up round
+        # began. A newcomer has to reply with this number or a higher one, which shows that it is alive.
+        self.round = 0
+        self.beats = 0  # heartbeats since the catch-up round began
         self.idle = 0  # heartbeats since a newcomer's log has grown
         self.held = -1  # how many entries the newcomers held then
 
@@ -67,5 +68,6 @@ class Change:
         """Returns ``voters`` after this change. With ``joint``, several changes give a joint set first (diss. 4.3)."""
         now = Names(sorted({PeerId(peer) for peer in (*voters.now, *self.add)}.difference(self.remove)))
         if joint and len(self.add) + len(self.remove) > 1:
+            # The joint set has the new voters, then the old ones, then the identity of the entry that will end it.
             return Voters(voters.first, now, voters.now, self.ident)
         return Voters(voters.first, now)

@@ -126,7 +126,7 @@ class ClientRequests:
     # -- from clients ------------------------------------------------------------------------------------------
 
     def submit(self, submission: ClientSubmission, *, hold: bool = False) -> None:
-        """Queue commands behind all earlier ones, and send them unless ``hold`` is set."""
+        """Queue commands after all earlier ones, and send them unless ``hold`` is set."""
         submission.serial = self.serial + 1
         self.serial += len(submission.commands)
         self.pending.append(submission)
@@ -360,7 +360,7 @@ class ClientRequests:
 
     def _placed_at(self, submission: ClientSubmission, term: int, index: int) -> None:
         """Queue a submission that has left ``pending``: a leader has appended it, with ``term``, from ``index`` on."""
-        if index == 0:  # the leader cannot find it, and will not append it behind a later command of this client
+        if index == 0:  # the leader cannot find it, and will not append it after a later command of this client
             submission.report(submission, "unknown", ("overtaken",))
             return
         # ``waiting`` must stay sorted by index, since ``applied`` ends only its first ones. ``astray`` needs no order.

@@ -124,7 +124,7 @@ class MemoryLog:
                 del entries[place:]
             entries.extend(new)
         if snapshot is not None:
-            # The entries behind the snapshot stay only if the log has its last entry, with the same term (Raft 7).
+            # The entries after the snapshot stay only if the log has its last entry, with the same term (Raft 7).
             replaced = snapshot.index - self._base
             if 0 < replaced <= len(entries) and entries[replaced - 1][0] == snapshot.index_term:
                 del entries[:replaced]

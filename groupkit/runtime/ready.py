@@ -88,11 +88,14 @@ class ReadyTasks:
     def must_yield(self, woken: bool) -> bool:
         """Whether the pump has to wait for one more iteration of the event loop before it runs an event.
 
-        ``woken`` says whether the pump knows of a task that has run, or can run."""
+        ``woken``: the pump has woken a task, or has yielded, since it last found that all tasks wait."""
         queue = self._queue
-        if queue is None and not woken:  # without the queue, a check has to go through all tasks
+        # With a hidden queue, a check has to go through all tasks. That is slow, so it is done only if ``woken``.
+        if queue is None and not woken:
             return False
+        # An empty queue shows that nothing is ready. Then a check is needed only to empty ``_spinning``.
         needs_check = queue is None or queue or self._spinning
+        # Another pump has found an idle moment since this one last yielded. That ends this pump's wait, too.
         idle_meanwhile = self._yields and self._idle_seen != self._idle_moments.count
         if needs_check and not idle_meanwhile:
             ready = asyncio_internals.ready_tasks(self._loop, TurnCallback)

@@ -197,7 +197,7 @@ def delay_message(world: World, number: int, later: float) -> None:
 
 
 def duplicate_message(world: World, number: int, after: float) -> None:
-    """Send a copy of the message, if it is on its way. The copy arrives ``after`` seconds behind it."""
+    """Send a copy of the message, if it is on its way. The copy arrives ``after`` seconds later."""
     event = _find_delivery(world, number)
     if event is None:
         return

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 TRIM_EVERY: Final = 20_000  # events between two checks of the recorders' sizes
 SAME: Final = 1e-9  # s: times that differ by less are one moment. The sum of ten times 0.1 is not exactly 1.0
-# s: an event that is planned this much before a moment stays in it, and is never a rounding error behind its end.
+# s: an event that is planned this much before a moment stays in it, and is never a rounding error after its end.
 EARLY: Final = 1e-12
 Event = tuple[float, int, Callable[..., None], tuple[Any, ...]]  # (time, serial number, function, arguments)
 ALARM_TIME: Final = 2  # the index of the time in an entry of ``World.alarms``
@@ -183,7 +183,7 @@ class World:
         heappush(self.heap, (time, self.serial, action, arguments))
 
     def alarm(self, time: float, action: Callable[[], None]) -> None:
-        """Run ``action`` at ``time``, behind all events of that time: for timeouts and sleeps of users.
+        """Run ``action`` at ``time``, after all events of that time: for timeouts and sleeps of users.
 
         Alarms have numbers of their own, so that waiting for something does not change the run."""
         self._alarm_number += 1

@@ -15,7 +15,7 @@ Take a log ``target`` that cannot win now. Only more up-to-date (*better*) logs 
 better log is its longest prefix that is not better than ``target``. For the target (1, 2), the stem of (1, 1, 3) is
 (1, 1), and that of (1, 4) is (1,).
 
-- If all logs that can lead have the same stem, each log that they overwrite gets that stem and an entry behind it. So
+- If all logs that can lead have the same stem, each log that they overwrite gets that stem and an entry after it. So
   it is better than ``target``, which gains no voter.
 - If two of them have different stems, ``target`` can win. One of the two, the *cutter*, replaces the entries of the
   other by a prefix of its own log. In the example, (1, 1, 3) cuts (1, 4) to (1, 1), which accepts (1, 2). The cutter

@@ -18,7 +18,7 @@ order in which voters compare them, and a set is a bitmask with a bit for each l
 
 Commit indexes
 --------------
-An index is committed in a term whose leader gets an entry of its own, at this index or behind it, to a majority. That
+An index is committed in a term whose leader gets an entry of its own, at this index or after it, to a majority. That
 entry stays, so it is in the given logs. For each such entry the search runs once, and keeps only states in which a
 majority has it at the end of its term. Heartbeats can then bring the commit index to each peer that has the entries.
 

@@ -31,7 +31,7 @@ class Panel(NamedTuple):
     leader: str | None = None
     down: Collection[str] = ()
     committed: Mapping[str, int] = {}  # the entries up to this index have a thick border
-    notes: Mapping[str, str] = {}  # behind the logs
+    notes: Mapping[str, str] = {}  # after the logs
     gone: Collection[str] = ()
     first: int = 1  # the index of the first entry of each log
 

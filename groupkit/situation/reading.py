@@ -215,7 +215,7 @@ def _numbers(text: str) -> list[int]:
 
 
 def _check_heading(line: str, columns: str) -> None:
-    """Raises ``ValueError`` unless the ``columns`` behind the names are indexes, or one for the log."""
+    """Raises ``ValueError`` unless the ``columns`` after the names are indexes, or one for the log."""
     words, numbers = re.findall(r"[^\W\d_]+", columns.lower()), _numbers(columns)
     if not {"log", "logs", "index", "idx", "entry", "entries", "terms"}.issuperset(words):
         raise ValueError(

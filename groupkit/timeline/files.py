@@ -416,7 +416,7 @@ class _FileReader:
 
     def read_message(self, number: int, sent: float, arrival: float | None, src: str, dst: str, content: int) -> None:
         if not self.recorder.sent:
-            self.previous_time = 0.0  # messages stand behind the rows
+            self.previous_time = 0.0  # messages come after the rows
         if value_checks.whole(number) <= self.previous_number:
             raise ValueError(f"message {number} stands behind message {self.previous_number}")
         self.previous_number = number

@@ -18,6 +18,7 @@ NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})
 TIME_OF_DAY: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
+# A time has at most 60 characters, so 130 digits hold its seconds plus its fraction. The default of 28 would round.
 EXACT_ARITHMETIC: Final = Context(prec=130)
 
 
@@ -78,6 +79,8 @@ class Times:
     def check(self) -> None:
         """Raises `ValueError` if the times are still ambiguous after all have been read."""
         for mark, where in self._doubtful.items():
+            # "1.500" counts as 1.5, unless the file has numbers with both marks. "1,500" also needs evidence that
+            # the comma is a decimal mark: a time such as "2,5", or ``decimal_comma``.
             mixed = len(self._decimal_marks | self._doubtful.keys()) > 1
             if mixed or (mark == "," and not self._decimal_marks and not self._decimal_comma):
                 raise ValueError(f"{where}, where {mark!r} may separate thousands: write times as 1500 or 1.5")

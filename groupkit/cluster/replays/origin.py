@@ -34,7 +34,9 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
 
 HEADING: Final = "A fork at "
-SETTINGS: Final = re.compile(r", with (?!seed |the code of ).* from the start")  # the last part of a heading
+# The last part of a heading, if the fork has changed rules or settings of Raft. In "A fork at 6 s, with seed 2, with
+# pre_vote=True from the start.", it matches ", with pre_vote=True from the start".
+SETTINGS: Final = re.compile(r", with (?!seed |the code of ).* from the start")
 AFTER_WAITS: Final = "Later calls keep their old times, although they had followed a wait for the group."
 MOST_NAMED: Final = 5  # the most calls that an origin names
 _log = logging.getLogger("groupkit")
@@ -50,13 +52,18 @@ def add_origin(recorder: Recorder, sentence: str, *, log: bool = False) -> None:
 
 
 def headings(recording: Recorder, *, settings: bool = True) -> list[str]:
-    """Returns the headings of the forks that have led to a recording. Without ``settings``, they name none."""
+    """Returns the headings of the forks that have led to a recording.
+
+    ``settings=False`` cuts the ``SETTINGS`` from each, and drops a heading that named no other change. A new fork needs
+    that, since its own heading names all settings that differ from the first run.
+    """
     found = [sentence for sentence in recording.meta.get("origin", ()) if sentence.startswith(HEADING)]
     return found if settings else [SETTINGS.sub("", heading) for heading in found if _has_other_change(heading)]
 
 
 def _has_other_change(heading: str) -> bool:
     """Whether a heading still says something without its settings: it names another change, or had no settings."""
+    # Each change follows a comma: "A fork at 6 s, with seed 2." has one, and "A fork at 6 s." has none.
     return "," in SETTINGS.sub("", heading) or not SETTINGS.search(heading)
 
 
@@ -74,10 +81,14 @@ def other_settings(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
 
 
 def reactions_of(recording: Recorder, last_request: float) -> dict[str, float]:
-    """Returns until when the calls of a recording may have reacted, see ``Reactions.found``.
+    """Returns the first values of ``Reactions.found`` for a run that repeats ``recording``.
 
-    The keys "requests" and "faults" have that time for the requests of clients, and for all other calls. Versions
-    before 0.6 did not record it. There, any request up to the time ``last_request`` may have reacted."""
+    - "requests": the last virtual time at which the user's code saw something that a request may depend on.
+    - "faults": the last virtual time at which a wait ended that another call, such as ``kill``, has followed.
+    - "waiting": the number of pending waits. It is 0, since the code that waited does not run again.
+
+    Versions before 0.6 did not record these. There, any request up to the time ``last_request`` may have reacted.
+    """
     found = {"requests": last_request, "faults": 0.0, **recording.meta.get("reactions", {})}
     # Code was still waiting at the end. In a fork its wait may end, and a request may follow at any time.
     if found.get("waiting"):
@@ -101,7 +112,10 @@ class ForkNotes:
         self.differs_from(self._reactions.moment())
 
     def repeats_stop(self, why: Reason) -> bool:
-        """Whether a peer has stopped for this reason in the recording, too, and the user has added no request."""
+        """Whether an error of a state machine only repeats the recording, so that it need not be reported again.
+
+        That is so if a peer has stopped for the reason ``why`` there too, and the user has added no request.
+        """
         if not self._has_new_requests:
             for row in rows_of_kind(self._recording.rows, "fault"):
                 match row:
@@ -111,7 +125,7 @@ class ForkNotes:
 
     def differs_from(self, time: float) -> None:
         """Note that the run may differ from its recording from ``time`` on. Say so if later calls had reacted."""
-        if time == math.inf:
+        if time == math.inf:  # the fork changes nothing, so it never differs
             return
         meta = self._recorder.meta
         meta["changed"] = True

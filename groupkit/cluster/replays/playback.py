@@ -145,7 +145,7 @@ class Playback:
         self.notes = self._run.notes = ForkNotes(recording, self._recorder, self._reactions)
 
     def extend(self, calls: Iterable[Call]) -> None:
-        """Add calls behind those that are still to make."""
+        """Add calls after those that are still to make."""
         self._calls += calls
         self._world.playback = self if self._calls else None
         # Reserve the numbers of the recorded clients, so that a client which the user starts gets another one.

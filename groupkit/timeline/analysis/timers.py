@@ -1,7 +1,8 @@
 """The election timers of a recorded run, for the frame ``timers()`` and as rows for pictures.
 
-Every heartbeat resets a timer, so timers have no rows. ``recorder.waits`` has a flat array for each peer: when the
-timer was set, when it was due, when it was set again, and so on.
+A run is recorded as *rows*: one tuple ``(time, kind, peer, ...)`` for each event. Every heartbeat resets a timer, which
+would make too many rows. So ``recorder.waits[peer]`` is ``(factor, times)``, where ``times`` is a flat array of pairs:
+``[0.0, 0.4, 0.1, 0.6]`` means set at 0.0 s to run out at 0.4 s, then set at 0.1 s to run out at 0.6 s.
 """
 
 from __future__ import annotations
@@ -128,6 +129,7 @@ def _resets(recorder: Recorder, peer: str, start: float, end: float) -> Iterator
 
 def _timer_row(recorder: Recorder, time: float, peer: str, timer: _ElectionTimer) -> Row:
     _, longest = election_timeouts(recorder.meta)
+    # ``factor`` stretches the timeouts of a peer that is reluctant to lead. ``rate`` is the speed of the peer's clock.
     return time, "timer", peer, (timer.due, longest * recorder.waits[peer].factor / timer.peer.rate)
 
 

@@ -1,4 +1,7 @@
-"""Many short faults in a row are a *burst*, and get one bar: "c isolated 8 times". So do many discards of entries."""
+"""Many short faults in a row are a *burst*, and get one bar: "c isolated 8 times". So do many discards of entries.
+
+A *mark* is a ``Bar`` that shows a moment, such as a join or a discard of entries.
+"""
 
 from __future__ import annotations
 

@@ -167,7 +167,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
 
 
 def falls_of(losses: Iterable[Reverted]) -> list[Fall]:
-    """Returns the fall of the committed index for each loss whose entries are known."""
+    """Returns how the committed index went back, for each loss whose entries are known."""
     return [Fall(loss.arrow, "", loss.last, loss.first - 1, loss.count) for loss in losses if loss.first]
 
 

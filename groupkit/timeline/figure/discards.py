@@ -1,5 +1,7 @@
 """The marks of discarded log entries, such as "a, d discard 2 entries, never committed".
 
+A *mark* is a bar of the figure that shows a moment.
+
 The peers of one side of a partition are repaired one after another. So a mark also counts the discards that follow it
 within the time of an election. A discard of committed entries gets no mark: ``reverts.py`` shows what it has cost.
 """

@@ -42,7 +42,7 @@ OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faul
 
 
 def rank_of(style: str, start: float, end: float, now: float) -> tuple[int, bool, float]:
-    """Returns the key that sorts the worst harm first, for the sentence, for *Zoom* and for the close-ups.
+    """Returns the key that sorts the worst harm first, for the text below the chart, *Zoom* and the close-ups.
 
     First come lost writes and the violation, then what lasts ``now``, and then what is over. Of the last two,
     outages come before stuck clients, and long ones before short ones.

@@ -1,5 +1,7 @@
 """The sizes and thresholds of the chart, for still pictures and for pages.
 
+A *band* is a period in the chart: red for an outage of the group, amber for a stuck client.
+
 ``python3 dev.py bundle`` writes each of them to ``js/measures.js``. It runs this file alone, so this imports nothing of
 groupkit.
 """

@@ -173,7 +173,7 @@ def time_text(time: float) -> str:
 
 
 def arrow_down(x: float, top: float, tip: float) -> list[Shape]:
-    """Returns the red arrow of an index that falls. It is at least as long as its head."""
+    """Returns the red arrow of a committed index that goes back. It is at least as long as its head."""
     tip = max(tip, top + ARROW_HEAD)
     head = [(x - 4.5, tip - ARROW_HEAD), (x + 4.5, tip - ARROW_HEAD), (x, tip + 1)]
     return [Line([(x, top), (x, tip - 5)], "red", 2.4), Area(head, "red")]

@@ -1,4 +1,7 @@
-"""The thin rows (*strips*) of the figure: outages, stuck clients, lost writes, marks, a fork's original, and a note.
+"""The thin rows (*strips*) of the figure of a run.
+
+They show outages, stuck clients, lost writes, *marks* (moments, such as a join), and a note. A *fork* repeats a
+recorded run with a change; its figure also has rows for the leaders and faults of that *original* run.
 
 A row is there only if it has something to show. Its bars are often too short for a label, so a label may stand beside
 its bar, with an arrow. Bars that are too close to be seen apart share one. The longest outage always has its duration:
@@ -90,7 +93,7 @@ class Strip(NamedTuple):
 
 
 class _Group(NamedTuple):
-    """So many bars that share a label: the ``main_bar`` among them, their edges, and the choices for the label."""
+    """Bars that share a label. ``size`` is their number, ``span`` their edges, ``texts`` the possible labels."""
 
     size: int
     main_bar: Bar
@@ -205,7 +208,7 @@ def _labels(bars: Sequence[Bar], time: Scale, y: float, size: float, measure: Me
         if place.align == "center" and groups[number].size > 1:  # it crosses several bars
             yield Area(rectangle(place.left - 4, y - size / 2 - 2, place.right + 4, y + size / 2 + 2), "paper")
         elif place.align == "center" and fill in ("pale_red", "pale_amber"):
-            colour = "on_term"
+            colour = "on_term"  # dark in every theme, for text on a coloured fill
         yield place.label(y, colour)
 
 

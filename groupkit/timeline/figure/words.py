@@ -1,4 +1,7 @@
-"""The figure in words, as its text alternative: each bar and mark in order of time, and what was committed."""
+"""The figure in words, as its text alternative: each bar and mark in order of time, and what was committed.
+
+A *mark* is a ``Bar`` that shows a moment, such as a join or a discard of entries.
+"""
 
 from __future__ import annotations
 

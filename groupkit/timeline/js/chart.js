@@ -1,6 +1,8 @@
 // The chart of a run, with the sentence below it. It shows the whole run up to now, or on request a close-up.
 // A click, a drag or an arrow key shows the cluster as it was then. A click on a band zooms, and one on a fault offers a fork
 // without it. chart_layout.js has the shapes, and groupkit/timeline/pictures/bands.py the bands and the sentence.
+// A band is a period in the chart: red for an outage of the group, amber for a stuck client.
+// The sentence sums up the run.
 
 import { Chart, FAULT_ROW, SIZE, indexAt } from "./chart_layout.js";
 import { commitDetails } from "./commit_details.js";

@@ -1,5 +1,7 @@
 // Lays out the chart as shapes. groupkit/timeline/pictures/chart.py does the same for still pictures, and has the
 // explanations. A test compares both.
+// A band is a period in the chart: red for an outage of the group, amber for a stuck client.
+// A mark is a bar for a moment, such as a join. A fall is a moment at which the committed index went back.
 
 import { NO_TERM, firstAfter } from "./drawing.js";
 import {

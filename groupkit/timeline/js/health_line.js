@@ -1,5 +1,7 @@
 // The health line: who leads, what is broken, and whether one more failure would stop the group.
 // groupkit/timeline/pictures/health.py decides it. Here the verdict of the shown time is picked.
+// A band is a period in the chart: red for an outage of the group, amber for a stuck client.
+// A verdict has a `head` in bold, and `rests`: wordings of what follows it, of which the first that fits is shown.
 
 import { h, setAttribute, setData, setText } from "./drawing.js";
 
@@ -46,7 +48,8 @@ export class HealthLine {
     setData(this.element, { level });
     setText(this.head, head);
     const wanted = [head, rests, this.text.clientWidth].join();
-    for (const rest of wanted === this.fitted ? [] : ["", ...rests, ...(level === "stopped" ? [""] : [])]) { // a red head needs no rest
+    // The first "" clears the text if there are no rests. If none fits, the last stays; for a stopped group that is "".
+    for (const rest of wanted === this.fitted ? [] : ["", ...rests, ...(level === "stopped" ? [""] : [])]) {
       setText(this.rest, rest);
       if (rest && this.text.scrollWidth <= this.text.clientWidth) break; // the first wording that fits
     }

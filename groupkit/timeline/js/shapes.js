@@ -28,7 +28,7 @@ export const label = (text, x, y, colour, align = "center", size = FONT, bold = 
 /** @type {(left: number, top: number, right: number, bottom: number) => Point[]} */
 export const rectangle = (left, top, right, bottom) => [[left, top], [right, top], [right, bottom], [left, bottom]];
 
-/** @type {(x: number, top: number, end: number) => Shape[]} the red arrow of an index that falls */
+/** @type {(x: number, top: number, end: number) => Shape[]} the red arrow of a committed index that goes back */
 export function arrowDown(x, top, end) {
   const tip = Math.max(end, top + ARROW_HEAD);
   return [line([[x, top], [x, tip - 5]], "red", 2.4), area([[x - 4.5, tip - ARROW_HEAD], [x + 4.5, tip - ARROW_HEAD], [x, tip + 1]], "red")];

@@ -1,4 +1,4 @@
-"""The bands of the chart, and the sentence below it.
+"""The *bands* of the chart (its coloured periods), and the *sentence*: the summary of the run below the chart.
 
 A red band is a row of ``outages()``, except for a harmless transfer. An amber band is a period in which a client is
 stuck or failing while the group works. The sentence has the worst thing first: see ``rank_of`` in

@@ -1,7 +1,16 @@
-"""Lays out the chart of widgets and pages, for their still pictures. ``js/chart_layout.js`` does the same.
+"""Lays out the chart of a run for still pictures (static SVG). ``js/chart_layout.js`` does the same in the browser.
 
 From top to bottom: the leaders, the labels of losses and bands, the bands with the line of the commits, the
 faults, and the time axis. Each label stands at what it names. One that has no room gets shorter, or goes.
+
+- A *band* is a period without service: red for an outage of the group, amber for a stuck client (``bands.py``).
+- A *fall* is a moment at which a committed index went back. A *loss* is a fall that lost acknowledged writes. It is
+  drawn as a red arrow down.
+- A *mark* is a ``Bar`` for a moment, such as a join or a violation. Marks share the rows of the faults.
+- The *summary* is the text below the chart, which names the worst events. ``bands.py`` writes it.
+
+The ``labels`` of a bar or a band are alternatives: the first that fits is drawn. The ``Scale`` named ``time`` maps the
+virtual seconds from ``low`` to ``high`` to the pixels from ``first`` to ``last``.
 
 A page zooms and changes its size without a kernel, so it has to repeat this layout. Both take their sizes and
 thresholds from ``figure/measures.py``, and a test compares their shapes.
@@ -125,6 +134,7 @@ class Chart:
         for bar in self._visible(self.content.original):
             if bar.style == LEADS:
                 labels = [f"original: {label}" for label in bar.labels]
+                # A narrow bar falls back on its last two labels, such as "a" and "term 3", without the prefix.
                 original.append(bar._replace(style="original", labels=[*labels, *bar.labels[-2:]]))
         return [first, *filter(None, [*others, original])]
 
@@ -148,6 +158,7 @@ class Chart:
                 yield Area(_rounded(left, top, right, top + 16), colour_of(bar.term), 1.0 if own else 0.25)
                 texts = [text for text in bar.texts() if "\n" not in text]
                 if text := fitting(texts, right - left - 4, self.measure, SIZE):
+                    # "on_term" is dark in every theme. A pale bar and the grey of term 0 need the theme's text colour.
                     ink = "on_term" if own and bar.term != 0 else "ink"
                     yield Label(text, (left + right) / 2, top + 8, ink, size=SIZE)
 
@@ -159,7 +170,7 @@ class Chart:
             if band.style == OUTAGE:
                 opacity = 0.16 if right - left > NARROW_BAND else 0.45
                 yield Area(rectangle(left, self.top, right, self.bottom), "red", opacity)
-            else:  # beside a stuck client the group works, which a fill would cover
+            else:  # a stuck client gets only a line at the top, since the group goes on committing below it
                 yield Line([(left, self.top), (right, self.top)], "amber", 2.0)
         taken: list[Span] = []
         yield from self._loss_labels(taken)
@@ -176,13 +187,17 @@ class Chart:
                     yield from self._label_beside(band)
 
     def _room_above(self, text: str, ends: Span, taken: Sequence[Span]) -> Span | None:
-        """Returns free room for the label of a band: centred, or else ending with the band, as before a loss."""
+        """Returns free room for the label of a band, or None.
+
+        The label is centred, or else right-aligned with the band. The latter helps if a loss ends the band, since the
+        label of the loss takes the room to the right.
+        """
         _, right = ends
         rooms = self._centred(text, ends), self._beginning_at(text, right - 1 - self.measure(text, SIZE))
         return next((room for room in rooms if _is_free(room, taken)), None)
 
     def _labelled_bands(self, style: str) -> list[Band]:
-        """Returns the bands of one colour that may have a label, the longest first. The sentence sums up the others."""
+        """Returns the bands of one colour that may have a label, the longest first. The summary covers the others."""
         bands = sorted((band for band in self.bands if band.style == style), key=lambda band: -round(band.duration, 4))
         return bands if len(bands) <= FEW_BANDS else [band for band in bands if band is bands[0] or band.open]
 
@@ -255,7 +270,7 @@ class Chart:
         return Placed(faults[0], row, text, sum(self._centred(text, ends)) / 2)
 
     def _has_arrow(self, mark: Bar) -> bool:
-        """Whether ``mark`` is a violation at the arrow of a loss. Then the arrow is its mark; the sentence names it."""
+        """Whether ``mark`` is a violation at the arrow of a loss. Then it is not drawn; the summary names it."""
         distances = (abs(self.time.apart(mark.start, loss.time)) for loss in self.losses)
         return mark.style == VIOLATION and any(pixels < APART for pixels in distances)
 
@@ -333,12 +348,16 @@ class Chart:
 
 
 def colour_of(term: int | None) -> str:
-    """Returns the name of the colour of a term. A protocol without terms has that of term 2: grey would mean harm."""
+    """Returns the name of the colour of a leader's bar.
+
+    In a protocol without terms, ``term`` is None, whose colour is grey. A healthy leader would look broken in grey, so
+    it gets the colour of term 2.
+    """
     return colour_of_term(2 if term is None else term)
 
 
 def _is_fault(bar: Bar) -> bool:
-    """Whether ``bar`` counts as a fault. Only faults have ``members``; a wiped disk is a mark, but counts too."""
+    """Whether ``bar`` is a fault or a wiped disk. Only faults have ``members``: the peers or links that they hit."""
     return bool(bar.members) or bar.subject == WIPE
 
 

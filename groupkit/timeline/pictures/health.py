@@ -1,5 +1,7 @@
 """The health line of a picture: who leads, what is broken, and whether one more failure would stop the group.
 
+A *band* is a period in the chart: red for an outage of the group, amber for a stuck client.
+
 Live widgets, replays and still pictures all show the verdict of ``HealthReader``. The browser only picks the verdict of
 the time that it shows.
 """

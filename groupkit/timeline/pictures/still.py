@@ -1,4 +1,4 @@
-"""A run in one line of text, and its still picture as SVG."""
+"""A run in one line of text, and its *still picture*: a static SVG that needs no kernel."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def headline(timeline: Recording) -> str:
 
 WIDTH = 900  # pixels, of a picture with the chart
 TOP = 36  # pixels for the health line
-LINE = 17  # pixels for a line of the sentence
+LINE = 17  # pixels for a line of the text below the chart
 CLAUSE_LINES = 3  # at most: the reason of a user's invariant may have any length
 LOW_CHART = 132  # pixels: the height of a chart above the messages
 MOST_LANES = 25  # peers whose messages are drawn
@@ -151,7 +151,8 @@ def _chart(timeline: Recording, left: float, start: float, details: bool) -> Ite
         texts += textwrap.wrap(clause.text, round((WIDTH - left) / 6.5), max_lines=CLAUSE_LINES, placeholder=" …")
     height = HEIGHT - TOP - LINE * len(texts) - 6
     lines = [Label(text, left, LINE * row + 10, "ink", "left") for row, text in enumerate(texts)]
-    if content.commits is not None and content.commits.falls:  # a line that falls needs its label, and numbers
+    # Where a committed index goes back (``falls``), its line needs a label and an axis with numbers.
+    if content.commits is not None and content.commits.falls:
         details = True
     margin = 0.0  # left of the chart: for the peers' names beside the messages, or for indexes of five digits or more
     if content.commits is None:

@@ -1,4 +1,4 @@
-"""The ring of peers in a still picture, as SVG. It has the signs of the live ring, without messages and timers."""
+"""The ring of peers in a static picture, as SVG. It has the signs of the live ring, without messages and timers."""
 
 from __future__ import annotations
 

@@ -792,7 +792,7 @@ async def second_leadership(run: Servers) -> None:
 
 async def back_to_the_start(run: Servers) -> None:
     """All servers have 70 entries, and one has five more that must go. It refuses a message of an earlier term, so the
-    leader may send its log from the start. A message whose entries agree shows nothing about those behind them."""
+    leader may send its log from the start. A message whose entries agree shows nothing about those after them."""
     cluster = run.start()
     first = await run.settled_leader()
     second, third = run.others(first)

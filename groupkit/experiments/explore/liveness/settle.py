@@ -357,7 +357,7 @@ class Settling:
     ) -> Iterator[Ending | None]:
         """Goes breadth first through the stuck states. Yields once for each number of steps: an ``Ending``, or None.
 
-        ``endings`` has the stuck states that take this number of steps: those of the search, and those behind earlier
+        ``endings`` has the stuck states that take this number of steps: those of the search, and those after earlier
         ones.
         """
         endings: dict[State, Ending] = {}

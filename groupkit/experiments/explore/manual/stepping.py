@@ -97,7 +97,10 @@ Opening = tuple[Board, int, Sequence[Action]]
 
 
 class Story:
-    """A result that has steps, other than that of ``explore``: the answer of a ``Situation``."""
+    """The base class of ``Answer``, which a ``Situation`` (a given state of Raft's logs) returns for a question.
+
+    ``Stepping(answer)`` gets its board and its steps from ``_opening``.
+    """
 
     story: list[str]  # what happens, in a few lines
 
@@ -135,8 +138,10 @@ class Stepping:
     Notes
     -----
     With ``settled``, a hint leads to the nearest state from which the goal cannot be reached. Unlike ``explore``, it
-    does not repeat a violation in a live cluster. Some answers of a ``Situation`` begin with lost heartbeats of the
-    given leader. A ``Stepper`` skips these steps, but ``steps`` has them.
+    does not repeat a violation in a live cluster.
+
+    If a ``Situation`` names a leader, that leader sends heartbeats at once, and an answer may begin by losing them.
+    The widget ``Stepper`` opens after these losses, but ``steps`` lists them.
 
     Examples
     --------
@@ -256,6 +261,7 @@ class Stepping:
     def _violation(self) -> str | None:
         """Returns the text of ``violation``, or None if it is not known whether the goal can be reached."""
         now, board = self._now, self._board
+        # ``open_starts``: the user has yet to choose what a peer draws at its start. The goal is checked after that.
         if now.violation or board.goal is None or board.open_starts(now):
             return now.violation
         with self._in_time():
@@ -303,6 +309,7 @@ class Stepping:
         if glance is not None and now.actions in glance.searches:
             search = glance.searches[now.actions]
         else:
+            # Peers that the steps so far have stopped count towards ``down``, so the search may stop only the rest.
             limits = board.limits._replace(down=board.limits.down - now.judge.space.stops)
             try:
                 search = Search(now.judge, board.subject, limits, origins=list(board.origins(now)))
@@ -314,7 +321,8 @@ class Stepping:
         with silence():
             verdict, why, _ = search.run(max(0, self._most - search.states), self._seconds, report)
         if verdict == "broken":
-            return self._keep_hints(now, search.way(), search.walks is None)
+            # ``walks`` is set if the breadth-first search gave up, and a random walk found the violation.
+            return self._keep_hints(now, search.way(), shortest=search.walks is None)
         if verdict == "gave up":
             return Hint(f"No violation was found, but there may be one: {why}.")
         self._safe.add(now.actions)
@@ -434,21 +442,26 @@ def _begins_as(choice: str, step: str) -> bool:
 def _in_common_wording(step: str) -> str:
     """Returns a step without the words that differ between versions.
 
-    Cells that version 0.3 has written say "1 entries", "1 commands", and "up to date" also without that rule.
+    Tests that ``as_cell`` wrote in version 0.3 must still run. They say "1 entries" and "1 commands". Their granted
+    votes end in "is up to date" even with the rule ``log_up_to_date`` off, where a step now ends in "not compared".
     """
     step = re.sub(r"its log \(.*\) is up to date$|the logs were not compared$", "", step)
     return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
 
 
 def _from_result(result: Exploration | Story) -> Opening:
+    """Opens ``Stepping(result)``: at step 0, with the limits of the result, and with its steps ready for ``redo``."""
     if isinstance(result, Story):
         return result._opening()
+    # ``_earlier``: the steps that ``explore(start=...)`` took before its search. ``_left``: what it allowed after them.
+    # ``_actions``: the whole path to the violation, with the earlier steps; empty if there is no violation.
     left = result._left or allowed(result._model, result._limits)
     way = result._actions or result._earlier
-    return _board_for(result, result._limits, left, result._earlier, way), 0, way
+    return _board_for(result, result._limits, left, earlier=result._earlier, way=way), 0, way
 
 
 def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
+    """Opens a new ``Stepping``, or with ``start`` one after the steps of that result. ``limits`` count from there."""
     if start is not None and not isinstance(start, Exploration):
         raise TypeError(f"start takes an earlier result of explore, not {short_repr(start)}")
     model = model_of(subject) if start is None else start._model
@@ -457,7 +470,7 @@ def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
         return Board(model, subject, limits, allowed(model, limits)), 0, ()
     check_same(subject, start._subject, Subject())
     way = start._actions or start._earlier
-    return _board_for(start, limits, allowed(model, limits), way, way), len(way), way
+    return _board_for(start, limits, allowed(model, limits), earlier=way, way=way), len(way), way
 
 
 def _board_for(
@@ -465,7 +478,9 @@ def _board_for(
 ) -> Board:
     """Returns a board on which ``left`` may happen after the ``earlier`` steps, and on which ``way`` is possible."""
     model = result._model
-    # Raise each limit by what the earlier steps have used. ``free`` has the timers that count towards no limit.
+    # A board counts from step 0, so each limit is raised by what the earlier steps have used: losses=1 after two
+    # earlier losses becomes 3. ``way`` may need still more, since the check of the goal takes steps beyond the limits.
+    # ``free`` has the timers that count towards no limit.
     free = {action for state in model.states.values for action, cost in state.due if not cost}
     before, needed = [Counter(action.kind for action in steps if action not in free) for steps in (earlier, way)]
     kinds = {"losses": "lose", "duplicates": "repeat", "crashes": "restart", "timers": "timer", "down": "stop"}

@@ -16,7 +16,7 @@ What must always hold
 ---------------------
 - An outcome depends only on the local state and the event. It is computed once, and used in all branches of a search.
 - Local states with the same number behave in the same way, and so do messages.
-- What stands behind a number never changes. ``act`` works on a copy.
+- The value that a number stands for never changes. ``act`` works on a copy.
 - ``repeat`` does in a live cluster what ``act`` has computed.
 """
 
@@ -37,14 +37,16 @@ Link = tuple[str, str]
 # of replies alternate: in ((0, 1), (2,), (3,)), the requests 0 and 1 came first, then the reply 2, then the request 3.
 # The order within a group does not matter to a check, so a group is sorted, and more states are equal.
 #
-# Checks leave out an unanswered request that was refused, unless a node still holds a copy of it. So the history also
-# has a number for each held copy, and one for each refused request. Their time does not matter: all are in group 0.
+# A request that was refused and never answered has had no effect, so checks leave it out. But if a node still holds a
+# copy of it, such as a duplicate, it may yet take effect. So group 0 also has two kinds of markers, numbered like
+# calls: "held", once for each copy that a node holds, and "refused". Their time does not matter.
 NumberedHistory = tuple[tuple[int, ...], ...]
-REQUEST: Final = 0  # the *turn* of a call: requests are in the even groups of a history, and replies in the odd ones
-REPLY: Final = 1
-HELD: Final = 2  # in place of a turn: a node has received a copy of a request
-RELEASED: Final = 3  # it has refused or forwarded that copy; the number is the same as for ``HELD``
-REFUSED: Final = 4  # the request was refused; this is noted only once
+# The values of ``turn`` in ``with_call``, which say how a history changes.
+REQUEST: Final = 0  # add a request, to a group with an even index
+REPLY: Final = 1  # add a reply, to a group with an odd index
+HELD: Final = 2  # add a marker "held": a node has received a copy of a request
+RELEASED: Final = 3  # remove one such marker: the node has refused or forwarded its copy
+REFUSED: Final = 4  # add the marker "refused", unless the request has it already
 
 
 def with_call(history: NumberedHistory, turn: int, call: int) -> NumberedHistory:
@@ -72,7 +74,8 @@ class Action(NamedTuple):
     peer: str
     number: int = 0  # of the message, the request or the timer
     sender: str = ""  # of a message; "" for all other events
-    draws: tuple[int, ...] = ()  # if it matters what the peer draws: the results, for a ``Script``
+    # For each random draw of the peer, the index of its result among those that are tried; () if no draw matters.
+    draws: tuple[int, ...] = ()
     drawn: str = ""  # the same results in words
 
     @property
@@ -122,8 +125,8 @@ class Limits(NamedTuple):
     timers: int = 0
     voters: Mapping[str, Wanted] = {}
     duplicates: int = 0
-    settled: Callable[..., Any] | None = None
-    down: int = 0
+    settled: Callable[..., Any] | None = None  # the goal: a condition that must stay reachable
+    down: int = 0  # how many peers may crash and stay down
 
     def checks(self, model: ProtocolModel) -> Sequence[Callable[..., Any]]:
         """Returns the invariants that are checked: the given ones, or else those of the protocol."""
@@ -240,11 +243,14 @@ class ProtocolModel(Protocol):
         return ()
 
     def warnings(self, checks: Sequence[Callable[..., Any]] = ()) -> Mapping[str, str]:
-        """Returns the notes that may hide a violation of ``checks``, each with the way out."""
+        """Returns those ``notes`` that may hide a violation of ``checks``, mapped to advice such as "Use timers"."""
         return {}
 
     def growing(self, checks: Sequence[Callable[..., Any]] = ()) -> Iterable[str]:
-        """Returns sentences about the attributes and fields that made most states new. ``checks`` may read them."""
+        """Returns sentences about attributes and message fields with very many values, which multiply the states.
+
+        ``checks`` are the invariants. They are given to find out which of these attributes they read.
+        """
         return ()
 
     def sentence(self, action: Action) -> str:
