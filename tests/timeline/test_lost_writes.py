@@ -87,6 +87,9 @@ def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cau
         assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
     assert sizes(shape.get("text", "") for shape in page.shapes) == {total} == sizes([page.health["head"]])
     assert any(shape.get("width") == 2.4 for shape in page.shapes), "the arrow"
+    if cause == "wiped":  # the violation comes with the loss, and an outage ends there
+        texts = " ".join(shape.get("text", "") for shape in page.shapes)
+        assert timeline.violations and "violat" not in texts and "outage" in texts
     if "bonded" not in cause and "at once" not in cause and "alone" not in cause:  # there the other side is ahead
         (fall,) = content.commits.falls
         assert content.commits.group.at(fall.time + 1e-6) <= fall.after + 3 < fall.before + 3
