@@ -400,4 +400,14 @@ def test_writes_are_lost_if_a_wiped_majority_repeats_their_term_with_equal_comma
         await cluster.clock.advance(1)
         assert list(cluster.timeline.commands().outcome) == expected
 
+        cluster.kill("a", "b")
+        cluster.restart("a", wipe=True)
+        cluster.heal()
+        await cluster.clock.advance(20)  # only c can win, and it sends the old entries to a
+        assert (await cluster["a"].group.query(Counter.Value())).result == before
+        assert list(cluster.timeline.commands().outcome) == ["committed"] * before + ["reverted"] * after
+        cluster.kill("c")
+        cluster.restart("c", wipe=True)  # now only a has them
+        assert list(cluster.timeline.commands().outcome) == ["committed"] * before + ["reverted"] * after
+
     run(main, seed=seed)
